@@ -5,12 +5,12 @@
 
 use std::time::{Duration, Instant};
 
-use stampede::domain::series::SeriesTerms;
-use stampede::domain::{
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{
     AccountId, Command, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah,
     SeriesCode, StampNumber,
 };
-use stampede::storage::{
+use stampede_storage::{
     CommandBatch, CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget, RocksLedger,
 };
 use uuid::Uuid;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use serde::{Serialize, Serializer};
-use stampede::limits::BATCH_COMMANDS_MAX;
+use stampede_domain::limits::BATCH_COMMANDS_MAX;
 
 pub const REALISTIC: &str =
     "sale-1 sale-64 sale-256 sale-4x1000 rest-256 rest-4x1000 stamp-64 stamp-256 lookup-64";

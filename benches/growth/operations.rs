@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use stampede::proto::admin::TriggerSnapshotRequest;
+use stampede_proto::admin::TriggerSnapshotRequest;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tonic::Code;
 

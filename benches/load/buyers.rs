@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use stampede::proto::v1;
+use stampede_proto::v1;
 use tonic::{Code, Status};
 
 use super::grpc::Connection;

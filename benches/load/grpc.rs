@@ -7,7 +7,7 @@ use h2::{RecvStream, SendStream};
 use hyper::header::{CONTENT_TYPE, HeaderValue, TE};
 use hyper::{HeaderMap, Request, StatusCode, Uri};
 use prost::Message;
-use stampede::transport::security::Dialer;
+use stampede_transport::security::Dialer;
 use tokio::net::TcpStream;
 use tonic::Status;
 

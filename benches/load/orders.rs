@@ -6,7 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use prost::Message;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use stampede::proto::v1::{self, command::Command};
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
 use tonic::{Code, Status};
 use uuid::{Builder, Uuid};
 

@@ -8,7 +8,8 @@ use std::ops::Range;
 
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use stampede::proto::v1::{self, command::Command};
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
 use tonic::Status;
 
 use super::buyers::Buyers;

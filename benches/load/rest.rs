@@ -4,7 +4,8 @@
 use std::fmt::Write as _;
 
 use hyper::StatusCode;
-use stampede::proto::v1::{self, command::Command};
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
 use tonic::Status;
 
 use super::grpc::{Connection, broken};

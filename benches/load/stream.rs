@@ -7,7 +7,7 @@ use bytes::Bytes;
 use h2::SendStream;
 use parking_lot::Mutex;
 use prost::Message;
-use stampede::proto::v1::SubmitBatchRequest;
+use stampede_proto::v1::SubmitBatchRequest;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tonic::Status;

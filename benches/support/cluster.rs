@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
 use hyper_util::client::legacy::connect::HttpConnector;
-use stampede::proto::admin::admin_service_client::AdminServiceClient;
-use stampede::proto::admin::{
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::{
     GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, OpenSeriesRequest,
 };
-use stampede::transport::security::{Connector, Dialer, KeyPair, read_certificates};
+use stampede_transport::security::{Connector, Dialer, KeyPair, read_certificates};
 use tempfile::TempDir;
 use tonic::transport::{Channel, Endpoint};
 

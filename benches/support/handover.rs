@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use stampede::proto::v1;
+use stampede_proto::v1;
 
 use super::cluster::Cluster;
 use super::unsent::was_never_sent;

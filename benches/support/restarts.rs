@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join;
-use stampede::proto::admin::TransferLeaderRequest;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::admin::TransferLeaderRequest;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, sleep_until};
 use tonic::transport::Channel;

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::config::{self, LoadedConfig, Sources};
+use stampede_operations::node;
 
 use super::output::{self, note};
-use crate::operations::config::{self, LoadedConfig, Sources};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::node;
 
 /// Configuration sources. Later ones override earlier ones key by key: files, then environment
 /// variables, then flags.

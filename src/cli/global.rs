@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use stampede_base::exit::Failure;
 
 use super::connection::credentials::Credentials;
 use super::connection::sealer::Sealers;
@@ -11,7 +12,6 @@ use super::output::Format;
 use super::security::context;
 use super::values;
 use crate::limits::CLI_TIMEOUT;
-use crate::operations::exit::Failure;
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Global options")]

@@ -249,9 +249,9 @@ fn wrap_usage(usage: &str) -> String {
 #[cfg(test)]
 mod tests {
     use clap::Parser as _;
+    use stampede_base::exit::Code;
 
     use super::*;
-    use crate::operations::exit::Code;
 
     /// Returns every command below `command`, with its path.
     fn descendants(command: &Command) -> Vec<(String, &Command)> {

@@ -4,15 +4,15 @@ use std::num::NonZero;
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_operations::config::LoadedConfig;
+use stampede_operations::node::stop::StopRequests;
+use stampede_operations::{node, telemetry};
 use tokio::runtime::Runtime;
 
 use super::configuration::{self, ConfigArgs};
-use crate::input;
 use crate::limits::RUNTIME_SHUTDOWN_TIMEOUT;
-use crate::operations::config::LoadedConfig;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::node::stop::StopRequests;
-use crate::operations::{node, telemetry};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct NodeArgs {

@@ -7,20 +7,21 @@ use std::process::ExitCode;
 
 use clap::ArgAction;
 use clap::builder::PossibleValuesParser;
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_input::typed;
+use stampede_operations::config::{Log, LogFormat, LogLevel, Size};
+use stampede_operations::node::stop::StopRequests;
+use stampede_operations::telemetry;
+use stampede_sealer as sealer;
+use stampede_sealer::limits::{SEALER_FILE_BYTES, SEALER_WORKERS, SEALER_WORKERS_DEFAULT};
+use stampede_sealer::{PairFiles, Settings, worker};
 
 use super::Global;
 use super::connection::addresses::SERVER;
 use super::connection::credentials::without_scheme;
 use super::security::context::Context;
-use crate::input::{self, typed};
-use crate::limits::{
-    RUNTIME_SHUTDOWN_TIMEOUT, SEALER_FILE_BYTES, SEALER_WORKERS, SEALER_WORKERS_DEFAULT,
-};
-use crate::operations::config::{Log, LogFormat, LogLevel, Size};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::node::stop::StopRequests;
-use crate::operations::telemetry;
-use crate::sealer::{self, PairFiles, Settings, worker};
+use crate::limits::RUNTIME_SHUTDOWN_TIMEOUT;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct SealerArgs {

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use clap::builder::PossibleValue;
-use clap::{Args, ValueEnum};
+use clap::Args;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_input::typed;
+use stampede_input::typed::dates::DateOrder;
+use stampede_input::typed::time::{Time, Zone};
 
 use super::output::note;
-use crate::input;
-use crate::input::typed;
-use crate::input::typed::dates::DateOrder;
-use crate::input::typed::time::{Time, Zone};
 use crate::limits::{REFRESH_INTERVAL_MAX, REFRESH_INTERVAL_MIN};
-use crate::operations::exit::{Code, Failure};
 
 /// Parses a duration, and warns of a number that may have been meant as thousands.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
@@ -97,17 +97,14 @@ impl PeriodArgs {
     }
 }
 
-impl ValueEnum for DateOrder {
-    fn value_variants<'a>() -> &'a [Self] {
-        &[Self::Dmy, Self::Mdy]
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(match self {
-            Self::Dmy => PossibleValue::new("dmy").help("05/10/2026 is in October"),
-            Self::Mdy => PossibleValue::new("mdy").help("05/10/2026 is in May"),
-        })
-    }
+/// Parser of `--date-order`.
+pub(super) fn date_order() -> impl TypedValueParser<Value = DateOrder> {
+    let names = [
+        PossibleValue::new("dmy").help("05/10/2026 is in October"),
+        PossibleValue::new("mdy").help("05/10/2026 is in May"),
+    ];
+    PossibleValuesParser::new(names)
+        .map(|name| if name.eq_ignore_ascii_case("dmy") { DateOrder::Dmy } else { DateOrder::Mdy })
 }
 
 #[cfg(test)]

@@ -1,18 +1,21 @@
 //! `version`: prints the version, revision, build profile and features.
 
+use std::sync::LazyLock;
+
 use serde_json::json;
+use stampede_base::build_info::{features, revision};
 
 use super::output::{self, Format};
-use crate::operations::build::{REVISION, features};
 
-pub(super) const LINE: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILD_REVISION"), ")");
+pub(super) static LINE: LazyLock<String> =
+    LazyLock::new(|| format!("{} ({})", env!("CARGO_PKG_VERSION"), revision()));
 
 pub(super) fn print(format: Format) {
     output::print_record(
         format,
         vec![
             ("version", json!(env!("CARGO_PKG_VERSION"))),
-            ("revision", json!(REVISION)),
+            ("revision", json!(revision())),
             ("profile", json!(if cfg!(debug_assertions) { "dev" } else { "release" })),
             ("features", json!(features())),
         ],

@@ -26,14 +26,12 @@
 //! (`READS_WAITING_MAX`) because they wait elsewhere and do not use the log. While that limit is
 //! reached, new orders and batches are shed too.
 
-use super::fair_share::Shares;
-use crate::counters::{Counter, Gauge};
-use crate::domain::portal::PortalName;
-use crate::domain::{Caller, Command, Role};
-use crate::limits;
+use stampede_base::counters::{Counter, Gauge};
+use stampede_domain::portal::PortalName;
+use stampede_domain::{Caller, Command, Role};
 
-#[doc(hidden)]
-pub use crate::aliases::consensus_admission::*;
+use super::fair_share::Shares;
+use crate::limits;
 
 /// Priority class of a request, highest first. The lowest class is shed first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +50,7 @@ pub enum PriorityClass {
 impl PriorityClass {
     pub const ALL: [Self; 4] = [Self::Confirmation, Self::Stamping, Self::NewOrder, Self::Batch];
 
-    pub(crate) fn of(commands: &[Command]) -> Self {
+    pub fn of(commands: &[Command]) -> Self {
         match commands {
             all if all.iter().all(Command::is_confirmation) => Self::Confirmation,
             [one] if places_order(one) => Self::NewOrder,
@@ -74,7 +72,7 @@ impl PriorityClass {
     }
 
     /// Whether this class is shed whenever reads are.
-    pub(crate) fn is_shed_with_reads(self) -> bool {
+    pub fn is_shed_with_reads(self) -> bool {
         self >= Self::NewOrder
     }
 
@@ -132,7 +130,7 @@ fn portal_of(command: &Command) -> PortalName {
     name.and_then(|name| PortalName::new(name).ok()).unwrap_or(PortalName::NONE)
 }
 
-pub(crate) fn places_order(command: &Command) -> bool {
+pub fn places_order(command: &Command) -> bool {
     matches!(command.in_ledger().1, Command::PlaceOrder { .. })
 }
 
@@ -170,10 +168,11 @@ impl QueueDepths {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::domain::{
+    use stampede_domain::{
         AccountId, Gateway, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode,
     };
+
+    use super::*;
 
     fn order() -> OrderId {
         OrderId::from_bytes([7; 16])

@@ -5,9 +5,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::domain::{FeatureLevel, LevelTooLow, Reply};
+use stampede_domain::{FeatureLevel, LevelTooLow, Reply};
+use stampede_storage::{LogPosition, StateDigest, StorageError};
+
 use crate::limits;
-use crate::storage::{LogPosition, StateDigest, StorageError};
 
 /// The node's wall clock in Unix milliseconds: `clock::unix_ms` in production, virtual time in
 /// simulation. It is read to propose an entry, to check for expired orders and to respond to a

@@ -10,7 +10,7 @@
 /// What each caller holds of one resource. A caller that holds nothing has no entry, so the entries
 /// are few and a search is cheap.
 #[derive(Debug)]
-pub(crate) struct Shares<K> {
+pub struct Shares<K> {
     held: Vec<(K, usize)>,
     total: usize,
 }
@@ -22,19 +22,19 @@ impl<K> Default for Shares<K> {
 }
 
 impl<K: Copy + Eq> Shares<K> {
-    pub(crate) const fn total(&self) -> usize {
+    pub const fn total(&self) -> usize {
         self.total
     }
 
-    pub(crate) fn holders(&self) -> impl ExactSizeIterator<Item = (K, usize)> {
+    pub fn holders(&self) -> impl ExactSizeIterator<Item = (K, usize)> {
         self.held.iter().copied()
     }
 
-    pub(crate) fn held_by(&self, caller: K) -> usize {
+    pub fn held_by(&self, caller: K) -> usize {
         self.position(caller).map_or(0, |at| self.held[at].1)
     }
 
-    pub(crate) fn add(&mut self, caller: K, amount: usize) {
+    pub fn add(&mut self, caller: K, amount: usize) {
         self.total += amount;
         match self.position(caller) {
             Some(at) => self.held[at].1 += amount,
@@ -43,7 +43,7 @@ impl<K: Copy + Eq> Shares<K> {
         }
     }
 
-    pub(crate) fn remove(&mut self, caller: K, amount: usize) {
+    pub fn remove(&mut self, caller: K, amount: usize) {
         self.total -= amount;
         let Some(at) = self.position(caller) else { return };
         self.held[at].1 -= amount;
@@ -52,14 +52,14 @@ impl<K: Copy + Eq> Shares<K> {
         }
     }
 
-    pub(crate) fn has_room(&self, caller: K, limit: usize) -> bool {
+    pub fn has_room(&self, caller: K, limit: usize) -> bool {
         self.total < limit || self.held_by(caller) < self.share(caller, limit)
     }
 
     /// Returns how much of `limit` is due to `caller`: callers that need less than an equal part
     /// keep what they hold, and the others divide the rest equally. It is rounded up, so that every
     /// caller has some share.
-    pub(crate) fn share(&self, caller: K, limit: usize) -> usize {
+    pub fn share(&self, caller: K, limit: usize) -> usize {
         let mut share = 0;
         loop {
             let others = self.held.iter().filter(|(other, _)| *other != caller);

@@ -1,9 +1,10 @@
 //! The members' feature levels, and the level to which they allow the cluster to rise. Pure logic,
 //! without I/O.
 
+use stampede_domain::FeatureLevel;
+
 use super::members::{MemberError, format_ids};
-use crate::domain::FeatureLevel;
-use crate::proto::raft::LevelResponse;
+use crate::proto::LevelResponse;
 
 /// One node's report of its feature levels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,11 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use crate::domain::{FeatureLevel, LevelTooLow};
-use crate::input::endpoint;
+use stampede_domain::{FeatureLevel, LevelTooLow};
+use stampede_input::endpoint;
+use stampede_storage::cluster::ClusterRefusal;
+use stampede_storage::proto::MemberNode;
+
 use crate::limits;
-use crate::proto::storage::MemberNode;
-use crate::storage::cluster::ClusterRefusal;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MemberChange {
@@ -24,7 +25,7 @@ pub enum MemberChange {
 }
 
 impl MemberChange {
-    pub(crate) fn removes(self) -> Option<u64> {
+    pub fn removes(self) -> Option<u64> {
         match self {
             Self::Promote { .. } => None,
             Self::Remove { node_id } => Some(node_id),

@@ -4,9 +4,10 @@
 
 use std::time::Duration;
 
+pub use stampede_base::counters::{Counter, Gauge, Histogram, Latencies};
+use stampede_domain::{Outcome, PaymentOutcome, Reply};
+
 use super::admission::{ClassCounters, QueueDepths};
-pub use crate::counters::{Counter, Gauge, Histogram, Latencies};
-use crate::domain::{Outcome, PaymentOutcome, Reply};
 
 /// Counts since the node started.
 #[derive(Debug, Default)]
@@ -99,8 +100,9 @@ impl Metrics {
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::{Place, Quantity, SerialRange, SeriesCode, StampNumber};
+
     use super::*;
-    use crate::domain::{Place, Quantity, SerialRange, SeriesCode, StampNumber};
 
     #[test]
     fn replay_is_counted_by_command_and_not_as_an_issuance() {

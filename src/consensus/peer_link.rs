@@ -7,14 +7,14 @@ use std::future::Future;
 use std::time::Duration;
 
 use futures_util::stream::BoxStream;
+use stampede_storage::{StorageError, Vote};
 
-use crate::proto::raft::{
+use crate::proto::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse,
     LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
     ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
     VoteRequest, VoteResponse,
 };
-use crate::storage::{StorageError, Vote};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {

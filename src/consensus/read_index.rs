@@ -14,6 +14,8 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Raft, ReadPolicy};
 use parking_lot::{Mutex, MutexGuard};
+use stampede_base::planted::Bug;
+use stampede_storage::LedgerStore;
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::api::{ReadError, RetryReason};
@@ -25,9 +27,7 @@ use super::raft::network::Links;
 use super::raft::state_machine::StateMachine;
 use super::types::TypeConfig;
 use crate::limits;
-use crate::planted::Bug;
-use crate::proto::raft::{ReadIndexRequest, read_index_response};
-use crate::storage::LedgerStore;
+use crate::proto::{ReadIndexRequest, read_index_response};
 
 /// The result of a round: the index to wait for.
 type Round = Result<u64, RoundError>;

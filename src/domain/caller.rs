@@ -44,12 +44,12 @@ impl Role {
     ];
 
     /// The roles of all feature levels.
-    pub(crate) fn every() -> impl Iterator<Item = Self> {
+    pub fn every() -> impl Iterator<Item = Self> {
         Self::ALL.into_iter().chain([Self::Sealer])
     }
 
     /// The lowest feature level whose log can name the role.
-    pub(crate) const fn level(self) -> FeatureLevel {
+    pub const fn level(self) -> FeatureLevel {
         if matches!(self, Self::Sealer) { FeatureLevel::TWO } else { FeatureLevel::ONE }
     }
 
@@ -141,7 +141,7 @@ impl<const N: usize> fmt::Debug for ShortText<N> {
 }
 
 /// An API key's id, or the start of the hash of a certificate's public key.
-pub(crate) type CredentialId = [u8; 8];
+pub type CredentialId = [u8; 8];
 
 /// An authenticated caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -177,21 +177,21 @@ impl Caller {
         Ok(Self { accounts: prefix.map(ShortText::new).transpose()?, ..self })
     }
 
-    pub(crate) const fn with_credential_id(self, credential_id: Option<CredentialId>) -> Self {
+    pub const fn with_credential_id(self, credential_id: Option<CredentialId>) -> Self {
         Self { credential_id, ..self }
     }
 
-    pub(crate) const fn credential_id(&self) -> Option<CredentialId> {
+    pub const fn credential_id(&self) -> Option<CredentialId> {
         self.credential_id
     }
 
     /// The lowest feature level whose log can name the caller.
-    pub(crate) const fn level(&self) -> FeatureLevel {
+    pub const fn level(&self) -> FeatureLevel {
         if self.credential_id.is_some() { FeatureLevel::TWO } else { self.role.level() }
     }
 
     /// What all credentials of one holder have in common.
-    pub(crate) fn role_and_name(&self) -> (&'static str, &str) {
+    pub fn role_and_name(&self) -> (&'static str, &str) {
         (self.role.name(), self.name())
     }
 

@@ -8,15 +8,15 @@ use super::names::{
     AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode,
     SettlementReference,
 };
-use super::payment::approval::ManualEntry;
-use super::payment::payout::Channel;
-use super::payment::refund_command::{RefundCommand, RefundStep};
 use super::payment::{CorrectionReason, PaymentDetails, ReversalKind, ReversedAmount};
 use super::policy::PolicyTerms;
 use super::portal::PortalCommand;
 use super::recovery::RecoveryCommand;
 use super::series::{KeyCheck, SeriesTerms};
 use super::stamping::{DocumentCommand, DocumentRef, StampSource};
+use crate::refund::approval::ManualEntry;
+use crate::refund::command::{RefundCommand, RefundStep};
+use crate::refund::payout::Channel;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Command {
@@ -136,7 +136,7 @@ impl From<RefundCommand> for Command {
 
 impl RefundStep {
     /// Returns the command that takes this step for `payment`.
-    pub(crate) fn of(self, payment: PaymentName) -> Command {
+    pub fn of(self, payment: PaymentName) -> Command {
         RefundCommand::Of(payment, self).into()
     }
 }
@@ -157,7 +157,7 @@ impl Command {
     }
 
     /// Returns the command that stamps a document. Without a reference it is one of the releases'.
-    pub(crate) fn stamp(
+    pub fn stamp(
         source: StampSource,
         document: DocumentDigest,
         reference: Option<DocumentRef>,
@@ -172,7 +172,7 @@ impl Command {
     }
 
     /// The inverse of [`Self::stamp`].
-    pub(crate) fn as_stamp(&self) -> Option<(StampSource, DocumentDigest, Option<DocumentRef>)> {
+    pub fn as_stamp(&self) -> Option<(StampSource, DocumentDigest, Option<DocumentRef>)> {
         match self {
             Self::StampDocument { order, document } => {
                 Some((StampSource::Order(*order), *document, None))
@@ -315,7 +315,7 @@ impl Command {
 
     /// Whether the command has the highest priority: money has already moved, or it is an
     /// operator's.
-    pub(crate) fn is_confirmation(&self) -> bool {
+    pub fn is_confirmation(&self) -> bool {
         match self {
             Self::Attributed(attributed) => attributed.1.is_confirmation(),
             Self::Drill(drill) => drill.1.is_confirmation(),

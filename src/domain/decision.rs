@@ -5,8 +5,6 @@ use std::fmt;
 use super::drill::DrillId;
 use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
 use super::order::Order;
-use super::payment::approval::Approval;
-use super::payment::refund_command::RefundOutcome;
 use super::payment::{Correction, Payment, PaymentOutcome, ReversedPayment};
 use super::policy::Policy;
 use super::portal::{Endpoint, Quota, QuotaHolder};
@@ -15,6 +13,8 @@ use super::refund::Refund;
 use super::series::{SerialGap, Series};
 use super::stamping::{Seals, Stamping};
 use super::totals::Totals;
+use crate::refund::approval::Approval;
+use crate::refund::command::RefundOutcome;
 
 /// A record's new value, or its removal. Storage derives its indexes from these.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -158,7 +158,7 @@ macro_rules! refusals {
 
         impl Refusal {
             /// Every refusal. Those that name a field get `field`.
-            pub(crate) fn all(field: &'static str) -> impl Iterator<Item = Self> {
+            pub fn all(field: &'static str) -> impl Iterator<Item = Self> {
                 [ $( Self::$variant $({ $field: field })?, )* ].into_iter()
             }
 

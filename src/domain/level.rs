@@ -18,7 +18,7 @@ impl FeatureLevel {
     pub const ONE: Self = Self(1);
     /// Not yet released, so every new command, field and rule belongs here. Has automatic
     /// repairs, whose records no older program would obey.
-    pub(crate) const TWO: Self = Self(2);
+    pub const TWO: Self = Self(2);
     /// The highest level that this program implements.
     pub const LATEST: Self = Self::TWO;
 

@@ -306,7 +306,7 @@ impl Rupiah {
     /// Saturating addition. It takes 18 million payments of the maximum amount to saturate, which
     /// is more money than exists, but the nodes must keep running if a client reports them.
     #[must_use]
-    pub(crate) const fn plus(self, other: Self) -> Self {
+    pub const fn plus(self, other: Self) -> Self {
         Self(self.0.saturating_add(other.0))
     }
 

@@ -83,7 +83,7 @@ impl Order {
     }
 
     /// The quotas that it counts against while it awaits its payment.
-    pub(crate) fn quota_holders(&self) -> impl Iterator<Item = QuotaHolder> {
+    pub fn quota_holders(&self) -> impl Iterator<Item = QuotaHolder> {
         self.portal.into_iter().flat_map(|portal| {
             [QuotaHolder::Portal(portal), QuotaHolder::Account(self.account.clone())]
         })
@@ -111,7 +111,7 @@ impl Order {
     }
 
     /// Whether the serial is in its own range.
-    pub(crate) fn holds(&self, series: SeriesCode, number: StampNumber) -> bool {
+    pub fn holds(&self, series: SeriesCode, number: StampNumber) -> bool {
         self.serials().is_some_and(|serials| serials.contains(series, number))
     }
 

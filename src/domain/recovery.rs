@@ -13,6 +13,8 @@
 
 use std::sync::Arc;
 
+use stampede_base::planted::RestoreBug;
+
 use super::command::Command;
 use super::decision::Outcome;
 use super::names::{
@@ -20,10 +22,9 @@ use super::names::{
     SettlementReference, StampNumber,
 };
 use super::order::{Issue, Order};
-use super::payment::{Correction, PaymentDetails, PaymentOutcome};
+use super::payment::{Correction, Payment, PaymentDetails, PaymentOutcome};
 use super::series::{SerialRange, Series};
 use super::stamping::{DocumentRef, SealedFile};
-use crate::planted::RestoreBug;
 
 /// The part of the totals that concerns restores. Its default is that of a ledger without any.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -219,4 +220,22 @@ pub struct SaleEffects {
     pub corrected: Option<Correction>,
     /// The payment as it is recorded now: its name, amount, fee and outcome.
     pub recorded: Option<(PaymentName, Rupiah, Rupiah, PaymentOutcome)>,
+}
+
+impl LostSale {
+    /// The sale of an issued order. `payment` is the one that issued it, unless that was corrected.
+    pub fn of(order: &Order, payment: Option<&Payment>) -> Option<Self> {
+        Some(Self {
+            order: order.id,
+            account: Some(order.account.clone()),
+            serials: order.serials()?,
+            payment: order.issue()?.paid_by.clone(),
+            amount: payment.map_or(order.amount, |payment| payment.amount),
+            // A receipt has no method. The gateway names it again when a refund is due.
+            details: PaymentDetails {
+                method: None,
+                ..payment.map(Payment::details).unwrap_or_default()
+            },
+        })
+    }
 }

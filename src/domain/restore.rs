@@ -77,7 +77,7 @@ impl Discarded {
     }
 
     /// Returns the lowest floor that these records allow for a series whose next number is `next`.
-    pub(crate) fn lowest_floor(&self, series: SeriesCode, next: u64) -> u64 {
+    pub fn lowest_floor(&self, series: SeriesCode, next: u64) -> u64 {
         self.next_numbers.get(&series).map_or(next, |later| next.max(*later))
     }
 
@@ -98,7 +98,7 @@ impl Discarded {
 impl LostStamping {
     /// The stamping that a request for a stamp made at `at`, or `None` for any other command or
     /// outcome.
-    pub(crate) fn made_by(command: &Command, outcome: &Outcome, at: LedgerTime) -> Option<Self> {
+    pub fn made_by(command: &Command, outcome: &Outcome, at: LedgerTime) -> Option<Self> {
         let (source, document, reference) = command.as_stamp()?;
         match (source, outcome) {
             (StampSource::Order(order), &Outcome::DocumentStamped { series, number })

@@ -28,7 +28,7 @@ const CODE_CHARS: usize = 22;
 const SERIES_CHARS: usize = 3;
 const NUMBER_CHARS: usize = 9;
 const TAG_CHARS: usize = 9;
-pub(crate) const RECEIPT_TAG_BYTES: usize = 16;
+pub const RECEIPT_TAG_BYTES: usize = 16;
 const CHECK_AT: usize = SERIES_CHARS + NUMBER_CHARS + TAG_CHARS;
 
 const CROCKFORD: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
@@ -59,7 +59,7 @@ impl SerialKey {
     }
 
     /// The tag of a recovery receipt. Its input is longer than that of any stamp's tag.
-    pub(crate) fn receipt_tag(&self, content: &[u8]) -> [u8; RECEIPT_TAG_BYTES] {
+    pub fn receipt_tag(&self, content: &[u8]) -> [u8; RECEIPT_TAG_BYTES] {
         let hash = blake3::Hasher::new_keyed(&self.0)
             .update(b"recovery receipt v1")
             .update(content)
@@ -222,7 +222,7 @@ pub fn verify(key: &SerialKey, text: &str) -> Result<(SeriesCode, StampNumber), 
 }
 
 /// Compares in constant time, so that timing does not reveal how much of a tag was right.
-pub(crate) fn same_in_constant_time<const N: usize>(ours: &[u8; N], theirs: &[u8]) -> bool {
+pub fn same_in_constant_time<const N: usize>(ours: &[u8; N], theirs: &[u8]) -> bool {
     ours.iter().zip(theirs).fold(0, |different, (a, b)| different | (a ^ b)) == 0
 }
 

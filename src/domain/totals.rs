@@ -6,12 +6,12 @@
 
 use super::names::{LedgerTime, Rupiah};
 use super::order::{Order, OrderState};
-use super::payment::refund_policy::Payouts;
-use super::payment::status::RefundContext;
 use super::payment::{Balance, Payment, PaymentOutcome};
 use super::recovery::Recovery;
 use super::refund::Refund;
 use super::serial_keys::KeyRotation;
+use crate::refund::policy::Payouts;
+use crate::refund::status::RefundContext;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Totals {
@@ -47,7 +47,7 @@ pub struct Totals {
     pub ledger_time: LedgerTime,
     /// The log index at which the latest restore left the old history, or 0 if there was none.
     pub restored_at_index: u64,
-    /// Oldest first. Every node holds each key, so [`crate::limits::SERIAL_KEYS_MAX`] bounds them.
+    /// Oldest first. Every node holds each key, so [`stampede_operations::limits::SERIAL_KEYS_MAX`] bounds them.
     pub key_rotations: Vec<KeyRotation>,
     /// These three are sums of the payments' [`Balance`]. `lost` includes corrected payments.
     pub fees: Rupiah,
@@ -144,7 +144,7 @@ impl Totals {
     }
 
     /// What the status of each refund depends on at `now`.
-    pub(crate) const fn refund_context(&self, now: LedgerTime) -> RefundContext {
+    pub const fn refund_context(&self, now: LedgerTime) -> RefundContext {
         RefundContext { payouts: self.payouts, is_recovery_open: self.recovery.open.is_some(), now }
     }
 

@@ -18,12 +18,12 @@ fn parse(address: &str) -> Option<(Host, u16)> {
     Some((host, port.parse().ok()?))
 }
 
-pub(crate) fn port(address: &str) -> Option<u16> {
+pub fn port(address: &str) -> Option<u16> {
     parse(address).map(|(_, port)| port)
 }
 
 /// Whether two addresses name the same host. `localhost` is `127.0.0.1` or `::1`.
-pub(crate) fn is_same_host(one: &str, other: &str) -> bool {
+pub fn is_same_host(one: &str, other: &str) -> bool {
     match parse(one).zip(parse(other)) {
         Some(
             ((Host::Name(name), _), (Host::Ip(ip), _)) | ((Host::Ip(ip), _), (Host::Name(name), _)),
@@ -34,7 +34,7 @@ pub(crate) fn is_same_host(one: &str, other: &str) -> bool {
 }
 
 /// Whether two addresses name the same port of the same host.
-pub(crate) fn is_same(one: &str, other: &str) -> bool {
+pub fn is_same(one: &str, other: &str) -> bool {
     one == other || port(one) == port(other) && is_same_host(one, other)
 }
 

@@ -1,9 +1,9 @@
 //! Payment gateways, and the order ids and methods in their notifications and statements.
 
-use crate::domain::OrderId;
-use crate::domain::payment::method::PaymentMethod;
+use stampede_domain::OrderId;
+use stampede_domain::payment::method::PaymentMethod;
 
-pub(crate) const UUID_CHARS: usize = 36;
+pub const UUID_CHARS: usize = 36;
 
 /// Payment gateway whose notifications and statements can be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,7 +28,7 @@ impl Source {
 /// Parses one of our own order ids: a UUID, optionally followed by a dash and one or two digits,
 /// which a portal appends for a second charge on the same order. More digits are not allowed,
 /// because a signature over concatenated fields could have taken them from the next field.
-pub(crate) fn parse_own_order(id: &str) -> Option<OrderId> {
+pub fn parse_own_order(id: &str) -> Option<OrderId> {
     const SUFFIX_DIGITS_MAX: usize = 2;
     let (uuid, suffix) = id.split_at_checked(UUID_CHARS)?;
     let is_charge = |digits: &str| {
@@ -44,23 +44,23 @@ pub(crate) fn parse_own_order(id: &str) -> Option<OrderId> {
 /// Returns the order id with which a merchant id begins, if something else was appended to it. Only
 /// the ledger knows whether that order is ours. The payment keeps the name of a foreign one,
 /// because the rest may be personal data, and because earlier releases recorded it under that name.
-pub(crate) fn parse_extended_order(id: &str) -> Option<OrderId> {
+pub fn parse_extended_order(id: &str) -> Option<OrderId> {
     OrderId::parse(id.get(..UUID_CHARS)?).ok().filter(|_| parse_own_order(id).is_none())
 }
 
 /// Returns whether the id is a UUIDv8, the version reserved for payments of other systems' orders.
-pub(crate) fn is_reserved_order_id(order: OrderId) -> bool {
+pub fn is_reserved_order_id(order: OrderId) -> bool {
     uuid::Uuid::from_bytes(*order.as_bytes()).get_version_num() == 8
 }
 
 /// Returns the method that Midtrans' `payment_type` names.
-pub(crate) fn midtrans_method(payment_type: &str) -> Option<PaymentMethod> {
+pub fn midtrans_method(payment_type: &str) -> Option<PaymentMethod> {
     method_of(&[payment_type])
 }
 
 /// Returns the method that a Xendit payment's words name: its type of method, if it has one, and
 /// then its channel. The type comes first, because the channel of a QR code may be a wallet.
-pub(crate) fn xendit_method(words: &[&str]) -> Option<PaymentMethod> {
+pub fn xendit_method(words: &[&str]) -> Option<PaymentMethod> {
     method_of(words)
 }
 
@@ -95,16 +95,16 @@ fn method_of(words: &[&str]) -> Option<PaymentMethod> {
 
 /// Service of Bank Indonesia's SNAP standard by which Midtrans notifies a merchant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SnapService {
+pub enum SnapService {
     Debit,
     Qris,
     VirtualAccount,
 }
 
 impl SnapService {
-    pub(crate) const SIGNATURE_HEADER: &str = "x-signature";
+    pub const SIGNATURE_HEADER: &str = "x-signature";
     /// Virtual accounts have the standard's path, and the one in the examples for Midtrans' SDKs.
-    pub(crate) const PATHS: [(&str, Self); 4] = [
+    pub const PATHS: [(&str, Self); 4] = [
         ("/v1.0/debit/notify", Self::Debit),
         ("/v1.0/qr/qr-mpm-notify", Self::Qris),
         ("/v1.0/transfer-va/payment", Self::VirtualAccount),

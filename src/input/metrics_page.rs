@@ -30,7 +30,7 @@ impl MetricsPage {
     }
 
     /// Sums all series of this name, or returns `None` if there is none.
-    pub(crate) fn sum(&self, name: &str) -> Option<f64> {
+    pub fn sum(&self, name: &str) -> Option<f64> {
         self.sum_with(name, &[])
     }
 
@@ -46,7 +46,7 @@ impl MetricsPage {
 
     /// Returns a histogram's buckets by upper bound, summed over the series that have all of
     /// `labels`.
-    pub(crate) fn buckets(&self, name: &str, labels: &[&str]) -> Vec<(f64, f64)> {
+    pub fn buckets(&self, name: &str, labels: &[&str]) -> Vec<(f64, f64)> {
         let name = format!("{name}_bucket");
         let mut buckets: Vec<(f64, f64)> = Vec::new();
         for (_, of, count) in self.series.iter().filter(|(of, _, _)| *of == name) {

@@ -6,10 +6,10 @@ use bytes::Bytes;
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::http::uri::PathAndQuery;
 use serde_json::{Deserializer, Value};
+use stampede_domain::limits::GATEWAY_CHARS_MAX;
 
-use crate::input;
-use crate::input::gateway::{SnapService, Source};
-use crate::limits::{GATEWAY_CHARS_MAX, REPLAY_NOTIFICATION_BYTES_MAX};
+use crate::gateway::{SnapService, Source};
+use crate::limits::REPLAY_NOTIFICATION_BYTES_MAX;
 
 /// Headers that describe the original connection rather than the notification.
 const CONNECTION_HEADERS: [HeaderName; 5] = [
@@ -22,13 +22,13 @@ const CONNECTION_HEADERS: [HeaderName; 5] = [
 
 /// Validated notification, ready to be sent to any node.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Notification {
+pub struct Notification {
     /// The line on which it starts.
-    pub(crate) line: usize,
-    pub(crate) gateway: String,
-    pub(crate) path: PathAndQuery,
-    pub(crate) headers: HeaderMap,
-    pub(crate) body: Bytes,
+    pub line: usize,
+    pub gateway: String,
+    pub path: PathAndQuery,
+    pub headers: HeaderMap,
+    pub body: Bytes,
 }
 
 /// Reads one value after another. Brackets and commas between them are skipped, so lines, arrays
@@ -36,7 +36,7 @@ pub(crate) struct Notification {
 ///
 /// # Errors
 /// The line on which an invalid notification starts, and what is wrong with it.
-pub(crate) fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'static str)> {
+pub fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'static str)> {
     let mut notifications = Vec::new();
     let mut line = 1;
     loop {
@@ -66,7 +66,7 @@ fn notification(line: usize, saved: Value) -> Result<Notification, &'static str>
         .get("gateway")
         .and_then(Value::as_str)
         .ok_or("it is not an object with the keys gateway and body")?;
-    let gateway = input::trim(gateway).to_ascii_lowercase();
+    let gateway = crate::trim(gateway).to_ascii_lowercase();
     let is_name = gateway.len() <= GATEWAY_CHARS_MAX
         && gateway.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
     let path = format!("/v1/webhooks/{gateway}")
@@ -97,7 +97,7 @@ fn snap_path(
     if gateway != Source::Midtrans.name() || !headers.contains_key(SnapService::SIGNATURE_HEADER) {
         return Ok(None);
     }
-    let given = saved.get("path").and_then(Value::as_str).map(input::trim);
+    let given = saved.get("path").and_then(Value::as_str).map(crate::trim);
     let known = SnapService::PATHS.into_iter().find(|(path, _)| Some(*path) == given);
     let (path, _) = known.ok_or(
         "it has X-SIGNATURE, so its path must be that of SNAP, such as /v1.0/debit/notify",
@@ -133,9 +133,9 @@ fn headers(saved: &Value) -> Result<HeaderMap, &'static str> {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use stampede_testkit::fuzz;
 
     use super::*;
-    use crate::fuzz;
 
     const TOKEN: &str = "hush-hush";
 

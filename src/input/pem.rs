@@ -12,7 +12,7 @@ const CERTIFICATE: &str = "CERTIFICATE";
 
 /// Puts each boundary on a line of its own, and removes indentation, byte order marks and JSON's
 /// escapes of line breaks. A line that is commented out with `#` stays so.
-pub(crate) fn tidy(text: &str) -> String {
+pub fn tidy(text: &str) -> String {
     let text = text.replace("\\r\\n", "\n").replace("\\n", "\n");
     let mut lines = Vec::new();
     for mut rest in text.split(['\n', '\r']).map(trim) {
@@ -36,7 +36,7 @@ pub(crate) fn tidy(text: &str) -> String {
 }
 
 /// Returns the label of each block of tidy text.
-pub(crate) fn labels(tidy: &str) -> impl Iterator<Item = &str> {
+pub fn labels(tidy: &str) -> impl Iterator<Item = &str> {
     tidy.lines().filter_map(|line| line.strip_prefix(BEGIN)?.strip_suffix(DASHES))
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn labels(tidy: &str) -> impl Iterator<Item = &str> {
 ///
 /// # Errors
 /// A parser would skip one of them. The text continues a sentence about the file.
-pub(crate) fn of_certificates(text: &str) -> Result<String, String> {
+pub fn of_certificates(text: &str) -> Result<String, String> {
     let text = tidy(text);
     let conversion = |label| match label {
         "TRUSTED CERTIFICATE" | "X509 CERTIFICATE" => Some((label, "x509")),

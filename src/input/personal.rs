@@ -17,13 +17,13 @@ fn digits(text: &str) -> usize {
 }
 
 /// Whether `text` has no letter, and as many digits as a personal number.
-pub(crate) fn has_personal_length(text: &str) -> bool {
+pub fn has_personal_length(text: &str) -> bool {
     !text.bytes().any(|byte| byte.is_ascii_alphabetic()) && PERSONAL_DIGITS.contains(&digits(text))
 }
 
 /// Whether `text` is also written like such a number. Invoice numbers have that length too, but
 /// they have slashes, or begin with a year or a month.
-pub(crate) fn has_personal_form(text: &str) -> bool {
+pub fn has_personal_form(text: &str) -> bool {
     if !has_personal_length(text) || text.contains(['/', ':']) {
         return false;
     }
@@ -47,7 +47,7 @@ pub(crate) fn has_personal_form(text: &str) -> bool {
 /// Whether `id` ends in such a number: after the portal's `own` prefix, or after any dot. Only the
 /// form counts, because a portal's customer ids may have any length. A word and a hyphen before it
 /// are allowed: the releases advised that for ids that only look personal.
-pub(crate) fn follows_prefix(id: &str, own: Option<&str>) -> bool {
+pub fn follows_prefix(id: &str, own: Option<&str>) -> bool {
     let after_dots = id.match_indices('.').map(|(at, _)| &id[at + 1..]);
     // The last groups of a random UUID may be digits that have such a form.
     let ends_in_uuid = || {

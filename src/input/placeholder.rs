@@ -26,6 +26,6 @@ static DIGESTS: LazyLock<[ring::digest::Digest; CONTENTS.len()]> =
     LazyLock::new(|| CONTENTS.map(|content| digest(&SHA256, content.as_bytes())));
 
 /// Whether `sha256` is all zeros, or the digest of one of [`CONTENTS`].
-pub(crate) fn is_placeholder(sha256: &[u8; 32]) -> bool {
+pub fn is_placeholder(sha256: &[u8; 32]) -> bool {
     *sha256 == [0; 32] || DIGESTS.iter().any(|placeholder| placeholder.as_ref() == sha256)
 }

@@ -3,20 +3,18 @@
 //! Without a header, a line is a receipt and optionally its account. With one, the columns may be
 //! in any order, among others. Only a node can tell whether a receipt is genuine.
 
-use crate::input;
-
 const RECEIPT: [&str; 2] = ["recoveryreceipt", "receipt"];
 const ACCOUNT: [&str; 2] = ["accountid", "account"];
 /// How database clients export a missing value.
 const MISSING: [&str; 4] = ["", "NULL", "null", "\\N"];
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct SavedReceipt {
+pub struct SavedReceipt {
     /// Counted from 1.
-    pub(crate) line: usize,
-    pub(crate) receipt: String,
+    pub line: usize,
+    pub receipt: String,
     /// Empty if the line names none.
-    pub(crate) account: String,
+    pub account: String,
 }
 
 /// Splits a line at the commas, semicolons and tabs that are not in quotes.
@@ -26,7 +24,7 @@ fn cells(line: &str) -> Vec<&str> {
         is_quoted ^= c == '"';
         !is_quoted && ",;\t".contains(c)
     };
-    line.split(is_separator).map(input::unquote).collect()
+    line.split(is_separator).map(crate::unquote).collect()
 }
 
 fn column(header: &[&str], names: [&str; 2]) -> Option<usize> {
@@ -34,7 +32,7 @@ fn column(header: &[&str], names: [&str; 2]) -> Option<usize> {
     names.iter().find_map(|name| header.iter().position(|cell| is_named(cell, name)))
 }
 
-pub(crate) fn parse(text: &str) -> Result<Vec<SavedReceipt>, String> {
+pub fn parse(text: &str) -> Result<Vec<SavedReceipt>, String> {
     let text = text.replace("\r\n", "\n");
     let mut saved = Vec::new();
     let mut width = 2;

@@ -4,10 +4,10 @@
 
 use std::sync::Arc;
 
+use stampede_storage::{DiskStats, StorageError};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::limits;
-use crate::storage::{DiskStats, StorageError};
 
 #[derive(Debug)]
 pub struct DiskFloor {
@@ -23,7 +23,7 @@ impl DiskFloor {
 
     /// Returns whether the disk is low with `free_bytes` free. Once low, it stays low until free
     /// space exceeds the floor by a margin.
-    pub(crate) fn update(&mut self, free_bytes: u64) -> bool {
+    pub fn update(&mut self, free_bytes: u64) -> bool {
         let margin =
             if self.is_low { self.floor_bytes / limits::DISK_FLOOR_HYSTERESIS_DIVISOR } else { 0 };
         // Free space equal to the floor is enough.

@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use stampede_gateways::endpoint::Endpoint;
+use stampede_gateways::limits::GATEWAY_SECRETS_MAX;
+use stampede_gateways::{Secret, Secrets, SnapKey, StatusClient};
+use stampede_input as input;
+
 use super::config::{GatewayApi, Gateways};
-use crate::input;
-use crate::limits::GATEWAY_SECRETS_MAX;
-use crate::transport::gateways::endpoint::Endpoint;
-use crate::transport::gateways::{Secret, Secrets, SnapKey, StatusClient};
 
 /// # Errors
 /// The error names the key and the file, but never shows the file's contents.

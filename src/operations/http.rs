@@ -11,15 +11,15 @@ use axum::extract::{Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use stampede_transport::Listener;
 
 use super::health::Check;
 use super::metrics::{Metrics, Observed};
-use crate::transport::Listener;
 
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// A process that has metrics and probes: a node or a sealer.
-pub(crate) trait Monitored: Send + Sync + 'static {
+pub trait Monitored: Send + Sync + 'static {
     /// Returns the metrics page. It may block.
     fn page(self: Arc<Self>) -> Result<String, String>;
     /// Returns the checks of `/readyz`. `/startupz` has only the one named `started`.
@@ -49,7 +49,7 @@ pub async fn serve<O: Observed>(
 }
 
 /// Like [`serve`], for any process.
-pub(crate) async fn serve_monitored<M: Monitored>(
+pub async fn serve_monitored<M: Monitored>(
     listener: Listener,
     process: Arc<M>,
     stop: impl Future<Output = ()> + Send + 'static,

@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use stampede_domain::KeyCheck;
+use stampede_domain::serial_code::SerialKey;
+use stampede_domain::serial_keys::KeyRing;
+use stampede_input as input;
+
 use super::config::Serials;
-use crate::domain::KeyCheck;
-use crate::domain::serial_code::SerialKey;
-use crate::domain::serial_keys::KeyRing;
-use crate::input;
 use crate::limits::SERIAL_KEYS_MAX;
 
 /// Bytes of the key; two hexadecimal digits each in the file.
@@ -61,7 +62,7 @@ pub(super) fn list(checks: &[KeyCheck]) -> String {
 }
 
 /// Like [`read`]. `name` is the setting or flag that gave the path.
-pub(crate) fn read_named(name: &str, path: &Path) -> Result<KeyFile, String> {
+pub fn read_named(name: &str, path: &Path) -> Result<KeyFile, String> {
     let shown = path.display();
     let text =
         input::read_file(path).map_err(|error| format!("{name}: cannot read {shown}: {error}"))?;

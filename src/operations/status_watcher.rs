@@ -5,12 +5,12 @@
 //! followers and each follower on the leader, because no other pair of nodes exchanges requests.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-
-use crate::consensus::NodeStatus;
+use stampede_consensus::NodeStatus;
 
 /// State observed since the process started.
 #[derive(Debug)]
@@ -202,9 +202,10 @@ impl Reachability {
 
 #[cfg(test)]
 mod tests {
+    use stampede_consensus::{MemberStatus, Role};
+
     use super::*;
-    use crate::consensus::{MemberStatus, Role};
-    use crate::operations::health::tests::{healthy, member};
+    use crate::health::tests::{healthy, member};
 
     #[test]
     fn counts_new_leader_but_not_lost_leader() {

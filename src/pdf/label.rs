@@ -39,13 +39,13 @@ const UNIX_SECONDS_MAX: u64 = 253_402_300_799;
 
 /// A stamp as its label shows it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Label<'a> {
+pub struct Label<'a> {
     /// The code in its clean spelling.
-    pub(crate) code: &'a str,
-    pub(crate) face_value_idr: u64,
+    pub code: &'a str,
+    pub face_value_idr: u64,
     /// The public URL, to which the QR code adds `/verify/CODE`.
-    pub(crate) url: &'a str,
-    pub(crate) stamped_at_ms: u64,
+    pub url: &'a str,
+    pub stamped_at_ms: u64,
 }
 
 impl Label<'_> {

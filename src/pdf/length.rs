@@ -21,7 +21,7 @@ const UNITS: [Unit; 5] = [
 /// A distance such as `72`, `25mm`, `2,5 cm`, `1in` or `40%`. A bare number is in points.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub(crate) struct Length {
+pub struct Length {
     amount: f64,
     unit: Unit,
 }

@@ -2,10 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::label;
 use super::length::{Length, POINTS_PER_MM};
 use super::page::Rect;
-use super::{Rejection, RejectionKind};
+use super::{Rejection, RejectionKind, label};
 use crate::limits::{
     LABEL_MARGIN_MM, LABEL_POSITIONS_MAX, LABEL_WIDTH_MM, LABEL_WIDTH_MM_MAX, LABEL_WIDTH_MM_MIN,
 };
@@ -18,14 +17,14 @@ const TOLERANCE: f64 = 0.051 * POINTS_PER_MM;
 
 /// The caller's choices. The default is the bottom right corner of the last page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Placement {
+pub struct Placement {
     /// Counted from 1.
-    pub(crate) page: Option<u32>,
+    pub page: Option<u32>,
     /// From the left edge of the page to that of the label.
-    pub(crate) x: Option<Length>,
+    pub x: Option<Length>,
     /// From the top edge of the page to that of the label.
-    pub(crate) y: Option<Length>,
-    pub(crate) width: Option<Length>,
+    pub y: Option<Length>,
+    pub width: Option<Length>,
 }
 
 impl Placement {

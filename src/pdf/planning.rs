@@ -14,11 +14,11 @@ use crate::limits::{COPIED_BYTES_MAX, STAMPS_PER_FILE_MAX};
 
 /// The caller's choices for one document.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Request {
-    pub(crate) placement: Placement,
+pub struct Request {
+    pub placement: Placement,
     /// Allows a file that has a stamp already, as a contract needs. Without it, a buyer who uploads
     /// the result again would pay for a second stamp.
-    pub(crate) additional: bool,
+    pub additional: bool,
 }
 
 /// Checks that `original` can be stamped as requested, and plans the update.
@@ -26,7 +26,7 @@ pub(crate) struct Request {
 /// # Errors
 /// Every refusal of a document. A hostile file can still exhaust memory, the stack or time inside
 /// lopdf, so a server calls this in a process that has limits.
-pub(crate) fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection> {
+pub fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection> {
     let file = File::load(original)?;
     check_earlier_stamps(original, &file, request.additional)?;
     let (catalog_id, catalog) = file.catalog()?;

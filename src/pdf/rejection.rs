@@ -9,7 +9,7 @@ pub(super) const PRINT_AGAIN: &str = "open it, print it to a new PDF, and stamp 
 
 /// The cause of a refusal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum RejectionKind {
+pub enum RejectionKind {
     NotAPdf,
     Damaged,
     Encrypted,
@@ -26,7 +26,7 @@ pub(crate) enum RejectionKind {
 }
 
 impl RejectionKind {
-    pub(crate) const ALL: [Self; 11] = [
+    pub const ALL: [Self; 11] = [
         Self::NotAPdf,
         Self::Damaged,
         Self::Encrypted,
@@ -41,7 +41,7 @@ impl RejectionKind {
     ];
 
     /// The error reason in the API.
-    pub(crate) const fn reason(self) -> &'static str {
+    pub const fn reason(self) -> &'static str {
         match self {
             Self::NotAPdf => "NOT_A_PDF",
             Self::Damaged => "PDF_DAMAGED",
@@ -65,9 +65,9 @@ impl RejectionKind {
 /// A refusal, whose message gives the cause and the next step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
-pub(crate) struct Rejection {
-    pub(crate) kind: RejectionKind,
-    pub(crate) message: String,
+pub struct Rejection {
+    pub kind: RejectionKind,
+    pub message: String,
 }
 
 impl Rejection {
@@ -75,7 +75,7 @@ impl Rejection {
         RejectionKind::Damaged.because(format!("the PDF is damaged ({cause}): {PRINT_AGAIN}"))
     }
 
-    pub(crate) fn too_complex(cause: impl Display) -> Self {
+    pub fn too_complex(cause: impl Display) -> Self {
         RejectionKind::TooComplex
             .because(format!("the PDF is too complex ({cause}): {PRINT_AGAIN}"))
     }

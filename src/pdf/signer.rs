@@ -44,7 +44,7 @@ const DOCUMENT_SIGNING: [&str; 3] =
 const ECDSA_SIGNATURE_BYTES_MAX: usize = 72;
 
 /// A key with a certificate chain that has passed every check, so that signing cannot fail.
-pub(crate) struct Signer {
+pub struct Signer {
     key: Key,
     /// From the key's own certificate towards the root.
     chain: Vec<Certificate>,
@@ -58,7 +58,7 @@ impl Signer {
     ///
     /// # Errors
     /// The cause and the remedy, if readers would reject the signatures or they would be too large.
-    pub(crate) fn from_pem(chain: &[u8], key: &[u8]) -> Result<Self, String> {
+    pub fn from_pem(chain: &[u8], key: &[u8]) -> Result<Self, String> {
         let key = Key::from_pem(key)?;
         let encoded: Vec<_> = CertificateDer::pem_slice_iter(tidy_pem(chain).as_bytes())
             .collect::<Result<_, _>>()
@@ -110,11 +110,11 @@ impl Signer {
     }
 
     /// The time in which every certificate of the chain is valid.
-    pub(crate) fn valid_ms(&self) -> Range<u64> {
+    pub fn valid_ms(&self) -> Range<u64> {
         self.valid_ms.clone()
     }
 
-    pub(crate) fn subject(&self) -> &str {
+    pub fn subject(&self) -> &str {
         &self.subject
     }
 

@@ -17,14 +17,14 @@ pub(super) const CODE_CHARS: usize = 22;
 
 /// A stamp that a file claims to have. Only the ledger tells whether it is genuine.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct FoundStamp {
-    pub(crate) code: String,
+pub struct FoundStamp {
+    pub code: String,
     /// The length of the file that was sealed. `None` if the stamp is not where it was written.
-    pub(crate) end: Option<usize>,
+    pub end: Option<usize>,
 }
 
 /// The stamps of a file in order, up to one more than a file may have.
-pub(crate) fn find_stamps(file: &[u8]) -> Vec<FoundStamp> {
+pub fn find_stamps(file: &[u8]) -> Vec<FoundStamp> {
     search(file)
         .map(|(code, range)| FoundStamp {
             code: code.to_owned(),
@@ -34,7 +34,7 @@ pub(crate) fn find_stamps(file: &[u8]) -> Vec<FoundStamp> {
 }
 
 /// Whether the file has a specimen label.
-pub(crate) fn is_preview(file: &[u8]) -> bool {
+pub fn is_preview(file: &[u8]) -> bool {
     occurrences(file, PREVIEW_KEY.as_bytes(), b'_').next().is_some()
 }
 

@@ -17,16 +17,16 @@ const RANGE_CHARS: usize = 32;
 
 /// The digest of an original file, in a state that can take the update too.
 #[derive(Clone)]
-pub(crate) struct Original(Context);
+pub struct Original(Context);
 
 impl Original {
-    pub(crate) fn new(bytes: &[u8]) -> Self {
+    pub fn new(bytes: &[u8]) -> Self {
         let mut context = Context::new(&SHA256);
         context.update(bytes);
         Self(context)
     }
 
-    pub(crate) fn sha256(&self) -> [u8; 32] {
+    pub fn sha256(&self) -> [u8; 32] {
         self.sha256_with(&[])
     }
 
@@ -39,10 +39,10 @@ impl Original {
 
 /// The bytes to append to the original.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Update {
-    pub(crate) bytes: Vec<u8>,
+pub struct Update {
+    pub bytes: Vec<u8>,
     /// The digest of the original and the update together.
-    pub(crate) sealed_sha256: [u8; 32],
+    pub sealed_sha256: [u8; 32],
 }
 
 /// PDF syntax, which may hold any byte.
@@ -66,7 +66,7 @@ impl From<Text> for String {
 
 /// Everything about an update that depends on the document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Plan {
+pub struct Plan {
     pub(super) original_bytes: usize,
     /// New versions of existing objects, in the order of their numbers.
     pub(super) objects: Vec<(ObjectId, Text)>,
@@ -82,7 +82,7 @@ pub(crate) struct Plan {
 
 impl Plan {
     /// An upper bound of the sealed file's size, whatever the stamp and the public URL.
-    pub(crate) fn sealed_bytes_max(&self, signer: &Signer) -> u64 {
+    pub fn sealed_bytes_max(&self, signer: &Signer) -> u64 {
         let longest = Label {
             code: &"0".repeat(CODE_CHARS),
             face_value_idr: u64::MAX,
@@ -94,12 +94,12 @@ impl Plan {
     }
 
     /// The update that shows a specimen in the label's place. Its field is read-only and unsigned.
-    pub(crate) fn preview(&self) -> Vec<u8> {
+    pub fn preview(&self) -> Vec<u8> {
         self.write_field(&label::specimen(), &format!("/Ff 1{PREVIEW_KEY} true")).finish()
     }
 
     /// The update that stamps the file for which this plan was made.
-    pub(crate) fn seal(&self, original: &Original, label: &Label<'_>, signer: &Signer) -> Update {
+    pub fn seal(&self, original: &Original, label: &Label<'_>, signer: &Signer) -> Update {
         let (mut bytes, gap) = self.write_unsigned(&label.drawing(), label, signer);
         let signature = hex::encode(
             signer.sign(&original.sha256_with(&[&bytes[..gap.start], &bytes[gap.end..]])),

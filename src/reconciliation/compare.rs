@@ -5,18 +5,19 @@
 
 use std::ops::Range;
 
+use stampede_domain::{FeatureLevel, OrderId};
+use stampede_input::gateway::{Source, parse_own_order};
+
 use super::movement::{Movement, Way};
 use super::problem::Problem;
 use super::recorded::{Kind, Recorded};
 use super::returns::{self, Returns};
 use super::rows::Rows;
 use super::statement::{Entry, key_of};
-use crate::domain::{FeatureLevel, OrderId};
-use crate::input::gateway::{Source, parse_own_order};
 use crate::limits::STATEMENT_TIME_TOLERANCE_MS;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub enum Verdict {
     Matches,
     MissingInLedger,
     MissingAtGateway,
@@ -24,10 +25,10 @@ pub(crate) enum Verdict {
 }
 
 impl Verdict {
-    pub(crate) const ALL: [Self; 4] =
+    pub const ALL: [Self; 4] =
         [Self::Matches, Self::MissingInLedger, Self::MissingAtGateway, Self::Differs];
 
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Matches => "matches",
             Self::MissingInLedger => "missing_in_ledger",

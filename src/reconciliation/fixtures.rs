@@ -1,6 +1,6 @@
 //! Payments of the ledger for the tests of statements and payout files.
 
-use crate::proto::v1::{
+use stampede_proto::v1::{
     FailedTransfer, Payment, PaymentName, Refund, RefundAttempt, Reversal, ReversalKind, Settlement,
 };
 
@@ -23,16 +23,39 @@ pub(super) fn paid(name: &str) -> Payment {
     }
 }
 
-impl Payment {
-    pub(super) fn at(self, recorded_at_ms: i64) -> Self {
+/// Adds what happened to a payment.
+pub(super) trait PaymentBuilder {
+    fn at(self, recorded_at_ms: i64) -> Self;
+    fn alias(self, id: &str) -> Self;
+    fn reversed(
+        self,
+        kind: ReversalKind,
+        reference: &str,
+        amount_idr: i64,
+        reversed_at_ms: i64,
+    ) -> Self;
+    fn refunded(self, reference: &str, amount_idr: i64) -> Self;
+    fn charged_back(self, reference: &str) -> Self;
+    /// Undoes the last reversal.
+    fn undone(self) -> Self;
+    fn bounced(self, reference: &str, amount_idr: i64) -> Self;
+    fn disputed(self, reference: &str) -> Self;
+    fn due(self, amount_idr: i64) -> Self;
+    fn settled(self, reference: &str, amount_idr: i64) -> Self;
+    fn attempt(self, link: u32, state: &str, reference: &str) -> Self;
+    fn paid_by_link(self, link: u32, reference: &str) -> Self;
+}
+
+impl PaymentBuilder for Payment {
+    fn at(self, recorded_at_ms: i64) -> Self {
         Self { recorded_at_ms, ..self }
     }
 
-    pub(super) fn alias(self, id: &str) -> Self {
+    fn alias(self, id: &str) -> Self {
         Self { aliases: vec![id.into()], ..self }
     }
 
-    pub(super) fn reversed(
+    fn reversed(
         mut self,
         kind: ReversalKind,
         reference: &str,
@@ -50,16 +73,15 @@ impl Payment {
         self
     }
 
-    pub(super) fn refunded(self, reference: &str, amount_idr: i64) -> Self {
+    fn refunded(self, reference: &str, amount_idr: i64) -> Self {
         self.reversed(ReversalKind::Refund, reference, amount_idr, PAID_AT_MS)
     }
 
-    pub(super) fn charged_back(self, reference: &str) -> Self {
+    fn charged_back(self, reference: &str) -> Self {
         self.reversed(ReversalKind::Chargeback, reference, 20_000, PAID_AT_MS)
     }
 
-    /// Undoes the last reversal.
-    pub(super) fn undone(mut self) -> Self {
+    fn undone(mut self) -> Self {
         let reversal = self.reversals.pop().unwrap();
         let reference = reversal.reference.clone();
         let amount_idr = reversal.amount_idr;
@@ -72,7 +94,7 @@ impl Payment {
         self
     }
 
-    pub(super) fn bounced(mut self, reference: &str, amount_idr: i64) -> Self {
+    fn bounced(mut self, reference: &str, amount_idr: i64) -> Self {
         self.failed_transfers.push(FailedTransfer {
             reference: reference.into(),
             amount_idr,
@@ -81,20 +103,20 @@ impl Payment {
         self
     }
 
-    pub(super) fn disputed(self, reference: &str) -> Self {
+    fn disputed(self, reference: &str) -> Self {
         Self { open_disputes: vec![reference.into()], ..self }
     }
 
-    pub(super) fn due(self, amount_idr: i64) -> Self {
+    fn due(self, amount_idr: i64) -> Self {
         Self { refund: Some(Refund { amount_idr, ..Refund::default() }), ..self }
     }
 
-    pub(super) fn settled(self, reference: &str, amount_idr: i64) -> Self {
+    fn settled(self, reference: &str, amount_idr: i64) -> Self {
         let settled = Some(Settlement { reference: reference.into(), ..Settlement::default() });
         Self { refund: Some(Refund { amount_idr, settled, ..Refund::default() }), ..self }
     }
 
-    pub(super) fn attempt(mut self, link: u32, state: &str, reference: &str) -> Self {
+    fn attempt(mut self, link: u32, state: &str, reference: &str) -> Self {
         let state = state.into();
         let reference = reference.into();
         let key = "stp-key-1".into();
@@ -110,7 +132,7 @@ impl Payment {
         self
     }
 
-    pub(super) fn paid_by_link(self, link: u32, reference: &str) -> Self {
+    fn paid_by_link(self, link: u32, reference: &str) -> Self {
         Self {
             paid_links: vec![reference.into()],
             ..self.settled(reference, 20_000).attempt(link, "paid", reference)

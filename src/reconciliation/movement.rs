@@ -4,11 +4,10 @@
 //! The type decides first, so the status of a top-up or a withdrawal is never read.
 
 use serde::{Deserialize, Serialize};
-
-use crate::domain::payment::method::PaymentMethod;
-use crate::input::gateway::{Source, midtrans_method, xendit_method};
-use crate::input::table::{Column, Table};
-use crate::input::typed::Sign;
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_input::gateway::{Source, midtrans_method, xendit_method};
+use stampede_input::table::{Column, Table};
+use stampede_input::typed::Sign;
 
 pub(super) const AMOUNT: Column = Column::new("amount", &["amount", "grossamount"]);
 pub(super) const STATUS: Column = Column::new("status", &["transactionstatus", "status"]);

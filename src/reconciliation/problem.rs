@@ -2,7 +2,7 @@
 
 /// The texts are values in the output of `reconcile`, and scripts match on them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Problem {
+pub enum Problem {
     #[error("the amounts differ")]
     AmountsDiffer,
     #[error("the gateway has returned money of this order")]

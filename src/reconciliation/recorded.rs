@@ -1,13 +1,13 @@
 //! A payment of the ledger, reduced to what statements and payout files can confirm.
 
 use serde::{Deserialize, Serialize};
+use stampede_input::gateway::Source;
+use stampede_proto::v1::{Payment, ReversalKind, Settlement};
 
 use super::statement::key_of;
-use crate::input::gateway::Source;
-use crate::proto::v1::{Payment, ReversalKind, Settlement};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Recorded {
+pub(crate) struct Recorded {
     pub(super) gateway: String,
     pub(super) payment_id: String,
     pub(super) amount_idr: i64,

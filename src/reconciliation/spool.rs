@@ -14,7 +14,7 @@ use super::statement::Entry;
 use crate::limits::{RECONCILE_PARTITIONS, RECONCILE_SORT_BYTES};
 
 #[derive(Serialize, Deserialize)]
-pub(super) enum Item {
+pub(crate) enum Item {
     Statement(Entry),
     Ledger(Recorded),
 }

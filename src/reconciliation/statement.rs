@@ -8,16 +8,16 @@ use std::ops::Range;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use stampede_domain::refund::key::link_of_key;
+use stampede_domain::{OrderId, PaymentId};
+use stampede_input::gateway::{Source, parse_extended_order, parse_own_order};
+use stampede_input::table::{self, Column, Layout, Location, Mapping, Notify, Table};
+use stampede_input::typed::dates::{self, DateOrder};
+use stampede_input::typed::time::Zone;
 
 use super::movement::{
     self, AMOUNT, CHANNEL, DIRECTION, LINE_TYPE, METHOD, Movement, STATUS, TYPE, Way,
 };
-use crate::domain::payment::key::link_of_key;
-use crate::domain::{OrderId, PaymentId};
-use crate::input::gateway::{Source, parse_extended_order, parse_own_order};
-use crate::input::table::{self, Column, Layout, Location, Mapping, Notify, Table};
-use crate::input::typed::dates::{self, DateOrder};
-use crate::input::typed::time::Zone;
 
 const ORDER_ID: Column = Column::new("order-id", &["orderid"]);
 const REFERENCE: Column = Column::new("reference", &["reference", "referenceid", "externalid"]);
@@ -70,7 +70,7 @@ const XENDIT: Layout = Layout {
 
 /// A row in which money may have moved. It holds no personal data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Entry {
+pub(crate) struct Entry {
     pub(super) location: Location,
     pub(super) movement: Movement,
     pub(super) way: Way,
@@ -122,7 +122,7 @@ fn order_of(id: &str) -> Option<OrderId> {
     parse_own_order(id).or_else(|| parse_extended_order(id))
 }
 
-pub(crate) struct Statement {
+pub struct Statement {
     pub(super) table: Table,
     pub(super) source: Source,
     zone: Zone,
@@ -132,7 +132,7 @@ pub(crate) struct Statement {
 }
 
 impl Statement {
-    pub(crate) fn open(
+    pub fn open(
         file: &Path,
         source: Source,
         (zone, date_order): (Zone, Option<DateOrder>),

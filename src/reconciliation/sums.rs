@@ -1,21 +1,21 @@
 //! Sums of recorded payments in rupiah: what was received, and what became of it.
 
-use crate::proto::v1::Payment;
+use stampede_proto::v1::Payment;
 
 #[derive(Default)]
-pub(crate) struct Sums {
-    pub(crate) payments: u64,
-    pub(crate) received: i64,
-    pub(crate) refund_due: i64,
-    pub(crate) refunded: i64,
-    pub(crate) reversed: i64,
+pub struct Sums {
+    pub payments: u64,
+    pub received: i64,
+    pub refund_due: i64,
+    pub refunded: i64,
+    pub reversed: i64,
     /// What buyers paid on top of the price, whether or not it went back.
-    pub(crate) fees: i64,
-    pub(crate) lost: i64,
+    pub fees: i64,
+    pub lost: i64,
 }
 
 impl Sums {
-    pub(crate) fn add(&mut self, payment: &Payment) {
+    pub fn add(&mut self, payment: &Payment) {
         self.payments += 1;
         self.received += payment.amount_idr;
         if let Some(refund) = &payment.refund {
@@ -28,12 +28,12 @@ impl Sums {
         self.lost += payment.lost_idr;
     }
 
-    pub(crate) const fn kept(&self) -> i64 {
+    pub const fn kept(&self) -> i64 {
         self.received - self.refund_due - self.refunded - self.reversed
     }
 }
 
 /// The sum of a payment's reversals, without the part that paid its refund.
-pub(crate) fn withdrawn_idr(payment: &Payment) -> i64 {
+pub fn withdrawn_idr(payment: &Payment) -> i64 {
     payment.reversals.iter().map(|reversal| reversal.amount_idr - reversal.refund_part_idr).sum()
 }

@@ -3,12 +3,13 @@
 
 use std::collections::HashMap;
 
+use stampede_domain::refund::key::{link_of_key, refund_key};
+use stampede_domain::{Gateway, PaymentId, PaymentName};
+use stampede_input::gateway::Source;
+
 use super::movement::Way;
 use super::recorded::Recorded;
 use super::statement::{Entry, Line, key_of};
-use crate::domain::payment::key::{link_of_key, refund_key};
-use crate::domain::{Gateway, PaymentId, PaymentName};
-use crate::input::gateway::Source;
 use crate::limits::STATEMENT_TRANSFERS_MAX;
 
 #[derive(Default)]

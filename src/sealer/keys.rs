@@ -5,16 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwap;
+use stampede_base::clock;
+use stampede_base::counters::Counter;
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::node::reload::{self, Attempt, Files};
+use stampede_operations::tls_dir::{self, read_pem};
+use stampede_pdf::Signer;
+use stampede_transport::security::{HttpsCertificate, KeyPair};
 
 use super::nodes::Connections;
 use super::settings::{PairFiles, Settings};
-use crate::clock;
-use crate::counters::Counter;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::node::reload::{self, Attempt, Files};
-use crate::operations::tls_dir::{self, read_pem};
-use crate::pdf::Signer;
-use crate::transport::security::{HttpsCertificate, KeyPair};
 
 pub(super) struct Keys {
     pub(super) signer: Arc<ArcSwap<Signer>>,

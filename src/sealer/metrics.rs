@@ -10,16 +10,16 @@ use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, text};
 use prometheus_client::registry::Registry;
+use stampede_base::counters::Latencies;
+use stampede_operations::http::Monitored as _;
+use stampede_operations::metrics::page::{Page, as_f64};
+use stampede_operations::metrics::process;
+use stampede_transport::errors::{Effect, Reason};
+use stampede_transport::security::Validity;
 
 use super::keys::Keys;
 use super::problems;
 use super::state::Sealer;
-use crate::counters::Latencies;
-use crate::operations::http::Monitored as _;
-use crate::operations::metrics::page::{Page, as_f64};
-use crate::operations::metrics::process;
-use crate::transport::errors::{Effect, Reason};
-use crate::transport::security::Validity;
 
 const OK: &str = "OK";
 const STAMP: &str = "stamp";

@@ -10,6 +10,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use arc_swap::ArcSwap;
 use hyper::HeaderMap;
 use hyper_util::client::legacy::connect::HttpConnector;
+use stampede_domain::Refusal;
+use stampede_operations::tls_dir::{self, client};
+use stampede_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_proto::v1::{CheckSealingRequest, CheckSealingResponse};
+use stampede_transport::errors::{Effect, Reason};
+use stampede_transport::peers::{Fault, is_connect_error};
+use stampede_transport::security::{Connector, Dialer, Validity, bearer_key};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
@@ -17,14 +24,7 @@ use tonic::{Request, Response, Status};
 use tonic_types::StatusExt as _;
 
 use super::settings::Settings;
-use crate::domain::Refusal;
 use crate::limits;
-use crate::operations::tls_dir::{self, client};
-use crate::proto::v1::document_service_client::DocumentServiceClient;
-use crate::proto::v1::{CheckSealingRequest, CheckSealingResponse};
-use crate::transport::errors::{Effect, Reason};
-use crate::transport::peers::{Fault, is_connect_error};
-use crate::transport::security::{Connector, Dialer, Validity, bearer_key};
 
 type Authorization = Option<MetadataValue<Ascii>>;
 
@@ -73,8 +73,8 @@ fn connect(address: &str, dialer: &Dialer) -> Result<Channel, String> {
     let endpoint = Endpoint::from_shared(format!("http://{address}"));
     Ok(endpoint
         .map_err(|_| format!("--server has {address:?}, which is not a valid host:port"))?
-        .http2_keep_alive_interval(limits::HTTP2_KEEP_ALIVE_INTERVAL)
-        .keep_alive_timeout(limits::HTTP2_KEEP_ALIVE_TIMEOUT)
+        .http2_keep_alive_interval(stampede_transport::limits::HTTP2_KEEP_ALIVE_INTERVAL)
+        .keep_alive_timeout(stampede_transport::limits::HTTP2_KEEP_ALIVE_TIMEOUT)
         .keep_alive_while_idle(true)
         .connect_with_connector_lazy(Connector::Tcp(tcp, dialer.clone())))
 }
@@ -209,7 +209,7 @@ impl Nodes {
             let connections = self.connections.load_full();
             let first = self.first.load(Ordering::Relaxed);
             let count = connections.links.len();
-            let mut delay = limits::RETRY_DELAY;
+            let mut delay = stampede_transport::limits::RETRY_DELAY;
             let mut is_reachable = false;
             for tried in 1..=count {
                 let at = (first + tried - 1) % count;
@@ -268,9 +268,9 @@ impl Nodes {
 #[cfg(test)]
 mod tests {
     use parking_lot::Mutex;
+    use stampede_transport::errors::Failure;
 
     use super::*;
-    use crate::transport::errors::Failure;
 
     /// Makes a call whose attempts end as scripted, and returns whether its failure is uncertain.
     async fn outcome_of(script: &[Option<Reason>]) -> Result<(), bool> {

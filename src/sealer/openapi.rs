@@ -1,9 +1,9 @@
 //! OpenAPI 3.1 document of the sealer's two routes.
 
 use serde_json::{Map, Value, json};
+use stampede_transport::rest::openapi::{error, id_header, problem_schema};
 
 use super::request::{ACCOUNT_ROUTE, ORDER_ROUTE, PDF};
-use crate::transport::rest::openapi::{error, id_header, problem_schema};
 
 const INTRODUCTION: &str =
     "Stamps a PDF: the response is the same file, with a label and a signature appended.

@@ -11,19 +11,20 @@ use std::process::Stdio;
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 use signal_hook::consts::{SIGABRT, SIGBUS, SIGILL, SIGSEGV};
+use stampede_base::counters::Counter;
+use stampede_pdf::limits::PLAN_BYTES_MAX;
+use stampede_pdf::{Plan, Rejection, Request};
+use stampede_transport::rest::problem::Problem;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader, BufWriter};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
 use super::{problems, worker};
-use crate::counters::Counter;
 use crate::limits::{
-    PLAN_BYTES_MAX, WORKER_HEAP_BYTES, WORKER_HEAP_FILES, WORKER_QUEUE_TIMEOUT,
-    WORKER_START_TIMEOUT, WORKER_TIME_LIMIT, WORKER_TIME_STEPS,
+    WORKER_HEAP_BYTES, WORKER_HEAP_FILES, WORKER_QUEUE_TIMEOUT, WORKER_START_TIMEOUT,
+    WORKER_TIME_LIMIT, WORKER_TIME_STEPS,
 };
-use crate::pdf::{Plan, Rejection, Request};
-use crate::transport::rest::problem::Problem;
 
 pub(super) struct Pool {
     /// One permit for each worker, whether it runs or is still to be replaced.

@@ -1,12 +1,12 @@
 //! Errors that only a sealer gives. All others are those of the nodes.
 
 use hyper::StatusCode;
+use stampede_operations::config::Size;
+use stampede_pdf::{Rejection, RejectionKind};
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::rest::problem::Problem;
 
 use crate::limits::SEALER_CHECK_INTERVAL;
-use crate::operations::config::Size;
-use crate::pdf::{Rejection, RejectionKind};
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::rest::problem::Problem;
 
 const FILE_TOO_LARGE: &str = "FILE_TOO_LARGE";
 const RESULT_TOO_LARGE: &str = "RESULT_TOO_LARGE";

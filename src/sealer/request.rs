@@ -3,18 +3,20 @@
 use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, ORIGIN};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, StatusCode};
+use stampede_domain::stamping::DocumentRef;
+use stampede_domain::{AccountId, OrderId};
+use stampede_input as input;
+use stampede_input::typed;
+use stampede_operations::config::Size;
+use stampede_pdf as pdf;
+use stampede_pdf::Length;
+use stampede_transport::drill_ledger;
+use stampede_transport::errors::Failure;
+use stampede_transport::rest::id_in;
+use stampede_transport::rest::problem::Problem;
+use stampede_transport::wire::validate;
 
-use crate::domain::stamping::DocumentRef;
-use crate::domain::{AccountId, OrderId};
-use crate::input::{self, typed};
 use crate::limits::SEALER_QUOTED_CHARS_MAX;
-use crate::operations::config::Size;
-use crate::pdf::{self, Length};
-use crate::transport::drill_ledger;
-use crate::transport::errors::Failure;
-use crate::transport::rest::id_in;
-use crate::transport::rest::problem::Problem;
-use crate::transport::wire::validate;
 
 pub(super) const PDF: &str = "application/pdf";
 pub(super) const ACCOUNT_ROUTE: &str = "/v1/accounts/{account_id}/documents";

@@ -3,33 +3,33 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use crate::limits::PUBLIC_URL_CHARS_MAX;
-use crate::operations::config::{Size, https_url};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::tls_dir::client::is_loopback;
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::config::{Size, https_url};
+use stampede_operations::tls_dir::client::is_loopback;
+use stampede_pdf::limits::PUBLIC_URL_CHARS_MAX;
 
 #[derive(Debug, Clone)]
-pub(crate) struct Settings {
-    pub(crate) signing: PairFiles,
-    pub(crate) https: Option<PairFiles>,
+pub struct Settings {
+    pub signing: PairFiles,
+    pub https: Option<PairFiles>,
     /// As [`public_url`] returns it.
-    pub(crate) public_url: String,
-    pub(crate) listen: SocketAddr,
-    pub(crate) metrics_listen: SocketAddr,
-    pub(crate) allows_plaintext: bool,
-    pub(crate) workers: usize,
-    pub(crate) file_size_max: Size,
+    pub public_url: String,
+    pub listen: SocketAddr,
+    pub metrics_listen: SocketAddr,
+    pub allows_plaintext: bool,
+    pub workers: usize,
+    pub file_size_max: Size,
     /// Client ports of the nodes, as `host:port`. There is at least one.
-    pub(crate) servers: Vec<String>,
-    pub(crate) tls_dir: Option<PathBuf>,
-    pub(crate) api_key_file: Option<PathBuf>,
+    pub servers: Vec<String>,
+    pub tls_dir: Option<PathBuf>,
+    pub api_key_file: Option<PathBuf>,
 }
 
 /// PEM files of a certificate chain and its key.
 #[derive(Debug, Clone)]
-pub(crate) struct PairFiles {
-    pub(crate) certificate: PathBuf,
-    pub(crate) key: PathBuf,
+pub struct PairFiles {
+    pub certificate: PathBuf,
+    pub key: PathBuf,
 }
 
 impl Settings {
@@ -71,7 +71,7 @@ impl Settings {
 ///
 /// # Errors
 /// Says what is expected.
-pub(crate) fn public_url(text: &str) -> Result<String, String> {
+pub fn public_url(text: &str) -> Result<String, String> {
     let url = match reqwest::Url::parse(text) {
         Ok(url) if url.scheme() == "http" && url.host_str().is_some_and(is_loopback) => {
             https_url(&url.as_str().replacen("http", "https", 1))?;

@@ -5,6 +5,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, UNIX_EPOCH};
 
 use parking_lot::Mutex;
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::health::Check;
+use stampede_operations::http::Monitored;
+use stampede_pdf::Signer;
 
 use super::keys::Keys;
 use super::metrics::{self, Requests};
@@ -12,12 +17,7 @@ use super::nodes::Nodes;
 use super::pool::Pool;
 use super::settings::Settings;
 use super::transfer::Budget;
-use crate::clock;
 use crate::limits::SEALER_CERTIFICATE_MARGIN;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::health::Check;
-use crate::operations::http::Monitored;
-use crate::pdf::Signer;
 
 pub(super) struct Sealer {
     pub(super) public_url: String,

@@ -13,6 +13,21 @@ use hyper::header::{HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use ring::digest::{Context, SHA256};
+use stampede_base::planted::DocumentBug;
+use stampede_domain::stamping::DocumentRef;
+use stampede_pdf::{
+    FoundStamp, Label, Original, Plan, Rejection, RejectionKind, Signer, find_stamps,
+};
+use stampede_proto::v1;
+use stampede_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::stamp_service_client::StampServiceClient;
+use stampede_transport::errors::{Effect, Failure, Reason};
+use stampede_transport::response;
+use stampede_transport::rest::envelope::{Envelope, check_host};
+use stampede_transport::rest::problem::Problem;
+use stampede_transport::rest::{JSON, RELEASED_OPENAPI_PATH as OPENAPI_PATH, discard};
+use stampede_transport::security::Remote;
 use tokio::task::{JoinError, spawn_blocking};
 use tonic::body::Body;
 
@@ -20,22 +35,7 @@ use super::nodes::{Failed, IfUnreachable, Party};
 use super::request::{self, ACCOUNT_ROUTE, ORDER_ROUTE, PDF, Query, Route, Source};
 use super::state::{Sealer, check_signer};
 use super::{openapi, problems, transfer};
-use crate::domain::stamping::DocumentRef;
 use crate::limits::SEALER_TRANSFER_TIMEOUT;
-use crate::pdf::{
-    FoundStamp, Label, Original, Plan, Rejection, RejectionKind, Signer, find_stamps,
-};
-use crate::planted::DocumentBug;
-use crate::proto::v1;
-use crate::proto::v1::document_service_client::DocumentServiceClient;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::stamp_service_client::StampServiceClient;
-use crate::transport::errors::{Effect, Failure, Reason};
-use crate::transport::response;
-use crate::transport::rest::envelope::{Envelope, check_host};
-use crate::transport::rest::problem::Problem;
-use crate::transport::rest::{JSON, RELEASED_OPENAPI_PATH as OPENAPI_PATH, discard};
-use crate::transport::security::Remote;
 
 pub(super) async fn respond(
     sealer: Arc<Sealer>,

@@ -12,6 +12,10 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
+use stampede_operations::config::Size;
+use stampede_pdf::{Rejection, RejectionKind};
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::rest::problem::Problem;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 use tonic::Status;
@@ -23,10 +27,6 @@ use crate::limits::{
     SEALER_BUDGET_BYTES, SEALER_BUDGET_FILES_MIN, SEALER_BUFFER_GROWTH, SEALER_CHUNK_BYTES,
     SEALER_REQUESTS_MAX, SEALER_TRANSFER_TIMEOUT,
 };
-use crate::operations::config::Size;
-use crate::pdf::{Rejection, RejectionKind};
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::rest::problem::Problem;
 
 pub(super) struct Budget {
     requests: Arc<Semaphore>,

@@ -12,12 +12,12 @@ use std::sync::{Arc, mpsc};
 
 use rlimit::Resource;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use stampede_pdf as pdf;
 
 use crate::limits::{WORKER_OVERHEAD_BYTES, WORKER_STACK_BYTES};
-use crate::pdf;
 
 /// The hidden subcommand that calls [`run`].
-pub(crate) const COMMAND: &str = "sealer-worker";
+pub const COMMAND: &str = "sealer-worker";
 
 /// Keeps documents and keys out of core dumps, and out of reach of the same user's processes.
 pub(super) fn forbid_core_dumps() -> io::Result<()> {
@@ -38,7 +38,7 @@ pub(super) fn heap_variable(heap_bytes: u64) -> (&'static str, String) {
 ///
 /// # Errors
 /// The limits could not be set, or a pipe is broken.
-pub(crate) fn run(heap_bytes: u64) -> io::Result<()> {
+pub fn run(heap_bytes: u64) -> io::Result<()> {
     // A panic's message might quote the document.
     std::panic::set_hook(Box::new(|_| std::process::abort()));
     // A terminal or a supervisor signals the whole group, but the sealer needs workers to drain.

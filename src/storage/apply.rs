@@ -1,14 +1,16 @@
 //! Application of committed entries to a ledger. The RocksDB store and the simulated store share
 //! this code, so they compute the same ledger time, state digest and audit records.
 
+use stampede_domain as domain;
+use stampede_domain::ledger::Edit;
+use stampede_domain::{
+    Change, FeatureLevel, LedgerView, OrderId, OrderState, Outcome, Overlay, Place, Reply,
+};
+
 use super::audit_record::AuditHash;
 use super::codec::{AuditBodyRef, encode_audit_parts};
 use super::digest::EncodedRecord;
 use super::{AppliedMembership, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, keys};
-use crate::domain::ledger::Edit;
-use crate::domain::{
-    self, Change, FeatureLevel, LedgerView, OrderId, OrderState, Outcome, Overlay, Place, Reply,
-};
 
 /// The net effect of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]

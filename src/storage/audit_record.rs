@@ -1,8 +1,9 @@
 //! Audit record types, shared by the codec, the state digest and [`super::audit`].
 
+use stampede_domain::{Command, LedgerTime, OrderId, Reply};
+
 use super::cluster::ClusterOutcome;
 use super::{CommandBatch, CommittedEntry, EntryBody, LogPosition, Membership};
-use crate::domain::{Command, LedgerTime, OrderId, Reply};
 
 /// The BLAKE3 hash of an audit record's bytes. Exports call it the record's `name`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -10,15 +10,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::domain::caller::ShortText;
-use crate::domain::{Caller, FeatureLevel, LedgerTime};
-use crate::limits;
-use crate::storage::access::life_cycle::LifeCycleChange;
-use crate::storage::access::{AccessChange, AccessRefusal, AccessState};
-use crate::storage::{AppliedMembership, Membership};
+use stampede_domain::caller::ShortText;
+use stampede_domain::{Caller, FeatureLevel, LedgerTime, limits};
 
-#[doc(hidden)]
-pub use crate::aliases::storage_cluster::*;
+use crate::access::life_cycle::LifeCycleChange;
+use crate::access::{AccessChange, AccessRefusal, AccessState};
+use crate::{AppliedMembership, Membership};
 
 /// Chosen by the caller that requests the token.
 pub type TokenId = [u8; 16];
@@ -65,7 +62,7 @@ impl ClusterCommand {
     }
 
     /// Whether the command only records a fact, so that any node may give it.
-    pub(crate) const fn is_record(&self) -> bool {
+    pub const fn is_record(&self) -> bool {
         matches!(
             self,
             Self::RecordRequest { .. }
@@ -335,7 +332,7 @@ fn id_after_highest(membership: &Membership) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::storage::{MemberNode, VoterSet};
+    use crate::proto::{MemberNode, VoterSet};
 
     const NOW: LedgerTime = LedgerTime(1_000);
 

@@ -28,6 +28,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use prost::Message;
+use stampede_domain::FeatureLevel;
 
 use super::codec::corrupt;
 use super::files::{
@@ -42,12 +43,8 @@ use super::{
     DiskStats, LedgerMeta, LedgerStore, LogState, MemoryBudget, OpenError, RocksLedger, RocksLog,
     StorageError, crash_point,
 };
-use crate::domain::FeatureLevel;
-use crate::proto::storage::LogMark;
-pub use crate::proto::storage::NodeIdentity;
-
-#[doc(hidden)]
-pub use crate::aliases::storage_data_dir::*;
+use crate::proto::LogMark;
+pub use crate::proto::NodeIdentity;
 
 const JOINER: &str = "JOINER";
 pub(super) const REPAIRS: &str = "repairs";
@@ -188,7 +185,7 @@ impl DataDir {
     ///
     /// # Errors
     /// The file system returned an error.
-    pub(crate) fn disk_stats(&self) -> Result<DiskStats, StorageError> {
+    pub fn disk_stats(&self) -> Result<DiskStats, StorageError> {
         DiskStats::of(self.path())
     }
 
@@ -270,7 +267,7 @@ impl DataDir {
     }
 
     /// Opens the stores for a caller that advises the operator, and so needs the [`OpenError`].
-    pub(crate) fn open_log_and_ledger(
+    pub fn open_log_and_ledger(
         &self,
         memory: MemoryBudget,
     ) -> Result<(RocksLog, RocksLedger), OpenError> {
@@ -322,7 +319,7 @@ impl DataDir {
     }
 }
 
-pub(crate) fn reject_unfinished_restore(path: &Path) -> Result<(), OpenError> {
+pub fn reject_unfinished_restore(path: &Path) -> Result<(), OpenError> {
     if !path.join(RESTORING).exists() {
         return Ok(());
     }

@@ -5,8 +5,7 @@ use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
-use rocksdb::DB;
-use rocksdb::properties;
+use rocksdb::{DB, properties};
 
 use crate::limits::DEBUG_FILE_BYTES_MAX;
 

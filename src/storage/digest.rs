@@ -20,13 +20,14 @@
 //! - forgery. An attacker who can choose records can make their hashes sum to any value, so
 //!   authenticity depends on protecting the disk and the peer connections.
 
+use stampede_domain::Change;
+
 use super::codec::{
     encode_approval, encode_correction, encode_endpoint, encode_order, encode_payment,
     encode_policy, encode_quota, encode_refund, encode_seals, encode_series, encode_stamping,
     encode_totals, write_order, write_payment,
 };
 use super::{AuditHash, StateDigest, keys};
-use crate::domain::Change;
 
 /// A record in its stored form.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

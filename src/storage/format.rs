@@ -3,8 +3,9 @@
 //! Each feature level has its own format, so a program refuses data of a level that it lacks. A
 //! cluster at level 0 keeps format 4, which the first release reads.
 
+use stampede_domain::FeatureLevel;
+
 use super::StorageError;
-use crate::domain::FeatureLevel;
 
 /// The format of feature level 0.
 ///

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 use prost::Message;
+use stampede_domain::FeatureLevel;
 
 use super::StorageError;
 use super::codec::corrupt;
 use super::files::{io, read_file, replace_file, sync_dir};
 use super::format::{format_of, level_of};
-use crate::domain::FeatureLevel;
-use crate::proto::storage::{AddressChange, NodeIdentity};
+use crate::proto::{AddressChange, NodeIdentity};
 
 pub(super) const NODE: &str = "NODE";
 const ADDRESSES: &str = "ADDRESSES";

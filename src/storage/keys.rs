@@ -47,16 +47,14 @@
 //! document, and under its own key if a receipt put it back. The values of all its entries there
 //! end with its own key. `domain::stamping::reference` derives these keys.
 
-use super::StorageError;
-use super::codec::corrupt;
-use crate::domain::portal::{PortalName, QuotaHolder};
-use crate::domain::{
+use stampede_domain::portal::{PortalName, QuotaHolder};
+use stampede_domain::{
     AccountId, DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
     Place, SeriesCode, StampNumber, Stamping,
 };
 
-#[doc(hidden)]
-pub use crate::aliases::storage_keys::*;
+use super::StorageError;
+use super::codec::corrupt;
 
 pub const LOG_VOTE: &[u8] = b"\x00vote";
 pub const LOG_COMMITTED: &[u8] = b"\x00committed";

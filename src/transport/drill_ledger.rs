@@ -7,25 +7,24 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use hyper::Request;
+use stampede_base::clock;
+use stampede_domain::DrillId;
+use stampede_domain::serial_code::SerialKey;
 use tonic::codegen::Service;
 use tonic::server::NamedService;
-
-use crate::clock;
-use crate::domain::DrillId;
-use crate::domain::serial_code::SerialKey;
 
 /// The metadata that names a drill.
 pub const METADATA_KEY: &str = "stampede-drill";
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// Returns the drill that the access check has attached to a request.
-pub(crate) fn of<B>(request: &Request<B>) -> Option<DrillId> {
+pub fn of<B>(request: &Request<B>) -> Option<DrillId> {
     request.extensions().get().copied()
 }
 
 /// Returns today's and yesterday's secret of a drill's webhook routes. They reveal nothing of
 /// `key`.
-pub(crate) fn webhook_secrets(key: &SerialKey, drill: DrillId) -> [String; 2] {
+pub fn webhook_secrets(key: &SerialKey, drill: DrillId) -> [String; 2] {
     let secret = key.derive("stampede 2026-12-29 webhook secrets of drills v1");
     let today = clock::unix_ms() / DAY_MS;
     [today, today.saturating_sub(1)].map(|day| {
@@ -34,10 +33,10 @@ pub(crate) fn webhook_secrets(key: &SerialKey, drill: DrillId) -> [String; 2] {
 }
 
 /// A service that builds an `S` for the drill of each request.
-pub(crate) struct PerDrill<S>(Arc<dyn Fn(DrillId) -> S + Send + Sync>);
+pub struct PerDrill<S>(Arc<dyn Fn(DrillId) -> S + Send + Sync>);
 
 impl<S> PerDrill<S> {
-    pub(crate) fn new(build: impl Fn(DrillId) -> S + Send + Sync + 'static) -> Self {
+    pub fn new(build: impl Fn(DrillId) -> S + Send + Sync + 'static) -> Self {
         Self(Arc::new(build))
     }
 }

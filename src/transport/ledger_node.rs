@@ -1,21 +1,22 @@
 //! Interface between the client services and a node.
 //!
-//! [`crate::consensus::Node`] is the real implementation. Tests use a scripted one for the cases
+//! [`stampede_consensus::Node`] is the real implementation. Tests use a scripted one for the cases
 //! that a healthy cluster does not produce.
 
 use std::future::Future;
 use std::time::Duration;
 
-use crate::consensus::admission::PriorityClass;
-use crate::consensus::{
+use stampede_consensus::admission::PriorityClass;
+use stampede_consensus::{
     AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError,
     Submitted, TokioRuntime,
 };
-use crate::domain::{Command, DrillId, FeatureLevel, LedgerView};
-use crate::storage::{
+use stampede_domain::{Command, DrillId, FeatureLevel, LedgerView};
+use stampede_storage::{
     LedgerState, LedgerStore, LogStore, RocksLedger, RocksLog, RocksView, StorageError,
 };
-use crate::transport::peers::GrpcPeers;
+
+use crate::peers::GrpcPeers;
 
 /// The node type used in production.
 pub type ClusterNode = Node<TokioRuntime, RocksLog, RocksLedger, GrpcPeers>;

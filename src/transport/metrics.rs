@@ -10,10 +10,10 @@ use std::time::Instant;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
+use stampede_base::counters::{Counter, Latencies};
 use tonic::{Code, Status};
 
-use crate::counters::{Counter, Latencies};
-pub use crate::transport::methods::CallMetrics;
+pub use crate::methods::CallMetrics;
 
 /// Names of the codes as go-grpc-prometheus spells them, by number.
 pub const CODE_NAMES: [&str; 17] = [
@@ -141,13 +141,13 @@ impl CallMetrics {
     }
 
     /// Returns the metrics of a request path, `/SERVICE/METHOD`.
-    pub(super) fn find(&self, path: &str) -> Option<&Arc<MethodCalls>> {
+    pub fn find(&self, path: &str) -> Option<&Arc<MethodCalls>> {
         let (service, method) = path.strip_prefix('/')?.split_once('/')?;
         self.iter().find(|calls| calls.method == method && calls.service == service)
     }
 
     /// The methods whose latency is that of one client request.
-    pub(super) fn unary_client_calls(&self) -> impl Iterator<Item = &MethodCalls> {
+    pub fn unary_client_calls(&self) -> impl Iterator<Item = &MethodCalls> {
         self.all()
             .into_iter()
             .filter(|method| method.service == self.place_order.service && method.kind == "unary")

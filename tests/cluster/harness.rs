@@ -276,8 +276,8 @@ impl Cluster {
         let address = format!("http://{}", self.admin_address(node));
         runtime.block_on(async {
             let channel = Endpoint::from_shared(address).unwrap().connect().await.unwrap();
-            let request = stampede::proto::drill::ArmCrashPointRequest { point: point.to_owned() };
-            stampede::proto::drill::drill_service_client::DrillServiceClient::new(channel)
+            let request = stampede_proto::drill::ArmCrashPointRequest { point: point.to_owned() };
+            stampede_proto::drill::drill_service_client::DrillServiceClient::new(channel)
                 .arm_crash_point(request)
                 .await
                 .unwrap();
@@ -550,7 +550,11 @@ impl Cluster {
     /// Returns a metric of any numeric type. `name` may include labels.
     pub(crate) fn metric_as<T: FromStr>(&self, node: u64, name: &str) -> Option<T> {
         let (_, page) = self.http(node, "/metrics")?;
-        stampede::testing::MetricsPage::parse(&page).value(name)?.to_string().parse().ok()
+        stampede_input::metrics_page::MetricsPage::parse(&page)
+            .value(name)?
+            .to_string()
+            .parse()
+            .ok()
     }
 
     /// What gRPC health says of the whole server on the clients' port.

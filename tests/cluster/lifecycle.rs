@@ -2,10 +2,11 @@
 
 use std::process::Command;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use stampede::proto::v1::PlaceOrderRequest;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::PlaceOrderRequest;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use tonic::transport::Endpoint;
 
 use crate::harness::{Cluster, until};

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 
 use crate::harness::{Cluster, until};
 use crate::rejoin::place_order;

@@ -3,8 +3,8 @@
 
 use std::time::Instant;
 
-use stampede::proto::v1::PlaceOrderRequest;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::PlaceOrderRequest;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use tonic::transport::Channel;
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};

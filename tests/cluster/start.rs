@@ -1,10 +1,10 @@
 //! Tests of node startup and exit: before `init`, with the wrong data directory or serial key, and
 //! with a failing disk.
 
-use stampede::proto::v1::command::Command as Kind;
-use stampede::proto::v1::command_result::Result as Answer;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use stampede::proto::v1::{Command, PlaceOrderRequest, SubmitBatchRequest};
+use stampede_proto::v1::command::Command as Kind;
+use stampede_proto::v1::command_result::Result as Answer;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::{Command, PlaceOrderRequest, SubmitBatchRequest};
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 

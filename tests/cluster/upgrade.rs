@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::process::Output;
 
 use serde_json::{Value, json};
-use stampede::storage::DataDir;
+use stampede_storage::DataDir;
 
 use crate::harness::{Cluster, until};
 

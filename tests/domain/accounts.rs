@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede::domain::invariants::{account_indexes_match_records, violations};
-use stampede::domain::{
+use stampede_domain::invariants::{account_indexes_match_records, violations};
+use stampede_domain::{
     AccountId, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime, MemoryLedger,
     OrderState, Outcome, Overlay, Place, Refusal, Reply, ReversedAmount, Role, Rupiah, apply,
     apply_at_level,

@@ -2,8 +2,8 @@
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede::domain::invariants::violations;
-use stampede::domain::{
+use stampede_domain::invariants::violations;
+use stampede_domain::{
     Caller, Change, Command, Credential, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Outcome,
     Place, Role, Totals, apply_at_level,
 };

@@ -1,16 +1,17 @@
 //! Webhook endpoints: table tests of their rules.
 
-use stampede::domain::{
-    Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome,
-    Place, Refusal, Role, apply_at_level,
-};
-use stampede::testing::EndpointChange::{
+use stampede_domain::portal::command::EndpointChange::{
     self, DiscardFailures, Replay, RetryFailures, RotateSecret, SetState,
 };
-use stampede::testing::EndpointState::{Active, Disabled, Gone, Removed};
-use stampede::testing::{
-    DeliveryProblem, DeliveryReport, Endpoint, EndpointTarget, FailedDelivery, FeedPosition,
-    PortalCommand, PortalName, SecretSeed,
+use stampede_domain::portal::command::{DeliveryReport, PortalCommand};
+use stampede_domain::portal::endpoint::EndpointState::{Active, Disabled, Gone, Removed};
+use stampede_domain::portal::endpoint::{
+    DeliveryProblem, Endpoint, EndpointTarget, FailedDelivery, FeedPosition, SecretSeed,
+};
+use stampede_domain::portal::name::PortalName;
+use stampede_domain::{
+    Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome,
+    Place, Refusal, Role, apply_at_level,
 };
 
 use crate::tables::Expect::{self, AnswerOf, Done};

@@ -1,13 +1,13 @@
 //! Fees, aliases, reversals and corrections, as a clerk's books. Order 1 is for two stamps at
 //! Rp10,000 each.
 
-use stampede::domain::ReversedAmount::{self, Whole};
-use stampede::domain::invariants::violations;
-use stampede::domain::{
+use stampede_domain::ReversedAmount::{self, Whole};
+use stampede_domain::invariants::violations;
+use stampede_domain::limits::{PARTIAL_REVERSALS_MAX, VOID_WINDOW_MS_DEFAULT};
+use stampede_domain::{
     Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Place,
     Refusal, Reply, Rupiah, apply_at_level,
 };
-use stampede::limits::{PARTIAL_REVERSALS_MAX, VOID_WINDOW_MS_DEFAULT};
 
 use crate::support::*;
 

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede::domain::invariants::{
+use stampede_domain::invariants::{
     order_transition_is_valid, payment_never_changed, refund_only_settled, violations,
 };
-use stampede::domain::{
+use stampede_domain::{
     Command, LedgerView, MemoryLedger, Outcome, PaymentOutcome, ReversedAmount, Rupiah, Undone,
 };
 

@@ -1,8 +1,8 @@
 //! Precedence of refusals and refund reasons. The proto files document it for callers, and these
 //! tests parse them to check that it matches the order of the enums.
 
-use stampede::domain::series::SerialRange;
-use stampede::domain::{PaymentOutcome, Refusal};
+use stampede_domain::series::SerialRange;
+use stampede_domain::{PaymentOutcome, Refusal};
 
 use crate::support::{quantity, series_code, stamp};
 

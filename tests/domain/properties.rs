@@ -1,18 +1,19 @@
 //! Property tests over random commands: the invariants hold after each, a retry gets its original
 //! reply, and batches behave like single commands.
 
-use crate::support::*;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
-use stampede::domain::invariants::{
+use stampede_domain::invariants::{
     order_transition_is_valid, payment_never_changed, refund_only_settled, stamping_never_changed,
     violations,
 };
-use stampede::domain::{
+use stampede_domain::{
     Change, Command, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, PaymentOutcome, Place,
     Refusal, Reply, apply, clamp_time,
 };
+
+use crate::support::*;
 
 const CASES: u32 = 400;
 const COMMANDS_MAX: usize = 80;
@@ -210,7 +211,7 @@ proptest! {
         }
         let Ok(totals) = ledger.totals();
         let kept = [totals.received, totals.issued_value(), totals.held, totals.refund_due(), totals.refunded];
-        prop_assert_eq!([received, issued, held, due, refunded], kept.map(stampede::domain::Rupiah::as_idr));
+        prop_assert_eq!([received, issued, held, due, refunded], kept.map(stampede_domain::Rupiah::as_idr));
         prop_assert_eq!(received, issued + held + due + refunded);
     }
 
@@ -314,7 +315,7 @@ proptest! {
                 Change::Drill(_) => unreachable!("see `drills.rs`"),
                 Change::Approval(_) => unreachable!("see `refunds.rs`"),
                 Change::Seals(_) => unreachable!("see `documents/`"),
-                Change::Quota(stampede::testing::Quota { holder, .. }) | Change::QuotaRemoved(holder) => {
+                Change::Quota(stampede_domain::portal::quota::Quota { holder, .. }) | Change::QuotaRemoved(holder) => {
                     let Ok(before) = base.quota(holder);
                     before.map(Change::Quota)
                 }

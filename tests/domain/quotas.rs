@@ -1,12 +1,14 @@
 //! Quotas of unpaid stamps: table tests of their rules. The invariants check the counts after
 //! every row.
 
-use stampede::domain::{
+use stampede_domain::portal::command::PortalCommand;
+use stampede_domain::portal::name::PortalName;
+use stampede_domain::portal::quota::Limit::{self, Inherited, Stamps, Unlimited};
+use stampede_domain::portal::quota::{QuotaHolder, QuotaTerms};
+use stampede_domain::{
     Caller, Change, Command, Credential, DrillId, FeatureLevel, LedgerTime, LedgerView,
     MemoryLedger, Outcome, Place, Refusal, Role, apply_at_level,
 };
-use stampede::testing::Limit::{self, Inherited, Stamps, Unlimited};
-use stampede::testing::{PortalCommand, PortalName, QuotaHolder, QuotaTerms};
 
 use crate::support::*;
 use crate::tables::Expect::{self, AnswerOf, Done};

@@ -1,15 +1,15 @@
 //! The rules after a restore, and serial leases. Each test is a short story, and the invariants are
 //! checked after every command.
 
-use stampede::domain::invariants::{contradictions, violations};
-use stampede::domain::series::SerialRange;
-use stampede::domain::{
+use stampede_domain::invariants::{contradictions, violations};
+use stampede_domain::recovery::{
+    LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, RecoveryTerms,
+};
+use stampede_domain::series::SerialRange;
+use stampede_domain::{
     AccountId, Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger,
     Outcome, PaymentDetails, PaymentOutcome, Place, Refusal, Role, Rupiah, SettlementReference,
     Totals, apply_at_level,
-};
-use stampede::testing::{
-    LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, RecoveryTerms,
 };
 
 use crate::support::{

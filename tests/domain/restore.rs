@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
-use stampede::domain::invariants::violations;
-use stampede::domain::restore::{self, Discarded, FloorError};
-use stampede::domain::{
+use stampede_domain::invariants::violations;
+use stampede_domain::restore::{self, Discarded, FloorError};
+use stampede_domain::{
     Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, PaymentOutcome,
     Place, Refusal, SerialGap, apply_at_level, serial_keys,
 };

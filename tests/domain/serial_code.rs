@@ -1,10 +1,10 @@
 //! Serial codes: frozen vectors, typing errors and forgeries.
 
-use stampede::domain::serial_code::{
+use stampede_domain::limits::STAMP_NUMBER_MAX;
+use stampede_domain::serial_code::{
     Forged, SerialKey, encode, normalize, normalize_series, verify,
 };
-use stampede::domain::{SeriesCode, StampNumber};
-use stampede::limits::STAMP_NUMBER_MAX;
+use stampede_domain::{SeriesCode, StampNumber};
 
 /// Key bytes 0, 1, 2, … 31.
 fn counting_key() -> SerialKey {

@@ -1,7 +1,7 @@
 //! Test support: shorthand for ids and commands, and a ledger that executes them.
 
-use stampede::domain::series::SeriesTerms;
-use stampede::domain::{
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{
     AccountId, Command, CorrectionReason, DocumentDigest, Gateway, LedgerTime, LedgerView,
     MemoryLedger, OrderId, PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms, Quantity,
     Reply, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,

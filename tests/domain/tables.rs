@@ -2,15 +2,16 @@
 //! log index n. Every refusal, every refund reason and every precedence between adjacent ones has a
 //! row.
 
-use crate::support::*;
-use stampede::domain::invariants::violations;
-use stampede::domain::series::{SerialRange, SeriesTerms};
-use stampede::domain::{
-    Command, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Refusal, Rupiah,
-};
-use stampede::limits::{
+use stampede_domain::invariants::violations;
+use stampede_domain::limits::{
     EXPIRE_ORDERS_MAX, SERIES_CAPACITY_MAX, STAMP_NUMBER_MAX, VOID_WINDOW_MS_DEFAULT,
 };
+use stampede_domain::series::{SerialRange, SeriesTerms};
+use stampede_domain::{
+    Command, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Refusal, Rupiah,
+};
+
+use crate::support::*;
 
 pub(crate) enum Expect {
     Done(Outcome),
@@ -45,7 +46,7 @@ pub(crate) fn play(rows: Vec<Row>) -> MemoryLedger {
         if replayed || matches!(outcome, Outcome::Refused(_)) {
             let Ok(totals) = before.totals();
             let mut unchanged = before;
-            unchanged.absorb(stampede::domain::Change::Totals(stampede::domain::Totals {
+            unchanged.absorb(stampede_domain::Change::Totals(stampede_domain::Totals {
                 ledger_time: LedgerTime(ledger_time(&ledger)),
                 ..totals
             }));
@@ -130,8 +131,8 @@ fn rotation_sets_the_key_of_new_series_and_never_returns_to_an_old_one() {
         (16, rotate(9, 8), refused(Refusal::SerialKeyReused)),
         (17, open_with_key("C24", 9), opened()),
     ]);
-    assert_eq!(stampede::domain::serial_keys::of_ledger(&ledger), Ok(vec![[7; 8], [8; 8], [9; 8]]));
-    assert_eq!(rotate(7, 8).level(), stampede::domain::FeatureLevel::ONE);
+    assert_eq!(stampede_domain::serial_keys::of_ledger(&ledger), Ok(vec![[7; 8], [8; 8], [9; 8]]));
+    assert_eq!(rotate(7, 8).level(), stampede_domain::FeatureLevel::ONE);
 }
 
 #[test]
@@ -389,7 +390,7 @@ fn expire_orders_respects_limit() {
         else {
             unreachable!("placed")
         };
-        let order = stampede::domain::OrderId::from_bytes(u128::from(number).to_be_bytes());
+        let order = stampede_domain::OrderId::from_bytes(u128::from(number).to_be_bytes());
         execute(&mut ledger, 2, 0, &Command::PlaceOrder { order, account, series, quantity });
     }
     let expired = |count| Outcome::OrdersExpired { count };
@@ -592,7 +593,7 @@ fn policy_versions_are_consecutive_and_not_retroactive() {
 #[test]
 fn policy_terms_are_validated() {
     let terms = |version, percent, window_ms: i64| {
-        stampede::domain::PolicyTerms::new(version, percent, window_ms)
+        stampede_domain::PolicyTerms::new(version, percent, window_ms)
             .map(drop)
             .map_err(|term| term.to_string())
     };
@@ -615,7 +616,7 @@ fn policy_terms_are_validated() {
 
 #[test]
 fn refund_rounds_up_for_buyer() {
-    let policy = stampede::domain::PolicyTerms::new(1, 75, 1_000).expect("valid");
+    let policy = stampede_domain::PolicyTerms::new(1, 75, 1_000).expect("valid");
     for (paid, refund) in [
         (1, 1),
         (2, 2),

@@ -25,7 +25,7 @@ FOLDERS = ["src/domain/commands/**", "src/storage/ledger/**"]
 # Without the prefix STAMPEDE_, because a node refuses unknown variables that have it.
 VARIABLE = "LEDGER_MUTANT"
 SWITCH = f"""
-pub(crate) fn is_mutant(number: u32) -> bool {{
+pub fn is_mutant(number: u32) -> bool {{
     static CHOSEN: std::sync::OnceLock<Option<u32>> = std::sync::OnceLock::new();
     *CHOSEN.get_or_init(|| std::env::var("{VARIABLE}").ok()?.parse().ok()) == Some(number)
 }}
@@ -93,13 +93,13 @@ def write_switches(mutants: list[Mutant], original: Path, copy: Path) -> dict[tu
         for (start, _), changes in sorted(bodies.items()):
             written += text[done:start] + "\n"
             for mutant in changes:
-                branch = f"if crate::is_mutant({mutant.number}) {{ return {{ {mutant.changed_body} }}; }}\n"
+                branch = f"if stampede_base::is_mutant({mutant.number}) {{ return {{ {mutant.changed_body} }}; }}\n"
                 first = written.count("\n") + 1
                 owners.update({(file, first + line): mutant for line in range(branch.count("\n"))})
                 written += branch
             done = start
         (copy / file).write_text(written + text[done:])
-    (copy / "src/lib.rs").write_text((original / "src/lib.rs").read_text() + SWITCH)
+    (copy / "src/base/lib.rs").write_text((original / "src/base/lib.rs").read_text() + SWITCH)
     return owners
 
 
@@ -194,7 +194,7 @@ def main() -> None:
     shutil.rmtree(copy, ignore_errors=True)
     shutil.copytree(original, copy, ignore=shutil.ignore_patterns("target", ".git"), symlinks=True)
     files = [f"--file={folder}" for folder in FOLDERS]
-    listed = json.loads(subprocess.check_output([arguments.cargo_mutants, "mutants", "--list", "--json", *files]))
+    listed = json.loads(subprocess.check_output([arguments.cargo_mutants, "mutants", "--workspace", "--list", "--json", *files]))
     random.Random(arguments.seed).shuffle(listed)
     # Up to half of the changes do not compile.
     parsed = (parse(number, one, original) for number, one in enumerate(listed[: 2 * arguments.count]))

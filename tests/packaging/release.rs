@@ -4,11 +4,11 @@ use std::process::Command;
 
 use crate::support::said;
 
-/// Compiles `src/lib.rs`, which holds the guard, and returns the errors. Its modules are left out,
+/// Compiles `src/base/lib.rs`, which holds the guard, and returns the errors. Its modules are left out,
 /// so that no dependency has to be built.
 fn errors_of(feature: Option<&str>, debug_assertions: bool) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
-    let (root, _modules) = include_str!("../../src/lib.rs").split_once("\nmod aliases;").unwrap();
+    let (root, _modules) = include_str!("../../src/base/lib.rs").split_once("\npub mod ").unwrap();
     let path = folder.path().join("lib.rs");
     std::fs::write(&path, root).unwrap();
     let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));

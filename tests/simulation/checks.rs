@@ -7,13 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use stampede::consensus::{NodeStatus, Role};
-use stampede::domain::ledger::Edit;
-use stampede::domain::{Change, MemoryLedger, invariants};
-use stampede::planted;
-use stampede::proto::storage::{Repair, RepairCause};
-use stampede::storage::{CommittedEntry, EntryBody, LogPosition, StateDigest};
-use stampede::testing::{RepairReport, seals_only_grew};
+use stampede_base::planted;
+use stampede_consensus::repair::report::RepairReport;
+use stampede_consensus::{NodeStatus, Role};
+use stampede_domain::invariants::seals::seals_only_grew;
+use stampede_domain::ledger::Edit;
+use stampede_domain::{Change, MemoryLedger, invariants};
+use stampede_storage::proto::{Repair, RepairCause};
+use stampede_storage::{CommittedEntry, EntryBody, LogPosition, StateDigest};
 
 use crate::world::{World, unix_ms};
 
@@ -304,8 +305,7 @@ fn vote_went_back(
 mod tests {
     use openraft::AsyncRuntime;
     use openraft_rt_sim::SimRuntime;
-
-    use stampede::domain::FeatureLevel;
+    use stampede_domain::FeatureLevel;
 
     use super::*;
 

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
-use stampede::consensus::{Node, NodeSettings, NodeStatus};
-use stampede::limits;
-use stampede::proto::storage::MemberNode;
-use stampede::testing::Repairs as _;
+use stampede_admin::limits;
+use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_consensus::{Node, NodeSettings, NodeStatus};
+use stampede_storage::proto::MemberNode;
 
 use crate::checks::Checks;
 use crate::disk::SimLog;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use stampede::consensus::LogBudget;
-use stampede::storage::LogStore as _;
+use stampede_consensus::LogBudget;
+use stampede_storage::LogStore as _;
 
 use crate::cluster::{Cluster, NODES};
 use crate::directed::{A_WHILE, is_served, leader_and_term, others, run_scenario};

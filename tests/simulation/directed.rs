@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
-use stampede::consensus::{Consistency, ReadError, RetryReason, Safeguard, SubmitError};
-use stampede::domain::{Command, OrderId};
-use stampede::limits;
+use stampede_consensus::{Consistency, ReadError, RetryReason, Safeguard, SubmitError, limits};
+use stampede_domain::{Command, OrderId};
 
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX, NODES, SPARE, SimNode};
 use crate::net::{Cut, Direction};
@@ -65,7 +64,7 @@ pub async fn is_served(workload: &Workload, node_id: u64, within: Duration) -> b
 }
 
 pub fn leader_and_term(cluster: &Cluster) -> (u64, u64) {
-    let leading = cluster.statuses().into_iter().filter(stampede::consensus::NodeStatus::leads);
+    let leading = cluster.statuses().into_iter().filter(stampede_consensus::NodeStatus::leads);
     leading
         .map(|status| (status.node_id, status.term))
         .max_by_key(|(_, term)| *term)

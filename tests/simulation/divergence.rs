@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use stampede::consensus::{
-    Consistency, MemberChange, MemberError, ReadError, RetryReason, SubmitError,
+use stampede_consensus::{
+    Consistency, MemberChange, MemberError, ReadError, RetryReason, SubmitError, limits,
 };
-use stampede::domain::{Command, OrderId};
-use stampede::limits;
-use stampede::storage::LedgerStore as _;
+use stampede_domain::{Command, OrderId};
+use stampede_storage::LedgerStore as _;
 
 use crate::cluster::{Cluster, NODES, SPARE};
 use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};
@@ -47,7 +46,7 @@ async fn is_out_of_service(cluster: &Cluster, node_id: u64) -> bool {
 /// For each running node: the members that it reports as diverged, and whether it reports that no
 /// majority agrees.
 fn found(cluster: &Cluster) -> Vec<(Vec<u64>, bool)> {
-    let diverged = |status: &stampede::consensus::NodeStatus| {
+    let diverged = |status: &stampede_consensus::NodeStatus| {
         let differs = status.members.iter().filter(|member| member.ledger_differs.is_some());
         (differs.map(|member| member.node_id).collect(), status.ledgers_disagree)
     };

@@ -7,18 +7,21 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use rand::RngExt;
-use stampede::domain::{
+use stampede_domain::portal::endpoint::Endpoint;
+use stampede_domain::portal::name::PortalName;
+use stampede_domain::portal::quota::{Quota, QuotaHolder};
+use stampede_domain::stamping::seal::Seals;
+use stampede_domain::{
     AccountId, Change, Correction, DocumentDigest, FeatureLevel, LedgerTime, LedgerView,
     MemoryLedger, Order, OrderId, Overlay, Payment, PaymentId, PaymentName, Place, Policy,
     PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
-use stampede::storage::audit::{Chain, Replay};
-use stampede::storage::digest::EncodedRecord;
-use stampede::storage::{
+use stampede_storage::audit::{Chain, Replay};
+use stampede_storage::digest::EncodedRecord;
+use stampede_storage::{
     AuditHash, CommittedEntry, LedgerMeta, LedgerState, LedgerStore, StateDigest, StorageError,
     apply_entry,
 };
-use stampede::testing::{Endpoint, PortalName, Quota, QuotaHolder, Seals};
 
 use crate::checks::Checks;
 use crate::swarm::DiskFaults;
@@ -582,9 +585,9 @@ impl LedgerView for SimView {
 mod twins {
     use std::sync::Arc;
 
-    use stampede::domain::{Change, MemoryLedger, Series};
-    use stampede::planted::Bug;
-    use stampede::storage::LedgerMeta;
+    use stampede_base::planted::Bug;
+    use stampede_domain::{Change, MemoryLedger, Series};
+    use stampede_storage::LedgerMeta;
 
     use super::SimSnapshot;
 

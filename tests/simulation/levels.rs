@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join;
-use stampede::consensus::{MemberChange, MemberError, SubmitError};
-use stampede::domain::{FeatureLevel, LevelTooLow};
-use stampede::storage::LedgerStore as _;
+use stampede_consensus::{MemberChange, MemberError, SubmitError};
+use stampede_domain::{FeatureLevel, LevelTooLow};
+use stampede_storage::LedgerStore as _;
 
 use crate::cluster::{Cluster, NODES, SPARE, SimNode};
 use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, leader_and_term, others, run_scenario};

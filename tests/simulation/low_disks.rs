@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use stampede::consensus::{RetryReason, SubmitError};
-use stampede::domain::{
+use stampede_consensus::{RetryReason, SubmitError, limits};
+use stampede_domain::{
     AccountId, Command, Gateway, OrderId, Outcome, PaymentId, PaymentName, PaymentOutcome,
     Quantity, Rupiah, SeriesCode,
 };
-use stampede::limits;
 
 use crate::cluster::{Cluster, NODES};
 use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};

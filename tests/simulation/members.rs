@@ -9,11 +9,10 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
-use stampede::consensus::{MemberChange, MemberError, MemberPlan};
-use stampede::domain::FeatureLevel;
-use stampede::limits;
-use stampede::proto::storage::MemberNode;
-use stampede::storage::LedgerStore as _;
+use stampede_consensus::{MemberChange, MemberError, MemberPlan, limits};
+use stampede_domain::FeatureLevel;
+use stampede_storage::LedgerStore as _;
+use stampede_storage::proto::MemberNode;
 
 use crate::cluster::{Cluster, SPARE, SimNode};
 use crate::directed::{A_WHILE, leader_and_term, others, run_scenario};
@@ -59,7 +58,8 @@ pub async fn finished(cluster: &Cluster, is_done: &AtomicBool, deadline: Duratio
 pub async fn issue_token(cluster: &Cluster) -> bool {
     let secret = *blake3::hash(SECRET).as_bytes();
     let issue = |node: SimNode| async move {
-        node.issue_token(TOKEN, secret, limits::JOIN_TOKEN_VALID_MS_MAX, TIMEOUT).await
+        node.issue_token(TOKEN, secret, stampede_domain::limits::JOIN_TOKEN_VALID_MS_MAX, TIMEOUT)
+            .await
     };
     at_leader(cluster, issue).await.is_some()
 }

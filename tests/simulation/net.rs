@@ -11,19 +11,18 @@ use std::time::Duration;
 
 use futures_util::future::{Either, select};
 use futures_util::stream::{self, BoxStream, StreamExt};
-use openraft::AsyncRuntime;
-use openraft::Instant as _;
+use openraft::{AsyncRuntime, Instant as _};
 use openraft_rt_sim::{SimInstant, SimRuntime};
 use prost::Message;
-use stampede::consensus::{LinkError, PeerError, PeerLink, Peers, SnapshotSendError};
-use stampede::proto::raft::{
+use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_consensus::proto::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse,
     LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
     ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
     VoteRequest, VoteResponse,
 };
-use stampede::storage::Vote;
-use stampede::testing::Repairs as _;
+use stampede_consensus::{LinkError, PeerError, PeerLink, Peers, SnapshotSendError};
+use stampede_storage::Vote;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::cluster::SimNode;

@@ -10,13 +10,14 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use stampede::domain::invariants::Tables as _;
-use stampede::domain::{
+use stampede_domain::invariants::Tables as _;
+use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::{
     AccountId, Command, DocumentDigest, LedgerView, MemoryLedger, Order, OrderId, OrderState,
     Outcome, Payment, PaymentName, PaymentOutcome, Place, Reply, SerialRange, SeriesCode,
     SettlementReference, StampNumber, Stamping, Undone,
 };
-use stampede::testing::{DocumentCommand, SealedFile, StampSource};
 
 use crate::world::World;
 
@@ -611,7 +612,7 @@ fn is_kept(
         }),
         Command::VoidOrder { order } | Command::VoidForSellerFault { order } => Ok(ledger.peek_order(*order).is_some_and(|order| {
             let OrderState::Voided { issue, place: at, .. } = &order.state else { return false };
-            let refund = ledger.peek_refund(&issue.paid_by).map(stampede::domain::Refund::total).unwrap_or_default();
+            let refund = ledger.peek_refund(&issue.paid_by).map(stampede_domain::Refund::total).unwrap_or_default();
             *at == place && *outcome == Outcome::OrderVoided { refund }
         })),
         Command::StampDocument { order, document } => ledger.stamping(*order, *document).map(|stamping| {
@@ -657,8 +658,9 @@ fn is_kept(
 mod tests {
     use openraft::AsyncRuntime;
     use openraft_rt_sim::SimRuntime;
-    use stampede::domain::{Change, LedgerTime, Quantity, Refusal, Rupiah, StampNumber};
-    use stampede::testing::{DocumentRef, Seal, Seals};
+    use stampede_domain::stamping::reference::DocumentRef;
+    use stampede_domain::stamping::seal::{Seal, Seals};
+    use stampede_domain::{Change, LedgerTime, Quantity, Refusal, Rupiah, StampNumber};
 
     use super::*;
 
@@ -687,8 +689,8 @@ mod tests {
     }
 
     fn pay(order: OrderId) -> Command {
-        let payment_id = stampede::domain::PaymentId::new(&format!("p-{order}")).expect("plain");
-        let gateway = stampede::domain::Gateway::new("midtrans").expect("plain");
+        let payment_id = stampede_domain::PaymentId::new(&format!("p-{order}")).expect("plain");
+        let gateway = stampede_domain::Gateway::new("midtrans").expect("plain");
         Command::RecordPayment {
             payment: PaymentName { gateway, payment_id },
             order,
@@ -851,13 +853,13 @@ mod tests {
             tell(oracle, &place(1), &placed(5));
             let mut order = ledger_with_the_order(5).peek_order(ORDER).expect("there").clone();
             let at = LedgerTime(1);
-            let payment_id = stampede::domain::PaymentId::new("p-1").expect("plain");
+            let payment_id = stampede_domain::PaymentId::new("p-1").expect("plain");
             let paid_by = PaymentName {
-                gateway: stampede::domain::Gateway::new("midtrans").expect("plain"),
+                gateway: stampede_domain::Gateway::new("midtrans").expect("plain"),
                 payment_id,
             };
             let place = Place { log_index: 6, offset: 0 };
-            let issue = stampede::domain::Issue {
+            let issue = stampede_domain::Issue {
                 first: StampNumber::new(1).expect("in range"),
                 paid_by,
                 place,

@@ -9,16 +9,14 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
-use stampede::domain::Command;
-use stampede::domain::OrderId;
-use stampede::testing::Repairs as _;
+use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_domain::{Command, OrderId};
 
 use crate::cluster::Cluster;
-use crate::members;
-use crate::schedule;
 use crate::swarm::Swarm;
 use crate::workload::Workload;
 use crate::world::{Violation, World, elapsed, sleep};
+use crate::{members, schedule};
 
 /// Virtual time after the heal within which all nodes must agree and serve.
 const CONVERGES_WITHIN: Duration = Duration::from_secs(10);

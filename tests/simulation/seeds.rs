@@ -5,8 +5,8 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use stampede::consensus::Safeguard;
-use stampede::planted;
+use stampede_base::planted;
+use stampede_consensus::Safeguard;
 
 use crate::run::{Report, run, run_seed};
 use crate::swarm::Swarm;

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
-use stampede::consensus::{LogBudget, Safeguard};
-use stampede::domain::FeatureLevel;
-use stampede::planted;
-use stampede::testing::RepairPolicy;
+use stampede_base::planted;
+use stampede_consensus::{LogBudget, Safeguard};
+use stampede_domain::FeatureLevel;
+use stampede_storage::log::integrity::RepairPolicy;
 
 use crate::cluster::NODES;
 use crate::world::{RngStream, World};

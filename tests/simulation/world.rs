@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use openraft::AsyncRuntime;
-use openraft::Instant as _;
+use openraft::{AsyncRuntime, Instant as _};
 use openraft_rt_sim::{SimInstant, SimRuntime};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use rocksdb::{DB, Options};
-use stampede::domain::{FeatureLevel, LedgerTime, Outcome};
-use stampede::storage::audit::{AuditBody, Chain, Replay, ReplayError};
-use stampede::storage::codec::{decode_audit_record, encode_audit_record};
-use stampede::storage::{
+use stampede_domain::{FeatureLevel, LedgerTime, Outcome};
+use stampede_storage::audit::{AuditBody, Chain, Replay, ReplayError};
+use stampede_storage::codec::{decode_audit_record, encode_audit_record};
+use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger,
     StorageError, keys,
 };

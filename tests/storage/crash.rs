@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
 
-use stampede::proto::storage::{MemberNode, Membership, VoterSet};
-use stampede::storage::crash_point::{POINTS, VARIABLE};
-use stampede::storage::{
+use stampede_storage::crash_point::{POINTS, VARIABLE};
+use stampede_storage::proto::{MemberNode, Membership, VoterSet};
+use stampede_storage::{
     CommittedEntry, DataDir, EntryBody, LedgerMeta, LedgerStore, LogState, LogStore, LogWrite,
     MemoryBudget, RocksLedger, RocksLog,
 };

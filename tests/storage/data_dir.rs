@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use prost::Message;
-use stampede::domain::FeatureLevel;
-use stampede::storage::data_dir::{DataDir, FORMAT_VERSION, NodeIdentity};
-use stampede::storage::{LedgerStore, LogStore, LogWrite, MemoryBudget, StorageError, Vote};
+use stampede_domain::FeatureLevel;
+use stampede_storage::data_dir::{DataDir, FORMAT_VERSION, NodeIdentity};
+use stampede_storage::{LedgerStore, LogStore, LogWrite, MemoryBudget, StorageError, Vote};
 
 use crate::support::{append, assert_sound, entries, files_with, position, write};
 

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use rocksdb::IteratorMode;
-use stampede::storage::codec::{decode_meta, encode_meta};
-use stampede::storage::keys::{self, Table};
-use stampede::storage::{LedgerStore, RocksLedger};
+use stampede_storage::codec::{decode_meta, encode_meta};
+use stampede_storage::keys::{self, Table};
+use stampede_storage::{LedgerStore, RocksLedger};
 use tokio_stream::StreamExt;
 
 use crate::support::{Twin, assert_sound, entries, open_database, open_ledger};

@@ -2,8 +2,8 @@
 
 use std::ops::ControlFlow;
 
-use stampede::domain::{Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger};
-use stampede::storage::{
+use stampede_domain::{Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger};
+use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger,
 };
 
@@ -109,7 +109,7 @@ async fn only_drills_with_overdue_orders_are_named_for_expiry() {
     assert_eq!(ledger.drills_with_expired(LedgerTime(1_000_000)).await.unwrap(), []);
     assert_eq!(ledger.drills_with_expired(LedgerTime(9_000_000)).await.unwrap(), [last]);
     assert!(!ledger.has_expired(LedgerTime(99_000_000)).await.unwrap());
-    let expire = stampede::domain::Command::ExpireOrders { limit: 9 }.in_drill(Some(last));
+    let expire = stampede_domain::Command::ExpireOrders { limit: 9 }.in_drill(Some(last));
     ledger.apply(vec![entry(7, 9_000_000, vec![expire])]).await.unwrap();
     assert_eq!(ledger.drills_with_expired(LedgerTime(99_000_000)).await.unwrap(), [first]);
 }

@@ -5,7 +5,7 @@ use std::fs;
 use std::ops::Range;
 use std::path::PathBuf;
 
-use stampede::storage::{CommittedEntry, LedgerStore, keys};
+use stampede_storage::{CommittedEntry, LedgerStore, keys};
 
 use crate::support::{
     Twin, assert_sound, entries, entry, files_with, open_database, open_ledger, place_order,

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use stampede::storage::{LogPosition, LogStore, LogWrite, RocksLog, StorageError, Vote, keys};
+use stampede_storage::{LogPosition, LogStore, LogWrite, RocksLog, StorageError, Vote, keys};
 
 use crate::support::{append, files_with, flip, position, record, write};
 
@@ -119,9 +119,9 @@ async fn purge_frees_whole_files_of_large_entries_and_rewrites_none() {
     let large = |index| {
         let entry =
             crate::support::entry(index, 1, (0..50).map(crate::support::place_order).collect());
-        stampede::storage::LogRecord {
+        stampede_storage::LogRecord {
             index,
-            bytes: stampede::storage::codec::encode_entry(&entry.position, &entry.body),
+            bytes: stampede_storage::codec::encode_entry(&entry.position, &entry.body),
         }
     };
     // Each open flushes what the one before wrote.

@@ -8,10 +8,10 @@ use std::process::Command;
 
 use prost::Message as _;
 use serde_json::{Value, json};
-use stampede::proto::storage::LogEntry;
-use stampede::proto::storage::log_entry::Payload;
-use stampede::storage::log::{LAST_WRITE, LogRepair};
-use stampede::storage::{
+use stampede_storage::log::{LAST_WRITE, LogRepair};
+use stampede_storage::proto::LogEntry;
+use stampede_storage::proto::log_entry::Payload;
+use stampede_storage::{
     DataDir, LogPosition, LogRecord, LogState, LogWrite, RocksLog, StorageError, Vote,
 };
 

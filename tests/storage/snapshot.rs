@@ -4,11 +4,12 @@ use std::fs;
 use std::path::Path;
 
 use prost::Message;
-use stampede::domain::{FeatureLevel, LedgerView};
-use stampede::limits;
-use stampede::proto::storage::SnapshotManifest;
-use stampede::storage::data_dir::FORMAT_VERSION;
-use stampede::storage::{LedgerMeta, LedgerStore, RocksLedger, RocksSnapshot, StorageError, keys};
+use stampede_domain::{FeatureLevel, LedgerView};
+use stampede_storage::data_dir::FORMAT_VERSION;
+use stampede_storage::proto::SnapshotManifest;
+use stampede_storage::{
+    LedgerMeta, LedgerStore, RocksLedger, RocksSnapshot, StorageError, keys, limits,
+};
 use tempfile::TempDir;
 use tokio_stream::StreamExt;
 

@@ -4,9 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::time::Instant;
 
-use stampede::limits;
-use stampede::storage::{
-    LedgerStore, MemoryBudget, RocksLedger, RocksSnapshot, SnapshotReceiver, StorageError,
+use stampede_storage::{
+    LedgerStore, MemoryBudget, RocksLedger, RocksSnapshot, SnapshotReceiver, StorageError, limits,
 };
 use tokio_stream::StreamExt;
 

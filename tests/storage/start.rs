@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use stampede::consensus::{LogBudget, Node, NodeSettings};
-use stampede::storage::{DataDir, LedgerStore, LogPosition, LogWrite, MemoryBudget};
-use stampede::transport::peers::DialOverrides;
-use stampede::transport::{ClusterIdentity, ClusterNode, GrpcPeers};
+use stampede_consensus::{LogBudget, Node, NodeSettings};
+use stampede_storage::{DataDir, LedgerStore, LogPosition, LogWrite, MemoryBudget};
+use stampede_transport::peers::DialOverrides;
+use stampede_transport::{ClusterIdentity, ClusterNode, GrpcPeers};
 
 use crate::support::{append, entries, position, write};
 
@@ -41,7 +41,7 @@ pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosi
         log,
         ledger.clone(),
         peers,
-        Arc::new(stampede::clock::unix_ms),
+        Arc::new(stampede_base::clock::unix_ms),
     )
     .await
     .unwrap();

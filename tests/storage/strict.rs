@@ -2,11 +2,10 @@
 //! row that must be rejected. Every value in the ranges of format 3 must still be accepted.
 
 use prost::Message;
-use stampede::proto::storage as proto;
-use stampede::proto::storage::audit_record::Body;
-use stampede::proto::storage::command::Command as Kind;
-use stampede::proto::storage::order_record::State;
-use stampede::storage::{CommandBatch, StorageError, codec};
+use stampede_storage::proto::audit_record::Body;
+use stampede_storage::proto::command::Command as Kind;
+use stampede_storage::proto::order_record::State;
+use stampede_storage::{CommandBatch, StorageError, codec, proto};
 
 fn place() -> Option<proto::Place> {
     Some(proto::Place { log_index: 9, offset: 3 })
@@ -174,7 +173,7 @@ fn refusal<M: Message, T>(
     }
 }
 
-fn command(kind: Kind) -> Result<stampede::domain::Command, StorageError> {
+fn command(kind: Kind) -> Result<stampede_domain::Command, StorageError> {
     codec::command_from_proto(&proto::Command { caller: None, drill_id: 0, command: Some(kind) })
 }
 

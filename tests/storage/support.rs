@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use stampede::domain::series::SeriesTerms;
-use stampede::domain::{
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{
     AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger,
     OrderId, Overlay, PaymentId, PaymentName, PolicyTerms, Quantity, RefundReason, Reply, Rupiah,
     SeriesCode, SettlementReference, StampNumber,
 };
-use stampede::storage::{
+use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, DueTotal, EntryBody, LedgerMeta, LedgerStore,
     LogPosition, LogRecord, LogStore, LogWrite, Membership, MemoryBudget, RocksLedger, RocksLog,
     StateDigest, StorageError, apply_entry, codec, keys,
@@ -264,7 +264,7 @@ pub(crate) fn assert_sound(ledger: &RocksLedger) {
     assert_eq!(scan.digest().unwrap(), scan.meta().digest);
     assert_eq!(ledger.meta(), *scan.meta());
     assert_refunds_due_counted(ledger);
-    assert_eq!(stampede::testing::index_faults(&scan).unwrap(), [""; 0]);
+    assert_eq!(index_faults(&scan), [""; 0]);
 }
 
 /// The files of `dir` with this extension, in the order of their names.
@@ -297,4 +297,9 @@ pub(crate) fn write(log: &RocksLog, write: LogWrite) -> Result<(), StorageError>
     let (done, result) = std::sync::mpsc::channel();
     log.write(write, Box::new(move |written| done.send(written).unwrap()));
     result.recv().unwrap()
+}
+
+/// Describes each index that differs from the records.
+pub fn index_faults(scan: &stampede_storage::LedgerScan) -> Vec<String> {
+    scan.index_faults().unwrap().iter().map(ToString::to_string).collect()
 }

@@ -4,17 +4,17 @@ use std::collections::HashSet;
 use std::fs;
 use std::path::Path;
 
-use stampede::domain::invariants::violations;
-use stampede::domain::{
+use stampede_domain::invariants::violations;
+use stampede_domain::{
     Change, DrillId, FeatureLevel, Gateway, LedgerTime, MemoryLedger, OrderState, Overlay, Rupiah,
     StampNumber,
 };
-use stampede::limits::VERIFY_PAGE_BYTES;
-use stampede::storage::audit::ReplayError;
-use stampede::storage::codec::{decode_audit_record, encode_audit_record};
-use stampede::storage::digest::EncodedRecord;
-use stampede::storage::offline::{Replayed, Verifier, VerifyError, violations_on_disk};
-use stampede::storage::{AuditHash, CommittedEntry, StorageError, apply_entry, keys};
+use stampede_storage::audit::ReplayError;
+use stampede_storage::codec::{decode_audit_record, encode_audit_record};
+use stampede_storage::digest::EncodedRecord;
+use stampede_storage::limits::VERIFY_PAGE_BYTES;
+use stampede_storage::offline::{Replayed, Verifier, VerifyError, violations_on_disk};
+use stampede_storage::{AuditHash, CommittedEntry, StorageError, apply_entry, keys};
 
 use crate::audit::{in_the_database, raise_level};
 use crate::support::{

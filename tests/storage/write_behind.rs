@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use prost::Message;
-use stampede::domain::{Change, MemoryLedger, Overlay};
-use stampede::proto::storage::{AuditRecord, OrderRecord, PaymentRecord};
-use stampede::storage::{
+use stampede_domain::{Change, MemoryLedger, Overlay};
+use stampede_storage::proto::{AuditRecord, OrderRecord, PaymentRecord};
+use stampede_storage::{
     CommittedEntry, LedgerMeta, LedgerStore, MemoryBudget, RocksLedger, apply_entry, codec,
 };
 

@@ -9,9 +9,9 @@ use super::source::{SOURCES, assert_clean, files_under, parse, read, without_tes
 
 /// Folders in which sibling files must not import each other either. `/**` includes every folder
 /// below.
-const ACYCLIC_FILES: [&str; 3] = ["chaos/src", "chaos/src/checks/**", "chaos/src/history/**"];
+const ACYCLIC_FILES: [&str; 2] = ["chaos/src/checks/**", "chaos/src/history/**"];
 
-/// Path of a module or an item from the crate root.
+/// Path of a module or an item from the source folder.
 type Path = Vec<String>;
 
 /// Paths that one file uses, as written, and the names that it re-exports.
@@ -53,7 +53,8 @@ fn absolute(module: &[String], written: &[String]) -> Path {
     let mut path = module.to_vec();
     for segment in written {
         match segment.as_str() {
-            "crate" => path.clear(),
+            // Each folder below the source folder is a crate.
+            "crate" => path.truncate(1),
             "super" => drop(path.pop()),
             "self" => {}
             _ => path.push(segment.clone()),
@@ -71,7 +72,7 @@ fn must_be_acyclic(path: &str) -> bool {
 }
 
 /// Returns the pairs of sibling modules that reach each other, where the rule holds for both.
-/// `files` maps paths below the crate's folder `source` to their text.
+/// `files` maps paths below the folder `source` to their text.
 fn cycles(source: &str, files: &BTreeMap<String, String>) -> Vec<String> {
     let module_of = |file: &str| -> Path {
         file.trim_end_matches(".rs")
@@ -127,9 +128,9 @@ fn reaches(edges: &BTreeMap<Path, BTreeSet<Path>>, from: &Path, to: &Path) -> bo
 
 #[test]
 fn siblings_do_not_import_each_other() {
-    // Tests may use anything, and the aliases of released paths point everywhere.
+    // Tests may use anything, and the released paths point everywhere.
     let is_exempt = |file: &str| {
-        file.split(['/', '.']).any(|name| ["tests", "fixtures", "aliases"].contains(&name))
+        file.split(['/', '.']).any(|name| ["tests", "fixtures", "released"].contains(&name))
     };
     for source in SOURCES {
         let files = files_under(&[source], "rs").into_iter().filter(|path| !is_exempt(path));
@@ -153,9 +154,9 @@ fn cycle_through_a_file_and_a_reexport_is_found() {
             ("b/inner.rs", "use super::super::{bridge, other};"),
             ("bridge.rs", bridge),
         ];
-        cycles("src", &files.map(|(path, text)| (path.to_owned(), text.to_owned())).into())
+        cycles("src", &files.map(|(path, text)| (format!("c/{path}"), text.to_owned())).into())
     };
-    assert_eq!(with("use crate::A;"), ["a and b import each other"]);
+    assert_eq!(with("use crate::A;"), ["c/a and c/b import each other"]);
     assert_eq!(with("#[cfg(test)]\nmod tests { use crate::A; }"), Vec::<String>::new());
 }
 
@@ -168,7 +169,6 @@ fn cycle_between_files_is_found_in_the_listed_folders() {
             &files.map(|(name, text)| (format!("{folder}{name}"), text.to_owned())).into(),
         )
     };
-    assert_eq!(within(""), ["a and b import each other"]);
     assert_eq!(within("history/"), ["history/a and history/b import each other"]);
     assert_eq!(within("checks/ledger/"), ["checks/ledger/a and checks/ledger/b import each other"]);
     assert_eq!(within("traffic/"), Vec::<String>::new());

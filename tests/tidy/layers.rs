@@ -1,94 +1,51 @@
-//! Dependency direction: each layer uses only the layers below it, and the drill tool uses none.
+//! Boundaries between crates that Cargo cannot enforce.
+//!
+//! Cargo keeps the layers in order, because it refuses a cycle. These tests keep a library inside
+//! the crate that wraps it, and parts of the standard library out of deterministic code.
 
 use super::source::{assert_clean, files_under, read, without_tests};
 
-/// Names that only the command line may use: it alone knows the arguments, and prints.
-const COMMAND_LINE: [&str; 6] =
-    ["crate::cli", "clap::", " println!", " print!", "indicatif", "comfy_table"];
+/// Dependencies, and the only folders of `src/` whose crates may have them.
+const CONFINED: [(&str, &[&str]); 9] = [
+    ("clap", &["cli"]),
+    ("comfy-table", &["cli"]),
+    ("indicatif", &["cli"]),
+    ("openraft", &["consensus"]),
+    ("rocksdb", &["storage"]),
+    ("stampede-reconciliation", &["cli"]),
+    // Documents never reach the code of a node.
+    ("lopdf", &["pdf"]),
+    ("stampede-pdf", &["cli", "sealer"]),
+    ("stampede-sealer", &["cli"]),
+];
 
-/// Further names that the code of each layer must not use.
-const LAYERS: [(&str, &[&str]); 8] = [
-    (
-        "src/domain",
-        &[
-            "crate::storage",
-            "crate::consensus",
-            "crate::transport",
-            "crate::operations",
-            "crate::input",
-            "crate::reconciliation",
-            "crate::proto",
-            "crate::clock",
-            "tokio",
-            "tonic",
-            "rocksdb",
-            "openraft",
-            "rand::",
-            "HashMap",
-            "HashSet",
-            "SystemTime",
-            "Instant",
-            "f32",
-            "f64",
-            "std::fs",
-            "std::net",
-            "async fn",
-        ],
-    ),
-    (
-        "src/storage",
-        &[
-            "crate::consensus",
-            "crate::transport",
-            "crate::operations",
-            "crate::input",
-            "crate::reconciliation",
-            "openraft",
-            "tonic::",
-        ],
-    ),
-    (
-        "src/consensus",
-        &[
-            "crate::transport",
-            "crate::operations",
-            "crate::reconciliation",
-            "rocksdb",
-            "tonic::",
-            // Time and tasks come from the runtime, which may be a simulated one.
-            "tokio::spawn",
-            "tokio::time",
-            "tokio::select",
-            "Instant::now",
-        ],
-    ),
-    ("src/transport", &["crate::operations", "crate::reconciliation", "rocksdb", "openraft::"]),
-    ("src/operations", &["crate::reconciliation", "rocksdb::", "openraft::"]),
-    (
-        "src/input",
-        &[
-            "crate::storage",
-            "crate::consensus",
-            "crate::transport",
-            "crate::operations",
-            "crate::reconciliation",
-            "crate::proto",
-            "tokio",
-            "tonic::",
-        ],
-    ),
-    (
-        "src/reconciliation",
-        &[
-            "crate::storage",
-            "crate::consensus",
-            "crate::transport",
-            "crate::operations",
-            "tokio",
-            "tonic::",
-        ],
-    ),
-    ("src/cli", &["rocksdb::", "openraft::"]),
+/// Names that would make the ledger's rules differ between nodes.
+const NONDETERMINISTIC: &[&str] = &[
+    "clock::",
+    "tokio",
+    "rand::",
+    "HashMap",
+    "HashSet",
+    "SystemTime",
+    "Instant",
+    "f32",
+    "f64",
+    "std::fs",
+    "std::net",
+    "async fn",
+];
+
+/// Names that the code of each crate must not use.
+const BANNED: [(&str, &[&str]); 7] = [
+    ("src/domain", NONDETERMINISTIC),
+    ("src/storage", &["tonic::", "stampede_proto", "stampede_input"]),
+    // Time and tasks come from the runtime, which may be a simulated one.
+    ("src/consensus", &["tonic::", "tokio::spawn", "tokio::time", "tokio::select", "Instant::now"]),
+    ("src/input", &["tokio", "tonic::", "stampede_proto", "stampede_storage"]),
+    ("src/reconciliation", &["tokio", "tonic::", "stampede_storage"]),
+    // ` rand::` is the crate. ring's RSA takes a `ring::rand` that PKCS#1 v1.5 never uses.
+    ("src/pdf", &["clock::", "tokio", " rand::", "std::fs", "stampede_storage"]),
+    ("src/sealer", &["stampede_storage", "stampede_consensus"]),
 ];
 
 /// Returns the part of a line before its comment. No string of ours contains `//` and a banned
@@ -110,61 +67,59 @@ fn banned_names(text: &str, banned: &[&'static str]) -> Vec<(usize, &'static str
     found
 }
 
-#[test]
-fn each_layer_uses_only_lower_layers() {
-    let mut violations = Vec::new();
-    for (layer, banned) in LAYERS {
-        let files = files_under(&[layer], "rs");
-        assert!(!files.is_empty(), "{layer} has no files");
-        let banned = [banned, if layer == "src/cli" { &[] } else { &COMMAND_LINE }].concat();
-        for path in files {
-            let found = banned_names(&read(&path), &banned).into_iter();
-            violations.extend(
-                found.map(|(line, name)| format!("{path}:{line}: {layer} must not use `{name}`")),
-            );
+/// Describes each use of a banned name in the product code below `folder`.
+fn uses_of(folder: &str, banned: &[&'static str]) -> Vec<String> {
+    let files = files_under(&[folder], "rs");
+    assert!(!files.is_empty(), "{folder} has no files");
+    let is_product =
+        |path: &String| !path.starts_with("src/pdf/tests/") && !path.ends_with("/build.rs");
+    let mut uses = Vec::new();
+    for path in files.into_iter().filter(is_product) {
+        for (line, name) in banned_names(&read(&path), banned) {
+            uses.push(format!("{path}:{line}: must not use `{name}`"));
         }
     }
-    assert_clean(&violations);
+    uses
+}
+
+/// Returns the names in one table of a manifest.
+fn dependencies(manifest: &str, table: &str) -> Vec<String> {
+    let manifest: toml::Table = toml::from_str(&read(manifest)).unwrap();
+    let table = manifest.get(table).and_then(toml::Value::as_table);
+    table.map(|table| table.keys().cloned().collect()).unwrap_or_default()
 }
 
 #[test]
-fn documents_never_reach_the_code_of_a_node() {
-    let of_nodes = LAYERS.map(|(layer, _)| layer).into_iter().filter(|layer| *layer != "src/cli");
-    let mut rules: Vec<_> =
-        of_nodes.map(|layer| (layer, vec!["crate::pdf", "crate::sealer", "lopdf"])).collect();
-    let of_ledger = ["crate::storage", "crate::consensus", "crate::reconciliation"];
-    // The crate, and not `ring::rand`: ring's RSA takes a generator that PKCS#1 v1.5 never uses.
-    let impure = [
-        "crate::sealer",
-        "crate::operations",
-        "crate::transport",
-        "crate::clock",
-        "tokio",
-        " rand::",
-        "std::fs",
-    ];
-    rules.push(("src/sealer", [&COMMAND_LINE[..], &of_ledger, &["lopdf"]].concat()));
-    rules.push(("src/pdf", [&COMMAND_LINE[..], &of_ledger, &impure].concat()));
-    let mut violations = Vec::new();
-    for (layer, banned) in rules {
-        for path in files_under(&[layer], "rs")
-            .into_iter()
-            .filter(|path| !path.starts_with("src/pdf/tests/"))
-        {
-            let found = banned_names(&read(&path), &banned).into_iter();
-            violations.extend(
-                found.map(|(line, name)| format!("{path}:{line}: {layer} must not use `{name}`")),
-            );
-        }
+fn crates_use_no_banned_name() {
+    assert_clean(&BANNED.map(|(folder, banned)| uses_of(folder, banned)).concat());
+}
+
+#[test]
+fn only_the_command_line_prints() {
+    let mut uses = uses_of("src", &[" println!", " print!"]);
+    uses.retain(|found| !found.starts_with("src/cli/"));
+    assert_clean(&uses);
+}
+
+#[test]
+fn confined_dependencies_stay_in_their_crates() {
+    let manifests = files_under(&["src"], "toml");
+    for (name, allowed) in CONFINED {
+        let has_it =
+            |manifest: &&String| dependencies(manifest, "dependencies").iter().any(|it| it == name);
+        let users: Vec<_> = manifests
+            .iter()
+            .filter(has_it)
+            .filter_map(|manifest| manifest.split('/').nth(1))
+            .collect();
+        assert_eq!(users, allowed, "the crates that depend on {name}");
     }
-    assert_clean(&violations);
 }
 
 #[test]
 fn nondeterminism_is_found_in_the_domain() {
-    let [(layer, banned), ..] = LAYERS;
-    assert_eq!(layer, "src/domain");
-    let in_function = |body: &str| banned_names(&format!("fn f() {{\n{body}\n}}"), banned);
+    let in_function =
+        |body: &str| banned_names(&format!("fn f() {{\n{body}\n}}"), NONDETERMINISTIC);
     let found =
         |line: &str| in_function(line).into_iter().map(|(_, name)| name).collect::<Vec<_>>();
     assert_eq!(found("use std::collections::HashMap;"), ["HashMap"]);
@@ -185,40 +140,23 @@ fn nondeterminism_is_found_in_the_domain() {
     );
     assert_eq!(
         in_function(
-            "#[cfg(feature = \"planted-bugs\")]\nlet at = crate::clock::unix_ms();\nlet b = \
-             crate::clock::unix_ms();"
+            "#[cfg(feature = \"planted-bugs\")]\nlet at = clock::unix_ms();\nlet b = \
+             clock::unix_ms();"
         ),
-        [(4, "crate::clock")]
+        [(4, "clock::")]
     );
 }
 
 #[test]
 fn drill_tool_does_not_link_the_product() {
-    let manifest = read("chaos/Cargo.toml");
-    assert!(
-        !manifest.contains("\nstampede =") && !manifest.contains("\nstampede."),
-        "chaos must not depend on stampede"
-    );
-    // `use stampede::v1` is the generated client.
-    let layers = [
-        "stampede::domain",
-        "stampede::storage",
-        "stampede::consensus",
-        "stampede::transport",
-        "stampede::operations",
-    ];
-    let uses_the_library = |path: &String| {
-        read(path).lines().any(|line| layers.iter().any(|layer| code_of(line).contains(layer)))
-    };
-    let users = files_under(&["chaos/src"], "rs").into_iter().filter(uses_the_library);
-    assert_clean(
-        &users.map(|path| format!("{path}: uses the product's library")).collect::<Vec<_>>(),
-    );
-}
-
-#[test]
-fn library_header_shows_the_same_layers() {
-    let header = read("src/lib.rs");
-    assert!(header.contains("cli ─► operations ─► transport ─► consensus ─► storage ─► domain"));
-    assert!(header.contains("cli ─► reconciliation ─► input ─► domain"));
+    let is_product =
+        |name: &String| name.starts_with("stampede") && !name.starts_with("stampede-chaos");
+    let mut manifests = files_under(&["chaos/src"], "toml");
+    manifests.push("chaos/Cargo.toml".to_owned());
+    for manifest in manifests {
+        for table in ["dependencies", "dev-dependencies", "build-dependencies"] {
+            let found = dependencies(&manifest, table).into_iter().find(is_product);
+            assert_eq!(found, None, "{manifest} depends on the product");
+        }
+    }
 }

@@ -42,8 +42,6 @@ const BANNED_IN_NAMES: [(&[&str], &str); 11] = [
 const BANNED_OPENINGS: [&str; 8] =
     ["What", "Who", "Whom", "How", "Whether", "Of", "Which", "Where"];
 const COMMENT_COLUMNS_MAX: usize = 100;
-/// Layers in which the column limit holds for every comment, not only for headers.
-const WRAPPED_LAYERS: [&str; 3] = ["src/consensus", "src/storage", "src/transport"];
 
 /// Returns each banned phrase with its line and its replacement. A phrase may span lines. Released
 /// names such as `stampede_webhook_turned_away` are single words, so they do not match.
@@ -86,7 +84,8 @@ fn text_uses_standard_terms() {
         .into_iter()
         .flat_map(|kind| files_under(&places, kind));
     let mut violations = Vec::new();
-    for path in files.filter(|path| path != "tests/tidy/wording.rs" && !path.contains("/released/"))
+    for path in files
+        .filter(|path| path != "tests/tidy/wording.rs" && !path.contains("compatibility/released/"))
     {
         let found = banned_phrases(&read(&path)).into_iter();
         violations.extend(found.map(|(line, phrase, instead)| {
@@ -216,7 +215,8 @@ fn names_use_standard_terms() {
         let is_in_crate = |path: &&String| path.starts_with("chaos/") == is_chaos;
         let released: String = guards.iter().filter(is_in_crate).map(|path| read(path)).collect();
         let released = released.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
-        for path in files.iter().filter(is_in_crate).filter(|path| !path.contains("src/aliases")) {
+        for path in files.iter().filter(is_in_crate).filter(|path| !path.contains("src/released/"))
+        {
             let found = banned_names(&read(path), &released).into_iter();
             violations.extend(found.map(|(line, name, instead)| {
                 format!("{path}:{line}: `{name}`: use one of: {instead}")
@@ -258,11 +258,9 @@ fn every_module_header_opens_with_a_noun() {
 fn comments_are_wrapped() {
     let mut violations = Vec::new();
     for path in files_under(&SOURCES, "rs") {
-        let marker =
-            if WRAPPED_LAYERS.iter().any(|layer| path.starts_with(layer)) { "//" } else { "//!" };
         for (number, line) in (1..).zip(read(&path).lines()) {
             let is_table_row = line.ends_with('|');
-            if line.trim_start().starts_with(marker)
+            if line.trim_start().starts_with("//")
                 && !is_table_row
                 && line.chars().count() > COMMENT_COLUMNS_MAX
             {

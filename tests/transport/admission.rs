@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
-use stampede::limits;
-use stampede::proto::admin::OpenSeriesRequest;
-use stampede::proto::v1;
-use stampede::proto::v1::command::Command;
-use stampede::proto::v1::command_result::Result as CommandResponse;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::admin::OpenSeriesRequest;
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::command_result::Result as CommandResponse;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_transport::limits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
@@ -83,7 +83,10 @@ async fn pipelined_stream_keeps_its_order_under_a_flood() {
     const ORDERS: u32 = 100;
     let mut node = start_with_series().await;
     node.admin
-        .open_series(OpenSeriesRequest { capacity: limits::SERIES_CAPACITY_MAX, ..series("FXD") })
+        .open_series(OpenSeriesRequest {
+            capacity: stampede_domain::limits::SERIES_CAPACITY_MAX,
+            ..series("FXD")
+        })
         .await
         .unwrap();
     let mut flood = flood(&node.client);
@@ -195,9 +198,9 @@ async fn incomplete_batches_are_limited_by_bytes_and_payments_continue() {
     let mut holding = JoinSet::new();
     // A batch is charged for the commands that its bytes could hold, two bytes each. Small batches
     // therefore reach the limit without much having to arrive before the first of them times out.
-    let each_bytes = 2 * limits::BATCH_COMMANDS_MAX;
+    let each_bytes = 2 * stampede_domain::limits::BATCH_COMMANDS_MAX;
     let calls = limits::BATCHES_BYTES_HIGH
-        .div_ceil(limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
+        .div_ceil(stampede_domain::limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
     let greedy = channel(&node.client_address).await;
     withhold(&mut holding, &greedy, "SubmitBatch", calls, each_bytes);
     // Invalid input, which is noticed only if the batch is admitted.

@@ -1,11 +1,11 @@
 //! Invalid input: the error names the field and the limit, and nothing changes.
 
-use stampede::limits;
-use stampede::proto::admin::{
+use stampede_proto::admin::{
     ListRefundsDueRequest, ListSeriesRequest, OpenSeriesRequest, Series, SetPolicyRequest,
     SettleRefundRequest, Totals,
 };
-use stampede::proto::v1;
+use stampede_proto::v1;
+use stampede_transport::limits;
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
 

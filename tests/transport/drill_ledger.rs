@@ -2,15 +2,15 @@
 
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde_json::json;
-use stampede::proto::admin::drill_ledger_service_client::DrillLedgerServiceClient;
-use stampede::proto::admin::{
+use stampede_gateways::{Outcome, Source};
+use stampede_proto::admin::drill_ledger_service_client::DrillLedgerServiceClient;
+use stampede_proto::admin::{
     ExportLogRequest, GetStatusRequest, GetWebhookSecretRequest, ListOrdersRequest,
     ListRefundsDueRequest, OpenSeriesRequest, TriggerSnapshotRequest, WatchLedgerRequest,
 };
-use stampede::proto::v1::{
+use stampede_proto::v1::{
     GetOrderRequest, PlaceOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest,
 };
-use stampede::transport::gateways::{Outcome, Source};
 use tokio::time::{sleep, timeout};
 use tonic::{Code, Request};
 

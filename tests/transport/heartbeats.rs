@@ -2,10 +2,10 @@
 
 use futures_util::{StreamExt, stream};
 use prost::Message;
-use stampede::consensus::{PeerLink, Peers};
-use stampede::proto::raft::AppendRequest;
-use stampede::transport::GrpcPeers;
-use stampede::transport::peers::DialOverrides;
+use stampede_consensus::proto::AppendRequest;
+use stampede_consensus::{PeerLink, Peers};
+use stampede_transport::GrpcPeers;
+use stampede_transport::peers::DialOverrides;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 

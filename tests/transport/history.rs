@@ -2,19 +2,19 @@
 
 use std::time::{Duration, Instant};
 
-use stampede::limits;
-use stampede::proto::admin::admin_service_client::AdminServiceClient;
-use stampede::proto::admin::ledger_event::Event;
-use stampede::proto::admin::{
+use stampede_admin::limits;
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::ledger_event::Event;
+use stampede_proto::admin::{
     ExportAuditRequest, OpenSeriesRequest, SettleRefundRequest, WatchLedgerRequest,
     WatchLedgerResponse,
 };
-use stampede::proto::v1;
-use stampede::proto::v1::command::Command;
-use stampede::proto::v1::{
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::{
     PaymentOutcome, PlaceOrderRequest, RecordPaymentRequest, StampDocumentRequest, VoidOrderRequest,
 };
-use stampede::storage::audit::Replay;
+use stampede_storage::audit::Replay;
 use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
@@ -176,15 +176,15 @@ const BATCHES: usize = 20;
 /// Places orders in batches of one log entry, each followed by an entry without events. Returns the
 /// order ids.
 async fn place_batches(node: &mut TestNode) -> Vec<String> {
-    let orders: Vec<String> = (0..BATCHES * limits::BATCH_COMMANDS_MAX)
+    let orders: Vec<String> = (0..BATCHES * stampede_domain::limits::BATCH_COMMANDS_MAX)
         .map(|number| id(u32::try_from(number).unwrap()))
         .collect();
     node.admin
         .open_series(OpenSeriesRequest { capacity: orders.len() as u64, ..series("BBB") })
         .await
         .unwrap();
-    let account_id = "a".repeat(limits::ACCOUNT_ID_CHARS_MAX);
-    for batch in orders.chunks(limits::BATCH_COMMANDS_MAX) {
+    let account_id = "a".repeat(stampede_domain::limits::ACCOUNT_ID_CHARS_MAX);
+    for batch in orders.chunks(stampede_domain::limits::BATCH_COMMANDS_MAX) {
         let place = |order_id: &String| PlaceOrderRequest {
             order_id: order_id.clone(),
             account_id: account_id.clone(),
@@ -236,8 +236,10 @@ async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
     let rejected = watch(&mut node, 0).await.map(|_| ()).unwrap_err();
     assert_eq!(info(&rejected).reason, "OVERLOADED", "every permit is taken");
     // A command that waited until a watcher was closed would miss its own deadline.
-    const _: () =
-        assert!(limits::CALL_DEADLINE_DEFAULT.as_secs() < limits::STREAMING_READ_TIMEOUT.as_secs());
+    const _: () = assert!(
+        stampede_consensus::limits::CALL_DEADLINE_DEFAULT.as_secs()
+            < limits::STREAMING_READ_TIMEOUT.as_secs()
+    );
     let orders = place_batches(&mut node).await;
 
     let end = node.status_when(|_| true).await.applied_index + 1;

@@ -1,10 +1,10 @@
 //! Peer identity checks: a node accepts calls meant for it from members of its cluster, and a node
 //! without a cluster accepts only `init`.
 
-use stampede::proto::admin::{InitRequest, NodeRole};
-use stampede::proto::raft::peer_service_client::PeerServiceClient;
-use stampede::proto::raft::{IdentifyRequest, IdentifyResponse, JoinRequest, VoteRequest};
-use stampede::storage::StorageError;
+use stampede_consensus::proto::peer_service_client::PeerServiceClient;
+use stampede_consensus::proto::{IdentifyRequest, IdentifyResponse, JoinRequest, VoteRequest};
+use stampede_proto::admin::{InitRequest, NodeRole};
+use stampede_storage::StorageError;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 

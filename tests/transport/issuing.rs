@@ -1,8 +1,8 @@
 //! Orders, payments and look-ups, as unary calls, batches and streams.
 
-use stampede::proto::v1;
-use stampede::proto::v1::command::Command;
-use stampede::proto::v1::command_result::Result as CommandResponse;
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::command_result::Result as CommandResponse;
 use tonic::Code;
 
 use crate::support::{info, start_with_series};

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use stampede::limits;
-use stampede::proto::admin::{
+use stampede_admin::limits;
+use stampede_proto::admin::{
     ListOrdersRequest, ListOrdersResponse, ListPaymentsRequest, ListPaymentsResponse, PaymentState,
     SettleRefundRequest,
 };
-use stampede::proto::v1::{
-    CancelOrderRequest, OrderState, PlaceOrderRequest, RecordPaymentRequest,
-};
+use stampede_proto::v1::{CancelOrderRequest, OrderState, PlaceOrderRequest, RecordPaymentRequest};
 use tonic::{Code, Status};
 
 use crate::support::{TestNode, info, start_with_series};
@@ -292,7 +290,13 @@ async fn invalid_filter_names_its_field() {
     let mut node = start_with_series().await;
     let all = ListOrdersRequest::default();
     for (request, field) in [
-        (ListOrdersRequest { page_size: limits::PAGE_SIZE_MAX + 1, ..all.clone() }, "page_size"),
+        (
+            ListOrdersRequest {
+                page_size: stampede_transport::limits::PAGE_SIZE_MAX + 1,
+                ..all.clone()
+            },
+            "page_size",
+        ),
         (ListOrdersRequest { states: vec![0], ..all.clone() }, "states"),
         (ListOrdersRequest { states: vec![99], ..all.clone() }, "states"),
         (ListOrdersRequest { states: vec![1, 2, 1], ..all.clone() }, "states"),

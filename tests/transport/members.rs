@@ -1,13 +1,13 @@
 //! Join tokens and membership changes on a single-node cluster. The other members exist only in its
 //! log.
 
-use stampede::domain::FeatureLevel;
-use stampede::proto::admin::member_service_client::MemberServiceClient;
-use stampede::proto::admin::{
+use stampede_consensus::proto::{AdmitRequest, VoteRequest, admit_response};
+use stampede_domain::FeatureLevel;
+use stampede_proto::admin::member_service_client::MemberServiceClient;
+use stampede_proto::admin::{
     CreateJoinTokenRequest, CreateJoinTokenResponse, ListMembersRequest, PromoteMemberRequest,
     RemoveMemberRequest, ReplaceMemberRequest, TransferLeaderRequest, TriggerSnapshotRequest,
 };
-use stampede::proto::raft::{AdmitRequest, VoteRequest, admit_response};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 

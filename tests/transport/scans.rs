@@ -2,14 +2,14 @@
 
 use std::time::Instant;
 
-use stampede::limits;
-use stampede::proto::admin::admin_service_client::AdminServiceClient;
-use stampede::proto::admin::scan_ledger_response::Item;
-use stampede::proto::admin::{
+use stampede_domain::limits;
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::scan_ledger_response::Item;
+use stampede_proto::admin::{
     ExportLogRequest, OpenSeriesRequest, ScanLedgerRequest, ScanLedgerResponse,
 };
-use stampede::proto::v1;
-use stampede::proto::v1::command::Command;
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
@@ -56,7 +56,7 @@ async fn excess_scan_is_rejected_until_one_ends() {
         .initial_stream_window_size(65_535);
     let mut admin = AdminServiceClient::new(endpoint.connect().await.unwrap());
     let mut unread = Vec::new();
-    for _ in 0..limits::STREAMING_RESPONSES_MAX {
+    for _ in 0..stampede_admin::limits::STREAMING_RESPONSES_MAX {
         unread.push(scan(&mut admin).await.unwrap());
     }
     let exported = admin.export_log(ExportLogRequest { from_index: 1 }).await.map(|_| ());

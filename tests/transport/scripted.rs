@@ -1,27 +1,27 @@
 //! Cases that a healthy cluster does not produce, with a scripted node behind the real client port.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
-use stampede::consensus::{
+use stampede_consensus::{
     Consistency, Read, ReadError, RetryReason, SubmitError, Submitted, UnknownReason,
 };
-use stampede::domain::serial_code::{self, SerialKey};
-use stampede::domain::serial_keys::KeyRing;
-use stampede::domain::serial_keys::KeyRotation;
-use stampede::domain::{
+use stampede_domain::serial_code::{self, SerialKey};
+use stampede_domain::serial_keys::{KeyRing, KeyRotation};
+use stampede_domain::{
     Change, Command, DocumentDigest, KeyCheck, LedgerTime, LedgerView, MemoryLedger, Order,
     OrderId, Outcome, Payment, PaymentName, PaymentOutcome, Place, Policy, Quantity, Refund, Reply,
-    Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping, Totals,
+    Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping, Totals, limits,
 };
-use stampede::limits;
-use stampede::proto::v1;
-use stampede::proto::v1::command_result::Result as CommandResponse;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede::storage::StorageError;
-use stampede::transport::gateways::Gateways;
-use stampede::transport::{CallMetrics, Handler, LedgerNode, Signals, serve_client};
+use stampede_gateways::Gateways;
+use stampede_proto::v1;
+use stampede_proto::v1::command_result::Result as CommandResponse;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_server::client::serve_client;
+use stampede_storage::StorageError;
+use stampede_transport::{CallMetrics, Handler, LedgerNode, Signals};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tonic::transport::Channel;
@@ -492,7 +492,8 @@ async fn generating_many_codes_yields_to_other_tasks() {
     let before = turns.load(SeqCst);
     client.clone().submit_batch(batch(1, 2)).await.unwrap();
     other.abort();
-    let codes_printed_in_turns = limits::RESPONSE_CODES_MAX / limits::CODES_PER_YIELD;
+    let codes_printed_in_turns = stampede_transport::limits::RESPONSE_CODES_MAX
+        / stampede_transport::limits::CODES_PER_YIELD;
     assert!(turns.load(SeqCst) - before >= codes_printed_in_turns as usize);
 }
 
@@ -529,6 +530,6 @@ async fn stream_limits_its_commands_in_flight() {
     }
     assert_eq!(answered, 25);
     let most = commands[1].load(SeqCst);
-    assert!(most <= limits::STREAM_COMMANDS_IN_FLIGHT_MAX, "{most}");
+    assert!(most <= stampede_consensus::limits::STREAM_COMMANDS_IN_FLIGHT_MAX, "{most}");
     assert!(most > limits::BATCH_COMMANDS_MAX, "they are pipelined");
 }

@@ -3,10 +3,10 @@
 
 use std::time::Instant;
 
-use stampede::limits;
-use stampede::proto::v1;
-use stampede::proto::v1::command_result::Result as CommandResponse;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1;
+use stampede_proto::v1::command_result::Result as CommandResponse;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_transport::limits;
 use tokio::task::JoinSet;
 use tonic::Code;
 use tonic::transport::Channel;
@@ -69,11 +69,11 @@ async fn flood_sheds_its_senders_orders_in_every_framing_and_nobody_elses() {
     let mut node = start_with_series().await;
     let mut modest = from_other_address(&node).await;
     let batches = limits::BATCHES_BYTES_HIGH
-        .div_ceil(limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
+        .div_ceil(stampede_domain::limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
     for (method, calls, bytes) in [
         ("PlaceOrder", limits::NEW_ORDER_CALLS_MAX, 1),
-        ("GetOrder", stampede::testing::READ_CALLS_MAX, 1),
-        ("SubmitBatch", batches, 2 * limits::BATCH_COMMANDS_MAX),
+        ("GetOrder", limits::READ_CALLS_MAX, 1),
+        ("SubmitBatch", batches, 2 * stampede_domain::limits::BATCH_COMMANDS_MAX),
     ] {
         let mut holding = JoinSet::new();
         for _ in 0..2 {

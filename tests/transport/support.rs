@@ -3,30 +3,31 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use stampede::consensus::{LogBudget, Node, NodeSettings};
-use stampede::domain::Rupiah;
-use stampede::domain::serial_code::SerialKey;
-use stampede::domain::serial_keys::KeyRing;
-use stampede::limits;
-use stampede::proto::admin::admin_service_client::AdminServiceClient;
-use stampede::proto::admin::{
+use stampede_admin::Admin;
+use stampede_admin::port::serve_admin;
+use stampede_admin::support::Diagnostics;
+use stampede_consensus::{LogBudget, Node, NodeSettings};
+use stampede_domain::Rupiah;
+use stampede_domain::serial_code::SerialKey;
+use stampede_domain::serial_keys::KeyRing;
+use stampede_gateways::http::serve_with_shared_secrets;
+use stampede_gateways::{
+    Gateways, MidtransSettings, Secret, Secrets, SharedSecrets, StatusClient, WebhookMetrics,
+    limits,
+};
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::{
     GetStatusRequest, GetStatusResponse, InitRequest, LogLevel, NodeRole, OpenSeriesRequest,
 };
-use stampede::proto::storage::MemberNode;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede::storage::{DataDir, MemoryBudget, StorageError};
-use stampede::transport::admin::Admin;
-use stampede::transport::admin::support::Diagnostics;
-use stampede::transport::gateways::http::serve_with_shared_secrets;
-use stampede::transport::gateways::{
-    Gateways, MidtransSettings, Secret, Secrets, SharedSecrets, StatusClient, WebhookMetrics,
-};
-use stampede::transport::peer_service::Peers;
-use stampede::transport::peers::DialOverrides;
-use stampede::transport::server::serve_peer_service;
-use stampede::transport::{
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_server::client::serve_client;
+use stampede_server::peer_service::{Peers, serve_peer_service};
+use stampede_storage::proto::MemberNode;
+use stampede_storage::{DataDir, MemoryBudget, StorageError};
+use stampede_transport::peers::DialOverrides;
+use stampede_transport::{
     CallMetrics, ClusterIdentity, ClusterNode, GrpcPeers, Handler, LedgerNode, OnStorageError,
-    Signals, serve_admin, serve_client,
+    Signals,
 };
 use tempfile::TempDir;
 use tokio::net::TcpListener;
@@ -130,7 +131,7 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
         log,
         ledger,
         peers,
-        Arc::new(stampede::clock::unix_ms),
+        Arc::new(stampede_base::clock::unix_ms),
     )
     .await
     .unwrap();
@@ -238,7 +239,7 @@ impl Diagnostics for FakeDiagnostics {
 }
 
 /// Larger than one message.
-pub(crate) const LARGE_FILE_BYTES: usize = 3 * limits::DEBUG_CHUNK_BYTES / 2;
+pub(crate) const LARGE_FILE_BYTES: usize = 3 * stampede_admin::limits::DEBUG_CHUNK_BYTES / 2;
 
 /// Starts a leader that has the series `AAA` with a hundred stamps.
 pub(crate) async fn start_with_series() -> TestNode {
@@ -281,9 +282,9 @@ impl TestNode {
     }
 
     /// Executes commands as the leader does its own: without a caller. None may be refused.
-    pub(crate) async fn execute(&self, commands: Vec<stampede::domain::Command>) {
+    pub(crate) async fn execute(&self, commands: Vec<stampede_domain::Command>) {
         for reply in self.node.submit(commands, TEST_TIMEOUT).await.unwrap().replies {
-            assert!(!matches!(reply.outcome, stampede::domain::Outcome::Refused(_)), "{reply:?}");
+            assert!(!matches!(reply.outcome, stampede_domain::Outcome::Refused(_)), "{reply:?}");
         }
     }
 

@@ -1,8 +1,8 @@
 //! `SupportService`: its limits and chunked files. `tests/cluster` covers the diagnostics of real
 //! nodes.
 
-use stampede::proto::admin::support_service_client::SupportServiceClient;
-use stampede::proto::admin::{
+use stampede_proto::admin::support_service_client::SupportServiceClient;
+use stampede_proto::admin::{
     CollectDebugFilesRequest, CollectDebugFilesResponse, GetLogLevelRequest, GetMetricsRequest,
     SetLogLevelRequest,
 };

@@ -3,19 +3,19 @@
 use std::path::Path;
 
 use serde_json::json;
+use stampede_audit::export::{ExportFile, Exported};
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{ExportAuditRequest, ExportAuditResponse, GetStatusRequest};
+use stampede_restore::source_failure;
+use stampede_storage::offline::StoppedNode;
 use tokio::time::timeout;
 use tonic::Streaming;
 
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::progress::Progress;
-use crate::cli::output::{self, note};
-use crate::operations::audit::export::{ExportFile, Exported};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::restore::source_failure;
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{ExportAuditRequest, ExportAuditResponse, GetStatusRequest};
-use crate::storage::offline::StoppedNode;
+use crate::Global;
+use crate::connection::Call;
+use crate::output::progress::Progress;
+use crate::output::{self, note};
 
 pub(super) async fn run(
     global: &Global,

@@ -8,16 +8,16 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_input::typed;
+use stampede_proto::admin::GetStatusRequest;
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_storage::AuditHash;
 
 pub(super) use self::export::stream_records;
 use super::connection::Call;
 use super::{Global, output};
-use crate::cli::help::examples;
-use crate::input::typed;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::GetStatusRequest;
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::storage::AuditHash;
+use crate::help::examples;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum AuditCommand {

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use stampede_base::exit::{Code, Failure};
+use stampede_storage::offline::{ScratchDir, Verifier, VerifyError};
 
-use crate::cli::output::note;
-use crate::operations::exit::{Code, Failure};
-use crate::storage::offline::{ScratchDir, Verifier, VerifyError};
+use crate::output::note;
 
 #[derive(Debug, Args)]
 pub(crate) struct ReplayArgs {

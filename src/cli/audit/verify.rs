@@ -5,16 +5,16 @@ use std::io;
 use std::path::Path;
 
 use serde_json::json;
+use stampede_audit::verify::{Verified, caveat, conclusion, verify};
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_storage::audit::AuditHash;
+use stampede_storage::offline::Replayed;
 
 use super::replay_args::{ReplayArgs, conclude};
-use crate::cli::Global;
-use crate::cli::output::progress::Progress;
-use crate::cli::output::{self, Record, note};
-use crate::input;
-use crate::operations::audit::verify::{Verified, caveat, conclusion, verify};
-use crate::operations::exit::{Code, Failure};
-use crate::storage::audit::AuditHash;
-use crate::storage::offline::Replayed;
+use crate::Global;
+use crate::output::progress::Progress;
+use crate::output::{self, Record, note};
 
 /// Parses an audit head: 64 hexadecimal digits.
 pub(super) fn parse_head(text: &str) -> Result<AuditHash, String> {

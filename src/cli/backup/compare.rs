@@ -4,17 +4,17 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::{Value, json};
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::telemetry::escape_lines;
+use stampede_restore::compare::{Comparison, Listed};
+use stampede_restore::events::Serials;
+use stampede_restore::survivors::Survivor;
+use stampede_restore::trail::Relation;
+use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::recover;
-use crate::cli::output::pages::{self, Page};
-use crate::cli::output::{self, Format, Record, note};
-use crate::limits::PAGE_SIZE_MAX;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::restore::compare::{Comparison, Listed};
-use crate::operations::restore::events::Serials;
-use crate::operations::restore::survivors::Survivor;
-use crate::operations::restore::trail::Relation;
-use crate::operations::telemetry::escape_lines;
+use crate::output::pages::{self, Page};
+use crate::output::{self, Format, Record, note};
 
 const DIRECTORY_COLUMNS: [&str; 5] =
     ["history", "data_dir", "node", "committed_index", "last_index"];

@@ -4,6 +4,20 @@ use std::collections::BTreeSet;
 
 use clap::Args;
 use serde_json::json;
+use stampede_admin::backup::{ask_for_hashes, encrypts_backups, hashes_in};
+use stampede_admin::limits::BACKUP_IDLE_TIMEOUT;
+use stampede_backup::create::{Options, Plan, create_with};
+use stampede_backup::encryption::Recipients;
+use stampede_backup::history::Known;
+use stampede_backup::limits::BACKUP_RATE_DEFAULT;
+use stampede_backup::volume::Volume;
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::config::Size;
+use stampede_proto::admin::backup_service_client::BackupServiceClient as Client;
+use stampede_proto::admin::read_backup_request::Request;
+use stampede_proto::admin::read_backup_response::Response;
+use stampede_proto::admin::{OpenBackup, ReadBackupRequest, ReadBackupResponse};
+use stampede_storage::codec::decode_meta;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_stream::wrappers::UnboundedReceiverStream;
@@ -11,21 +25,8 @@ use tonic::Streaming;
 
 use super::inspect::describe;
 use super::{Steps, TargetArg};
-use crate::cli::connection::Call;
-use crate::cli::{Global, output};
-use crate::limits::{BACKUP_IDLE_TIMEOUT, BACKUP_RATE_DEFAULT};
-use crate::operations::backup::create::{Options, Plan, create_with};
-use crate::operations::backup::encryption::Recipients;
-use crate::operations::backup::history::Known;
-use crate::operations::backup::volume::Volume;
-use crate::operations::config::Size;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::backup_service_client::BackupServiceClient as Client;
-use crate::proto::admin::read_backup_request::Request;
-use crate::proto::admin::read_backup_response::Response;
-use crate::proto::admin::{OpenBackup, ReadBackupRequest, ReadBackupResponse};
-use crate::storage::codec::decode_meta;
-use crate::transport::admin::backup::{ask_for_hashes, encrypts_backups, hashes_in};
+use crate::connection::Call;
+use crate::{Global, output};
 
 #[derive(Debug, Args)]
 pub(crate) struct CreateArgs {

@@ -4,19 +4,19 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::{Value, json};
+use stampede_backup::catalog::{self, StoredFiles};
+use stampede_backup::history::{self, Known};
+use stampede_backup::manifest::Backup;
+use stampede_backup::target::Target;
+use stampede_backup::verify::{Fetched, Verified};
+use stampede_backup::{archive, verified};
+use stampede_base::exit::{Code, Failure, counted};
+use stampede_operations::serial_key;
+use stampede_storage::offline::Replayed;
 
 use super::{IdentityArg, Steps, TargetArg, WorkDirArg};
-use crate::cli::Global;
-use crate::cli::output::{self, Record, note};
-use crate::operations::backup::catalog::{self, StoredFiles};
-use crate::operations::backup::history::{self, Known};
-use crate::operations::backup::manifest::Backup;
-use crate::operations::backup::target::Target;
-use crate::operations::backup::verify::{Fetched, Verified};
-use crate::operations::backup::{archive, verified};
-use crate::operations::exit::{Code, Failure, counted};
-use crate::operations::serial_key;
-use crate::storage::offline::Replayed;
+use crate::Global;
+use crate::output::{self, Record, note};
 
 const COLUMNS: [&str; 11] = [
     "id",

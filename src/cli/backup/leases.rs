@@ -2,13 +2,13 @@
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_proto::admin::AbandonLeasesRequest;
+use stampede_proto::admin::lease_service_client::LeaseServiceClient as Client;
 
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{self, note};
-use crate::operations::exit::Failure;
-use crate::proto::admin::AbandonLeasesRequest;
-use crate::proto::admin::lease_service_client::LeaseServiceClient as Client;
+use crate::Global;
+use crate::connection::Call;
+use crate::output::{self, note};
 
 #[derive(Debug, Args)]
 pub(crate) struct AbandonArgs {

@@ -5,16 +5,16 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::SeriesCode;
+use stampede_domain::restore::SeriesGap;
+use stampede_input as input;
+use stampede_input::typed;
+use stampede_operations::config::Config;
+use stampede_restore::{Floors, Loss, Options, Restored};
 
 use super::IdentityArg;
-use crate::cli::output::{self, Format, Record, note};
-use crate::domain::SeriesCode;
-use crate::domain::restore::SeriesGap;
-use crate::input;
-use crate::input::typed;
-use crate::operations::config::Config;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::restore::{Floors, Loss, Options, Restored};
+use crate::output::{self, Format, Record, note};
 
 /// The flags that a plan has too.
 #[derive(Debug, Args)]

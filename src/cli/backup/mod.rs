@@ -14,22 +14,22 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
+use stampede_backup::encryption::{self, Identities};
+use stampede_backup::limits::{BACKUP_PROGRESS_BYTES_MIN, BACKUP_PROGRESS_ENTRIES_MIN};
+use stampede_backup::location::Location;
+use stampede_backup::prune::{self, Mode, Retention};
+use stampede_backup::target::Target;
+use stampede_backup::{Amount, Observer};
+use stampede_base::exit::Failure;
+use stampede_input as input;
+use stampede_input::typed;
+use stampede_storage::offline::ScratchDir;
 
 use super::output::note;
 use super::{Global, output};
-use crate::cli::help::examples;
-use crate::cli::output::progress::Progress;
-use crate::cli::values;
-use crate::input;
-use crate::input::typed;
-use crate::limits::{BACKUP_PROGRESS_BYTES_MIN, BACKUP_PROGRESS_ENTRIES_MIN};
-use crate::operations::backup::encryption::{self, Identities};
-use crate::operations::backup::location::Location;
-use crate::operations::backup::prune::{self, Mode, Retention};
-use crate::operations::backup::target::Target;
-use crate::operations::backup::{Amount, Observer};
-use crate::operations::exit::Failure;
-use crate::storage::offline::ScratchDir;
+use crate::help::examples;
+use crate::output::progress::Progress;
+use crate::values;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum BackupCommand {

@@ -5,18 +5,18 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use stampede_backup::location::Location;
+use stampede_base::exit::{Code, Failure};
+use stampede_restore::NewNode;
+use stampede_restore::survivors::{Directories, Survivor, Survivors};
 
 use super::Steps;
 use super::compare::{self, CompareArgs};
 use super::loss::{self, EvidenceArgs, StartArgs};
-use crate::cli::help::examples;
-use crate::cli::ledger::recovery;
-use crate::cli::output::{self, Format, Record, note};
-use crate::cli::{ConfigArgs, Global, configuration};
-use crate::operations::backup::location::Location;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::restore::NewNode;
-use crate::operations::restore::survivors::{Directories, Survivor, Survivors};
+use crate::help::examples;
+use crate::ledger::recovery;
+use crate::output::{self, Format, Record, note};
+use crate::{ConfigArgs, Global, configuration};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RecoverCommand {

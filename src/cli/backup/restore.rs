@@ -4,18 +4,18 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
+use stampede_backup::catalog;
+use stampede_backup::target::Target;
+use stampede_base::exit::Failure;
+use stampede_domain::LedgerTime;
+use stampede_input::typed::time::Time;
+use stampede_input::typed::{self, dates};
+use stampede_restore::NewNode;
+use stampede_restore::from_backup::{self, BackupOptions, RestorePoint, Source};
 
 use super::loss::{self, EvidenceArgs, StartArgs};
 use super::{Steps, TargetArg, inspect};
-use crate::cli::{ConfigArgs, Global, configuration};
-use crate::domain::LedgerTime;
-use crate::input::typed::time::Time;
-use crate::input::typed::{self, dates};
-use crate::operations::backup::catalog;
-use crate::operations::backup::target::Target;
-use crate::operations::exit::Failure;
-use crate::operations::restore::NewNode;
-use crate::operations::restore::from_backup::{self, BackupOptions, RestorePoint, Source};
+use crate::{ConfigArgs, Global, configuration};
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {

@@ -5,14 +5,14 @@
 //! invariants` does that, for one node.
 
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_operations::health::digests::{Replica, compare, newest_common};
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{GetStatusRequest, ListDigestsRequest};
 
-use crate::cli::Global;
-use crate::cli::connection::{self, Call};
-use crate::cli::output::{self, Record, note};
-use crate::operations::exit::Failure;
-use crate::operations::health::digests::{Replica, compare, newest_common};
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetStatusRequest, ListDigestsRequest};
+use crate::Global;
+use crate::connection::{self, Call};
+use crate::output::{self, Record, note};
 
 /// Prints one row for each `--admin` address.
 pub(super) async fn run(global: &Global) -> Result<(), Failure> {

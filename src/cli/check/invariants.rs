@@ -10,17 +10,16 @@
 //! still covers them, because the node follows its whole audit chain to compute it.
 
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::scan_ledger_response::Item;
+use stampede_proto::admin::{ScanHeader, ScanLedgerRequest};
+use stampede_storage::offline::{Replayed, Verifier, VerifyError};
 
-use crate::cli::Global;
-use crate::cli::audit::replay_args::{ReplayArgs, conclude};
-use crate::cli::audit::stream_records;
-use crate::cli::connection::Call;
-use crate::cli::output;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::scan_ledger_response::Item;
-use crate::proto::admin::{ScanHeader, ScanLedgerRequest};
-use crate::storage::offline::{Replayed, Verifier, VerifyError};
+use crate::audit::replay_args::{ReplayArgs, conclude};
+use crate::audit::stream_records;
+use crate::connection::Call;
+use crate::{Global, output};
 
 const ISOLATE_NODE: &str = "stop sending traffic to the node, preserve its data, and report this";
 const REPAIR_INDEXES: &str =

@@ -4,10 +4,10 @@ mod hash;
 mod invariants;
 
 use clap::Subcommand;
+use stampede_base::exit::Failure;
 
 use super::Global;
 use super::audit::replay_args::ReplayArgs;
-use crate::operations::exit::Failure;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum CheckCommand {

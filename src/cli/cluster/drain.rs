@@ -6,16 +6,17 @@
 use clap::Args;
 use futures_util::future::join_all;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::limits::DRAIN_POLL_INTERVAL;
+use stampede_operations::health::assessment::check_quorum_without;
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{GetStatusResponse, SetDrainedRequest};
 use tokio::time::{Instant, sleep};
 
 use super::status::status_within;
-use crate::cli::connection::{self, Call};
-use crate::cli::{Global, output};
-use crate::limits::{DRAIN_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::health::assessment::check_quorum_without;
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetStatusResponse, SetDrainedRequest};
+use crate::connection::{self, Call};
+use crate::limits::HEALTH_POLL_TIMEOUT;
+use crate::{Global, output};
 
 #[derive(Debug, Args)]
 pub(crate) struct NodeArg {

@@ -8,20 +8,20 @@ pub(super) mod upgrade;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{
+    GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, TransferLeaderRequest,
+};
+use status::status_of;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::Global;
 use super::connection::{self, Call, Servers};
 use super::output::{self, note};
-use crate::cli::help::examples;
+use crate::help::examples;
 use crate::limits::HEALTH_POLL_INTERVAL;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{
-    GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, TransferLeaderRequest,
-};
-use status::status_of;
 
 #[derive(Debug, Args)]
 pub(super) struct InitArgs {

@@ -3,20 +3,19 @@
 //! They are always the first version of the default quota, so they never replace an operator's.
 
 use clap::Args;
+use stampede_admin::limits::INITIAL_LEVEL_TIMEOUT;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::portal::Limit;
+use stampede_input::typed;
+use stampede_proto::admin::quota_service_client::QuotaServiceClient as Client;
+use stampede_proto::admin::{ListQuotasRequest, QuotaTerms, SetQuotaRequest};
+use stampede_transport::limits::{SAMPLE_ACCOUNT_STAMPS_MAX, SAMPLE_PORTAL_STAMPS_MAX};
+use stampede_transport::wire::portals::quota_limit;
 use tokio::time::{Instant, sleep};
 
-use crate::cli::connection::{Call, Servers};
-use crate::cli::output::note;
-use crate::domain::portal::Limit;
-use crate::input::typed;
-use crate::limits::{
-    HEALTH_POLL_INTERVAL, INITIAL_LEVEL_TIMEOUT, SAMPLE_ACCOUNT_STAMPS_MAX,
-    SAMPLE_PORTAL_STAMPS_MAX,
-};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::quota_service_client::QuotaServiceClient as Client;
-use crate::proto::admin::{ListQuotasRequest, QuotaTerms, SetQuotaRequest};
-use crate::transport::wire::portals::quota_limit;
+use crate::connection::{Call, Servers};
+use crate::limits::HEALTH_POLL_INTERVAL;
+use crate::output::note;
 
 /// The limits of the demo, and of the samples in `cluster-config/`.
 pub(crate) const SAMPLE: FirstQuotas = FirstQuotas {

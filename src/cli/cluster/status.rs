@@ -5,22 +5,22 @@ use std::time::Duration;
 use clap::Args;
 use futures_util::future::join_all;
 use serde_json::json;
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::health::assessment::{assess, prefix_verdict, verdict_word, voters};
+use stampede_operations::health::diagnosis;
+use stampede_operations::peer_watch::TIMING;
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{GetStatusRequest, GetStatusResponse, HaltCause, NodeRole, Repair};
+use stampede_storage::limits::REPAIR_PERIOD_MS;
 use tokio::time::{Instant, sleep};
 
-use crate::cli::Global;
-use crate::cli::connection::resolve::recognize;
-use crate::cli::connection::{Call, Servers, fail_if_denied};
-use crate::cli::ledger::recovery;
-use crate::cli::output::{self, Record, note, short_name};
-use crate::cli::values;
-use crate::clock;
-use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT, REPAIR_PERIOD_MS};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::health::assessment::{assess, prefix_verdict, verdict_word, voters};
-use crate::operations::health::diagnosis;
-use crate::operations::peer_watch::TIMING;
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetStatusRequest, GetStatusResponse, HaltCause, NodeRole, Repair};
+use crate::connection::resolve::recognize;
+use crate::connection::{Call, Servers, fail_if_denied};
+use crate::ledger::recovery;
+use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
+use crate::output::{self, Record, note, short_name};
+use crate::{Global, values};
 
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
@@ -315,8 +315,9 @@ pub(crate) async fn status_within(
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::admin::{Fork, Member, RepairStatus};
+
     use super::*;
-    use crate::proto::admin::{Fork, Member, RepairStatus};
 
     fn node(hears_leader: bool) -> GetStatusResponse {
         let members =

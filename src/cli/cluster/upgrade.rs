@@ -2,15 +2,15 @@
 
 use clap::Subcommand;
 use serde_json::json;
-
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{self, Format, Record, note};
-use crate::operations::exit::Failure;
-use crate::proto::admin::member_service_client::MemberServiceClient as Client;
-use crate::proto::admin::{
+use stampede_base::exit::Failure;
+use stampede_proto::admin::member_service_client::MemberServiceClient as Client;
+use stampede_proto::admin::{
     FinalizeUpgradeRequest, GetUpgradeStatusRequest, GetUpgradeStatusResponse, MemberLevels,
 };
+
+use crate::Global;
+use crate::connection::Call;
+use crate::output::{self, Format, Record, note};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpgradeCommand {

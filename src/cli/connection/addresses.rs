@@ -1,7 +1,7 @@
 //! Address lists of the command line: `--server`, `--admin`, `--webhook` and `--sealer`.
 
-use crate::input;
-use crate::operations::exit::{Code, Failure};
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
 
 /// A flag that takes addresses, with its variable and its default.
 pub(crate) struct AddressFlag {

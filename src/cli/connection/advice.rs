@@ -1,8 +1,7 @@
 //! Exit code and next step for each reason that a node or a sealer gives for a refusal.
 
+use stampede_base::exit::Code;
 use tonic::Code as GrpcCode;
-
-use crate::operations::exit::Code;
 
 pub(super) const ALREADY_INITIALIZED: &str = "ALREADY_INITIALIZED";
 pub(super) const MEMBERS_INVALID: &str = "MEMBERS_INVALID";

@@ -1,8 +1,7 @@
 //! The generated clients, with which [`super::Servers::send`] calls a method by its name.
 
+use stampede_proto::{admin, v1};
 use tonic::transport::Channel;
-
-use crate::proto::{admin, v1};
 
 pub(crate) trait Client {
     fn over(channel: Channel) -> Self;

@@ -5,21 +5,22 @@ use std::path::Path;
 use hyper_util::client::legacy::connect::HttpConnector;
 use reqwest::{Certificate, Method, RequestBuilder, Url, redirect};
 use rustls::pki_types::CertificateDer;
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_operations::tls_dir;
+use stampede_operations::tls_dir::client::{is_loopback, read_dialer, read_key};
+use stampede_storage::access::KeyId;
+use stampede_transport::limits::{
+    HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT, TLS_HANDSHAKE_TIMEOUT,
+};
+use stampede_transport::peers::{Cause, Fault};
+use stampede_transport::security::api_key::SecretKey;
+use stampede_transport::security::{self, Connector, Dialer, install_provider};
 use tokio::time::{Instant, timeout_at};
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
 
-use crate::input;
-use crate::limits::{
-    CLI_CONNECT_TIMEOUT, HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT, TLS_HANDSHAKE_TIMEOUT,
-};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::tls_dir;
-use crate::operations::tls_dir::client::{is_loopback, read_dialer, read_key};
-use crate::storage::access::KeyId;
-use crate::transport::peers::{Cause, Fault};
-use crate::transport::security::api_key::SecretKey;
-use crate::transport::security::{self, Connector, Dialer, install_provider};
+use crate::limits::CLI_CONNECT_TIMEOUT;
 
 const LOCAL_SOCKET: &str = "unix:";
 const HTTPS: &str = "https://";

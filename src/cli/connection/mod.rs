@@ -13,6 +13,9 @@ pub(super) mod sealer;
 
 use std::time::Duration;
 
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::Refusal;
+use stampede_transport::peers::{Cause, Fault};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::Channel;
@@ -22,10 +25,7 @@ use tonic_types::StatusExt;
 use self::advice::{ALREADY_INITIALIZED, MEMBERS_INVALID, advice, after_restore};
 use self::clients::Client;
 use self::credentials::Credentials;
-use crate::domain::Refusal;
 use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_RETRY_DELAY};
-use crate::operations::exit::{Code, Failure};
-use crate::transport::peers::{Cause, Fault};
 
 /// Client or admin addresses, and the timeout of the command.
 #[derive(Debug, Clone)]
@@ -523,7 +523,7 @@ mod tests {
 
     #[test]
     fn timeout_does_not_hide_the_servers_reason() {
-        use crate::transport::errors;
+        use stampede_transport::errors;
 
         let too_late =
             errors::Failure::new(errors::Reason::NotInTime, "the deadline passed").status();

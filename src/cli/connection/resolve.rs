@@ -3,10 +3,10 @@
 use std::net::IpAddr;
 
 use futures_util::future::join_all;
+use stampede_input::endpoint;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
-use crate::input::endpoint;
 use crate::limits::CLI_CONNECT_TIMEOUT;
 
 /// Returns those of `known` that `typed` stands for: its other spellings, or else the one address

@@ -10,6 +10,8 @@ use reqwest::header::{CONTENT_TYPE, HeaderMap};
 use reqwest::{Method, RequestBuilder, Response, StatusCode, Url};
 use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
+use stampede_base::exit::{Code, Failure};
+use stampede_transport::peers::Fault;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Code as GrpcCode;
 use uuid::Uuid;
@@ -17,13 +19,11 @@ use uuid::Uuid;
 use super::advice::{about_sealing, advice, after_restore};
 use super::credentials::Credentials;
 use super::{hides_earlier_attempt, is_transient_refusal};
-use crate::cli::output::note;
 use crate::limits::{
     CLI_PDF_GROWTH_BYTES_MAX, CLI_RETRY_DELAY, CLI_SEALER_RETRY_DELAY_MAX, CLI_SEALER_TIMEOUT,
     CLI_UPLOAD_BYTES_PER_SECOND_MIN,
 };
-use crate::operations::exit::{Code, Failure};
-use crate::transport::peers::Fault;
+use crate::output::note;
 
 const CHECK_THE_ADDRESS: &str =
     "check that --sealer is the address of `stampede sealer`, and any proxy before it";

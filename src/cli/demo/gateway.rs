@@ -13,13 +13,13 @@ use axum::{Json, Router};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::{GetPaymentRequest, Payment};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 use tonic::Code;
 
-use crate::cli::output::{print_line, rupiah};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::{GetPaymentRequest, Payment};
+use crate::output::{print_line, rupiah};
 
 pub(super) const GATEWAY: &str = "midtrans";
 /// Time until the simulated bank confirms a refund: long enough to see it in flight.
@@ -150,8 +150,9 @@ impl Gateway {
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::v1::PaymentName;
+
     use super::*;
-    use crate::proto::v1::PaymentName;
 
     #[test]
     fn key_pays_once_and_refunds_never_exceed_the_payment() {

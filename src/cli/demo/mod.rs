@@ -14,6 +14,9 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{GetStatusRequest, InitRequest, OpenSeriesRequest};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep};
 
@@ -22,9 +25,6 @@ use super::cluster::quotas;
 use super::connection::credentials::Credentials;
 use super::connection::{Call, Servers};
 use super::output::{note, print_line};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetStatusRequest, InitRequest, OpenSeriesRequest};
 
 const NODES: u16 = 3;
 /// Distance between the ports of consecutive nodes.
@@ -325,8 +325,9 @@ fn instructions(folder: &Path, base: u16) -> String {
 
 #[cfg(test)]
 mod tests {
+    use stampede_operations::config::{Sources, load};
+
     use super::*;
-    use crate::operations::config::{Sources, load};
 
     #[test]
     fn node_configurations_are_valid() {

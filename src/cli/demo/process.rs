@@ -5,10 +5,10 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
 
+use stampede_base::exit::{Code, Failure};
 use tokio::process::{Child, ChildStdin, Command};
 
-use crate::cli::output::note;
-use crate::operations::exit::{Code, Failure};
+use crate::output::note;
 
 /// Number of log lines shown for a process that fails to start.
 const LOG_LINES_SHOWN: usize = 5;

@@ -2,21 +2,21 @@
 //!
 //! The order is issued no stamps, so the user's first purchase still gets the first serial number.
 
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::FeatureLevel;
+use stampede_proto::admin::member_service_client::MemberServiceClient;
+use stampede_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_proto::admin::{GetUpgradeStatusRequest, RefundPolicy, SetRefundPolicyRequest};
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::{
+    CancelOrderRequest, GetPaymentRequest, PlaceOrderRequest, RecordPaymentRequest,
+};
 use tokio::time::{Instant, sleep};
 
 use super::gateway::GATEWAY;
 use super::{POLL, SERIES, START_TIMEOUT};
-use crate::cli::connection::{Call, Servers};
-use crate::cli::output::{print_line, rupiah};
-use crate::domain::FeatureLevel;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::member_service_client::MemberServiceClient;
-use crate::proto::admin::refund_service_client::RefundServiceClient;
-use crate::proto::admin::{GetUpgradeStatusRequest, RefundPolicy, SetRefundPolicyRequest};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{
-    CancelOrderRequest, GetPaymentRequest, PlaceOrderRequest, RecordPaymentRequest,
-};
+use crate::connection::{Call, Servers};
+use crate::output::{print_line, rupiah};
 
 const DAILY_CAP_IDR: i64 = 100_000_000;
 const PAYMENT_ID: &str = "demo-paid-too-late";

@@ -5,11 +5,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use reqwest::{Method, Url};
+use stampede_base::exit::Failure;
+use stampede_operations::tls_dir::signing;
 
 use super::process::{Process, cannot, stampede};
-use crate::cli::connection::credentials::Credentials;
-use crate::operations::exit::Failure;
-use crate::operations::tls_dir::signing;
+use crate::connection::credentials::Credentials;
 
 pub(super) const LETTER_FILE: &str = "letter.pdf";
 const LETTER: &[u8] = include_bytes!("../../../examples/letter.pdf");

@@ -16,17 +16,17 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::CollectDebugFilesRequest;
+use stampede_proto::admin::support_service_client::SupportServiceClient as Client;
+use stampede_transport::limits::DEBUG_METRICS_INTERVAL_MAX;
 use tokio::time::timeout;
 
-use crate::cli::Global;
-use crate::cli::connection::{self, Call};
-use crate::cli::output::{self, note};
-use crate::cli::values;
-use crate::clock;
-use crate::limits::{DEBUG_METRICS_INTERVAL_MAX, DEBUG_NODE_BYTES_MAX};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::CollectDebugFilesRequest;
-use crate::proto::admin::support_service_client::SupportServiceClient as Client;
+use crate::connection::{self, Call};
+use crate::limits::DEBUG_NODE_BYTES_MAX;
+use crate::output::{self, note};
+use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DebugCommand {

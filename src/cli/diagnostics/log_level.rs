@@ -5,16 +5,15 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use futures_util::future::join_all;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::telemetry::LogFilter;
+use stampede_proto::admin::support_service_client::SupportServiceClient as Client;
+use stampede_proto::admin::{GetLogLevelRequest, LogLevel, SetLogLevelRequest};
+use stampede_transport::limits::LOG_FILTER_DURATION_MAX;
 
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{self, Record, counted, note};
-use crate::cli::values;
-use crate::limits::LOG_FILTER_DURATION_MAX;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::telemetry::LogFilter;
-use crate::proto::admin::support_service_client::SupportServiceClient as Client;
-use crate::proto::admin::{GetLogLevelRequest, LogLevel, SetLogLevelRequest};
+use crate::connection::Call;
+use crate::output::{self, Record, counted, note};
+use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LogLevelCommand {

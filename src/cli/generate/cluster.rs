@@ -7,22 +7,24 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::limits::MEMBERS_MAX;
+use stampede_domain::{Caller, Credential, Role};
+use stampede_input as input;
+use stampede_input::endpoint;
+use stampede_operations::config::{Config, https_url};
+use stampede_operations::tls_dir::authority::Authority;
+use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+use stampede_operations::tls_dir::{self, AUTHORITIES, CERTIFICATE};
+use stampede_sealer as sealer;
+use stampede_transport::security::{Certificate, Holder};
 
 use super::machine::{self, CERTS, MACHINES, Machines, SHARED, SharedArgs, at_port, parse_machine};
 use super::private_folder;
-use crate::cli::cluster::quotas::SAMPLE;
-use crate::cli::output::{note, print_line};
-use crate::cli::security::{context, parse_name};
-use crate::domain::{Caller, Credential, Role};
-use crate::input::{self, endpoint};
-use crate::limits::{GENERATED_CA_LIFETIME, GENERATED_CERTIFICATE_LIFETIME, MEMBERS_MAX};
-use crate::operations::config::{Config, https_url};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::tls_dir::authority::Authority;
-use crate::operations::tls_dir::files::{PRIVATE, write_file};
-use crate::operations::tls_dir::{self, AUTHORITIES, CERTIFICATE};
-use crate::sealer;
-use crate::transport::security::{Certificate, Holder};
+use crate::cluster::quotas::SAMPLE;
+use crate::limits::{GENERATED_CA_LIFETIME, GENERATED_CERTIFICATE_LIFETIME};
+use crate::output::{note, print_line};
+use crate::security::{context, parse_name};
 
 const TEMPLATE: &str = carried!("systemd/shared.toml");
 const SERIAL_KEY: &str = "serial.key";

@@ -8,20 +8,21 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_input::endpoint;
+use stampede_operations::config::{self, Config, Sources};
+use stampede_operations::serial_key;
+use stampede_operations::tls_dir::authority::Authority;
+use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+use stampede_operations::tls_dir::{self, CERTIFICATE};
+use stampede_transport::peers::token;
+use stampede_transport::security::Holder;
 
 use super::{SYSTEMD, private_folder};
-use crate::cli::output::{note, print_line};
-use crate::cli::security::parse_host;
-use crate::input::{self, endpoint};
 use crate::limits::GENERATED_CERTIFICATE_LIFETIME;
-use crate::operations::config::{self, Config, Sources};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::serial_key;
-use crate::operations::tls_dir::authority::Authority;
-use crate::operations::tls_dir::files::{PRIVATE, write_file};
-use crate::operations::tls_dir::{self, CERTIFICATE};
-use crate::transport::peers::token;
-use crate::transport::security::Holder;
+use crate::output::{note, print_line};
+use crate::security::parse_host;
 
 pub(super) const CERTS: &str = "certs";
 pub(super) const MACHINES: &str = "machines";

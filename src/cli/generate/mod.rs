@@ -6,7 +6,7 @@
 
 macro_rules! carried {
     ($path:literal) => {
-        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/", $path))
+        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster-config/", $path))
     };
 }
 
@@ -20,10 +20,10 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use clap_complete::Shell;
 use clap_mangen::Man;
+use stampede_base::exit::{Code, Failure};
 
 use super::help::{self, examples};
 use super::output::{note, print};
-use crate::operations::exit::{Code, Failure};
 
 const RULES: &str = carried!("monitoring/rules.yml");
 const ALERTS: &str = carried!("monitoring/alerts.yml");
@@ -255,7 +255,8 @@ mod tests {
 
     #[test]
     fn every_dashboard_is_embedded() {
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/monitoring/dashboards");
+        let folder =
+            concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster-config/monitoring/dashboards");
         let there: BTreeSet<String> = std::fs::read_dir(folder)
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())

@@ -3,19 +3,19 @@
 
 use clap::Args;
 use serde_json::json;
-
-use super::describe_receipt;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{self, Record, note};
-use crate::operations::exit::Failure;
-pub(super) use crate::proto::admin::manual_entry::Entry;
-use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
-use crate::proto::admin::reverse_payment_request::Amount;
-use crate::proto::admin::{
+use stampede_base::exit::Failure;
+pub(super) use stampede_proto::admin::manual_entry::Entry;
+use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
+use stampede_proto::admin::reverse_payment_request::Amount;
+use stampede_proto::admin::{
     ApproveEntryRequest, ManualEntry, ReversePaymentRequest, SettleRefundRequest, manual_entry,
 };
-use crate::proto::v1::{Receipt, RecordPaymentRequest};
+use stampede_proto::v1::{Receipt, RecordPaymentRequest};
+
+use super::describe_receipt;
+use crate::Global;
+use crate::connection::Call;
+use crate::output::{self, Record, note};
 
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct ApproveArgs {

@@ -6,22 +6,22 @@ use std::str::FromStr;
 use clap::Args;
 use hex::FromHex;
 use serde_json::{Value, json};
+use stampede_admin::limits::WATCH_PROGRESS_INTERVAL;
+use stampede_base::exit::Failure;
+use stampede_input::typed;
+use stampede_operations::telemetry::escape;
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::ledger_event::Event;
+use stampede_proto::admin::refund_command::Command as Step;
+use stampede_proto::admin::{LedgerEntry, RefundCommand, WatchLedgerRequest, WatchLedgerResponse};
 use tokio::time::timeout;
 use tonic::Streaming;
 
 use super::payment::{correct, reverse, undo};
 use super::{approve, settings};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{self, note, short_name};
-use crate::input::typed;
-use crate::limits::WATCH_PROGRESS_INTERVAL;
-use crate::operations::exit::Failure;
-use crate::operations::telemetry::escape;
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::ledger_event::Event;
-use crate::proto::admin::refund_command::Command as Step;
-use crate::proto::admin::{LedgerEntry, RefundCommand, WatchLedgerRequest, WatchLedgerResponse};
+use crate::Global;
+use crate::connection::Call;
+use crate::output::{self, note, short_name};
 
 #[derive(Debug, Args)]
 pub(crate) struct EventsArgs {
@@ -145,7 +145,7 @@ async fn print_until_interrupted(
 fn lines(entry: &LedgerEntry, record: &[u8], from: Position) -> impl Iterator<Item = Value> {
     let record = hex::encode(record);
     let known = if entry.log_index == from.log_index { from.events } else { 0 };
-    let line = move |(nth, event): (usize, &crate::proto::admin::LedgerEvent)| {
+    let line = move |(nth, event): (usize, &stampede_proto::admin::LedgerEvent)| {
         let (name, mut line) = event.event.as_ref().map_or(("unknown", json!({})), describe);
         line["event"] = json!(name);
         line["log_index"] = json!(entry.log_index);
@@ -274,8 +274,9 @@ fn refund_step(step: &RefundCommand) -> (&'static str, Value) {
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::admin::{LedgerEvent, OrderEnded};
+
     use super::*;
-    use crate::proto::admin::{LedgerEvent, OrderEnded};
 
     fn expired(orders: &[&str]) -> LedgerEntry {
         // All events come from one command, so they have the same offset.

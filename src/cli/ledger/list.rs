@@ -4,19 +4,19 @@ use std::cell::RefCell;
 
 use clap::{Args, ValueEnum};
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_input::typed;
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{ListOrdersRequest, ListPaymentsRequest, PaymentState};
+use stampede_proto::v1::{Order, OrderState, Payment, ReadMark};
 use tonic::{Response, Status};
 
 use super::{payment, recovery};
-use crate::cli::Global;
-use crate::cli::connection::{Attempt, Call, Servers};
-use crate::cli::output::pages::{self, Page, Printed, page_size};
-use crate::cli::output::{Record, counted, note, short_name};
-use crate::cli::values::PeriodArgs;
-use crate::input::typed;
-use crate::operations::exit::Failure;
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{ListOrdersRequest, ListPaymentsRequest, PaymentState};
-use crate::proto::v1::{Order, OrderState, Payment, ReadMark};
+use crate::Global;
+use crate::connection::{Attempt, Call, Servers};
+use crate::output::pages::{self, Page, Printed, page_size};
+use crate::output::{Record, counted, note, short_name};
+use crate::values::PeriodArgs;
 
 #[derive(Debug, Args)]
 pub(crate) struct OrdersArgs {

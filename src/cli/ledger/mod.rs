@@ -19,15 +19,15 @@ pub(super) mod void;
 pub(super) mod webhook;
 
 use serde_json::{Value, json};
+use stampede_base::exit::Failure;
+use stampede_domain::FeatureLevel;
+use stampede_proto::admin::GetStatusRequest;
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::v1::{PresentState, Receipt};
 
 use super::Global;
 use super::connection::Call;
 use super::output::{Record, short_name};
-use crate::domain::FeatureLevel;
-use crate::operations::exit::Failure;
-use crate::proto::admin::GetStatusRequest;
-use crate::proto::admin::admin_service_client::AdminServiceClient;
-use crate::proto::v1::{PresentState, Receipt};
 
 /// Returns the fields with which the output of every write ends.
 fn describe_receipt(receipt: Option<Receipt>) -> Record {

@@ -6,22 +6,22 @@
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_input::typed;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::{
+    CancelOrderRequest, GetOrderRequest, GetOrderResponse, Order, OrderState, PaymentOutcome,
+    PlaceOrderRequest, ReadConsistency, RecordPaymentRequest, SerialRange,
+};
 use uuid::Uuid;
 
 use super::approve::{self, ApproveArgs};
 use super::{describe_receipt, describe_recovery_receipt, list, payment, void};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::help::examples;
-use crate::cli::output::{self, Format, Record, note, rupiah, short_name};
-use crate::domain::payment::method::PaymentMethod;
-use crate::input::typed;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{
-    CancelOrderRequest, GetOrderRequest, GetOrderResponse, Order, OrderState, PaymentOutcome,
-    PlaceOrderRequest, ReadConsistency, RecordPaymentRequest, SerialRange,
-};
+use crate::Global;
+use crate::connection::Call;
+use crate::help::examples;
+use crate::output::{self, Format, Record, note, rupiah, short_name};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum OrderCommand {
@@ -245,7 +245,7 @@ async fn record_payment(
     if outcome != PaymentOutcome::Applied {
         let refund = recorded.present.and_then(|present| present.payment?.refund);
         let is_paid =
-            refund.is_some_and(|refund| refund.state() == crate::proto::v1::RefundState::Paid);
+            refund.is_some_and(|refund| refund.state() == stampede_proto::v1::RefundState::Paid);
         let refund = if is_paid { "its refund is paid" } else { "a refund is due" };
         note!(
             "no stamps were issued and {refund}: `stampede payment get {gateway}/{payment_id}` \
@@ -438,8 +438,9 @@ fn describe_serials(serials: Option<SerialRange>) -> Record {
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::v1::PaymentName;
+
     use super::*;
-    use crate::proto::v1::PaymentName;
 
     #[test]
     fn default_manual_payment_id_never_makes_a_second_payment() {

@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_input::typed;
+use stampede_proto::admin::ListPaymentsRequest;
+use stampede_proto::v1::Payment;
+use stampede_reconciliation::sums::Sums;
 
 use super::list::each_payment;
 use super::payment::status::is_not_for_a_clerk;
-use crate::cli::Global;
-use crate::cli::output::{self, Record, counted, note, rupiah};
-use crate::cli::values::PeriodArgs;
-use crate::input::typed;
-use crate::operations::exit::Failure;
-use crate::proto::admin::ListPaymentsRequest;
-use crate::proto::v1::Payment;
-use crate::reconciliation::sums::Sums;
+use crate::Global;
+use crate::output::{self, Record, counted, note, rupiah};
+use crate::values::PeriodArgs;
 
 const COLUMNS: [&str; 10] = [
     "day",

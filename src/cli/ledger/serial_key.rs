@@ -2,17 +2,17 @@
 
 use clap::Subcommand;
 use serde_json::json;
-
-use super::describe_receipt;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{self, Record, note};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{
     GetSerialKeysRequest, GetSerialKeysResponse, MemberSerialKeys, RotateSerialKeyRequest,
 };
-use crate::transport::wire::validate;
+use stampede_transport::wire::validate;
+
+use super::describe_receipt;
+use crate::Global;
+use crate::connection::Call;
+use crate::output::{self, Record, note};
 
 const COLUMNS: [&str; 5] = ["key_check", "state", "series", "held_by", "missing_on"];
 

@@ -4,21 +4,22 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::FeatureLevel;
+use stampede_input as input;
+use stampede_input::typed;
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::member_service_client::MemberServiceClient;
+use stampede_proto::admin::{
+    GetUpgradeStatusRequest, ListSeriesRequest, OpenSeriesRequest, Series,
+};
 
 use super::describe_receipt;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::help::examples;
-use crate::cli::output::{self, note};
-use crate::cli::values;
-use crate::domain::FeatureLevel;
-use crate::input;
-use crate::input::typed;
+use crate::connection::Call;
+use crate::help::examples;
 use crate::limits::PAYMENT_WINDOW_USUAL_MIN;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::member_service_client::MemberServiceClient;
-use crate::proto::admin::{GetUpgradeStatusRequest, ListSeriesRequest, OpenSeriesRequest, Series};
+use crate::output::{self, note};
+use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SeriesCommand {

@@ -10,26 +10,26 @@ use std::collections::{BTreeMap, HashMap};
 use clap::Args;
 use futures_util::{StreamExt as _, stream};
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::FeatureLevel;
+use stampede_input::table::Mapping;
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::recovery_service_client::RecoveryServiceClient;
+use stampede_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_proto::admin::{
+    PayoutEffect, RecordLostPayoutRequest, SettleRefundRequest, TransferRequest,
+};
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::{GetPaymentRequest, Payment};
+use stampede_reconciliation::payouts::{Payout, Status, Step};
 use tokio::sync::OnceCell;
 
 use super::approve::{self, Entry};
 use super::{feature_level, has_reason};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{Record, rupiah};
-use crate::domain::FeatureLevel;
-use crate::input::table::Mapping;
+use crate::Global;
+use crate::connection::Call;
 use crate::limits::ROWS_IN_FLIGHT;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::admin_service_client::AdminServiceClient;
-use crate::proto::admin::recovery_service_client::RecoveryServiceClient;
-use crate::proto::admin::refund_service_client::RefundServiceClient;
-use crate::proto::admin::{
-    PayoutEffect, RecordLostPayoutRequest, SettleRefundRequest, TransferRequest,
-};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::{GetPaymentRequest, Payment};
-use crate::reconciliation::payouts::{Payout, Status, Step};
+use crate::output::{Record, rupiah};
 
 #[derive(Debug, Args)]
 pub(super) struct ColumnArgs {

@@ -5,21 +5,21 @@ use std::fmt;
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::recovery::Recovery;
+use stampede_domain::{LedgerTime, PolicyTerms, Refusal, Rupiah};
+use stampede_proto::admin::payment_service_client::PaymentServiceClient;
+use stampede_proto::admin::{Policy, RecoveryState};
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::{Order, OrderState, Payment, VoidOrderRequest};
+use stampede_reconciliation::sums::withdrawn_idr;
+use stampede_transport::errors;
 use uuid::Uuid;
 
 use super::{describe_receipt, order, payment, settings};
-use crate::cli::Global;
-use crate::cli::connection::{self, Call};
-use crate::cli::output::{self, Record, date, rupiah};
-use crate::domain::recovery::Recovery;
-use crate::domain::{LedgerTime, PolicyTerms, Refusal, Rupiah};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::payment_service_client::PaymentServiceClient;
-use crate::proto::admin::{Policy, RecoveryState};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{Order, OrderState, Payment, VoidOrderRequest};
-use crate::reconciliation::sums::withdrawn_idr;
-use crate::transport::errors;
+use crate::Global;
+use crate::connection::{self, Call};
+use crate::output::{self, Record, date, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct VoidArgs {
@@ -234,8 +234,9 @@ impl fmt::Display for VoidPreview {
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::v1::{PaymentName, SerialRange};
+
     use super::*;
-    use crate::proto::v1::{PaymentName, SerialRange};
 
     const HOUR_MS: i64 = 3_600_000;
     const ISSUED_AT_MS: i64 = 1_725_260_400_000;

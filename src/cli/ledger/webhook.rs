@@ -13,21 +13,21 @@ use hyper::header::{self, HeaderValue};
 use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
+use stampede_base::exit::{Code, Failure};
+use stampede_gateways::limits::{MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
+use stampede_input as input;
+use stampede_input::notifications::{self, Notification};
+use stampede_transport::security::Dialer;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::cli::Global;
-use crate::cli::connection::addresses::WEBHOOK;
-use crate::cli::connection::credentials::{host_of, without_scheme};
-use crate::cli::output::{self, Record, counted, note};
-use crate::input;
-use crate::input::notifications::{self, Notification};
+use crate::Global;
+use crate::connection::addresses::WEBHOOK;
+use crate::connection::credentials::{host_of, without_scheme};
 use crate::limits::{
-    CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, MIDTRANS_STATUS_TIMEOUT,
-    REPLAY_FILE_BYTES_MAX, WEBHOOK_BODY_BYTES_MAX,
+    CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, REPLAY_FILE_BYTES_MAX,
 };
-use crate::operations::exit::{Code, Failure};
-use crate::transport::security::Dialer;
+use crate::output::{self, Record, counted, note};
 
 /// The output has a row for every line, so an error names only the first ones.
 const LINES_NAMED_MAX: usize = 10;

@@ -19,17 +19,17 @@ use std::time::{Duration, SystemTime};
 
 use comfy_table::{Table, presets};
 use serde_json::{Map, Value};
+pub(super) use stampede_base::exit::counted;
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::telemetry::{escape, escape_lines};
 
 pub(super) use self::spreadsheet::csv;
 pub(super) use self::words::{duration, rupiah};
-pub(super) use crate::operations::exit::counted;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::telemetry::{escape, escape_lines};
 
 /// Formats one line of a message, and prints it on standard error.
 macro_rules! note {
     ($($format:tt)*) => {
-        $crate::cli::output::note_line(&format!($($format)*))
+        $crate::output::note_line(&format!($($format)*))
     };
 }
 pub(super) use note;

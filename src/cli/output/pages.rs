@@ -4,11 +4,11 @@
 use std::io;
 
 use comfy_table::{ColumnConstraint, Width};
+use stampede_base::exit::Failure;
+use stampede_operations::telemetry::escape_lines;
+use stampede_transport::limits::PAGE_SIZE_MAX;
 
-use crate::cli::output::{self, Format, Record};
-use crate::limits::PAGE_SIZE_MAX;
-use crate::operations::exit::Failure;
-use crate::operations::telemetry::escape_lines;
+use crate::output::{self, Format, Record};
 
 /// One page of a list.
 pub(crate) struct Page {
@@ -155,9 +155,9 @@ mod tests {
     use std::cell::{Cell, RefCell};
 
     use serde_json::{Value, json};
+    use stampede_base::exit::Code;
 
     use super::*;
-    use crate::operations::exit::Code;
 
     const COLUMNS: [&str; 2] = ["order_id", "placed_at_ms"];
 

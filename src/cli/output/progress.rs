@@ -5,7 +5,7 @@ use std::io::IsTerminal as _;
 
 use indicatif::{HumanBytes, HumanCount, ProgressBar, ProgressStyle};
 
-use crate::cli::output::note;
+use crate::output::note;
 
 pub(crate) enum Progress {
     Bar(ProgressBar),

@@ -26,8 +26,9 @@ pub(crate) fn duration(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use stampede_input::typed;
+
     use super::*;
-    use crate::input::typed;
 
     #[test]
     fn amount_has_no_point_or_comma_and_can_be_typed_back() {

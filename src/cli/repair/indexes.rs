@@ -4,18 +4,18 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_storage::StorageError;
+use stampede_storage::offline::IndexRepair;
 
-use crate::cli::output::{self, Format};
-use crate::operations::exit::{Code, Failure};
-use crate::storage::StorageError;
-use crate::storage::offline::IndexRepair;
+use crate::output::{self, Format};
 
 const REBUILT: &str = "\
 The indexes match the records. Start the node, and run `stampede check invariants` on it.
 If that fails, a faulty index has already changed a decision: use `stampede member replace`.";
 
 #[derive(Debug, Args)]
-pub(in crate::cli) struct IndexesArgs {
+pub(crate) struct IndexesArgs {
     /// Data directory of the stopped node (its `node.data_dir`)
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_storage::StorageError;
+use stampede_storage::log::LogRepair;
 
-use crate::cli::output::{self, Format, Record};
-use crate::operations::exit::{Code, Failure};
-use crate::storage::StorageError;
-use crate::storage::log::LogRepair;
+use crate::output::{self, Format, Record};
 
 pub(super) const RISK: &str = "\
 If the disk damaged this write after it was synced, it may hold entries or a vote that the node \
@@ -19,7 +19,7 @@ one applied index. From level 2, the node itself waits until it is safe to vote.
 const REJOINS: &str = "At its next start, the node waits for its peers until it is safe to vote.";
 
 #[derive(Debug, Args)]
-pub(in crate::cli) struct LogArgs {
+pub(crate) struct LogArgs {
     /// Data directory of the stopped node (its `node.data_dir`)
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,

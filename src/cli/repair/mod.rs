@@ -4,9 +4,9 @@ mod indexes;
 mod log;
 
 use clap::Subcommand;
+use stampede_base::exit::Failure;
 
 use super::output::Format;
-use crate::operations::exit::Failure;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RepairCommand {

@@ -6,22 +6,22 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use stampede_admin::limits::CERTIFICATE_LIFETIME_MAX;
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::{Caller, Credential, Role};
+use stampede_input as input;
+use stampede_operations::tls_dir::authority::{Authority, hosts_of};
+use stampede_operations::tls_dir::files::exists;
+use stampede_operations::tls_dir::{self, AUTHORITIES, CERTIFICATE, check, signing};
+use stampede_pdf::Signer;
+use stampede_sealer::limits::ISSUER_NAME_CHARS_MAX;
+use stampede_transport::security::{Certificate, Findings, Holder};
 
 use super::{parse_host, parse_name, parse_role};
-use crate::cli::Global;
-use crate::cli::help::examples;
-use crate::cli::output::{self, Format, Record, note};
-use crate::cli::values;
-use crate::clock;
-use crate::domain::{Caller, Credential, Role};
-use crate::input;
-use crate::limits::{CERTIFICATE_LIFETIME_MAX, ISSUER_NAME_CHARS_MAX};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::tls_dir::authority::{Authority, hosts_of};
-use crate::operations::tls_dir::files::exists;
-use crate::operations::tls_dir::{self, AUTHORITIES, CERTIFICATE, check, signing};
-use crate::pdf::Signer;
-use crate::transport::security::{Certificate, Findings, Holder};
+use crate::help::examples;
+use crate::output::{self, Format, Record, note};
+use crate::{Global, values};
 
 /// Names in every node's certificate, for probes and commands on its own machine.
 const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];

@@ -9,16 +9,16 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
 use super::{parse_host, parse_name};
-use crate::cli::Global;
-use crate::cli::connection::addresses::{ADMIN, SEALER, SERVER, WEBHOOK};
-use crate::cli::connection::credentials::Credentials;
-use crate::cli::help::examples;
-use crate::cli::output::{self, note};
-use crate::input;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::tls_dir::files::{PRIVATE, write_file};
+use crate::Global;
+use crate::connection::addresses::{ADMIN, SEALER, SERVER, WEBHOOK};
+use crate::connection::credentials::Credentials;
+use crate::help::examples;
+use crate::output::{self, note};
 
 const FILE_VARIABLE: &str = "STAMPEDE_CONTEXTS_FILE";
 /// The name that selects no context.

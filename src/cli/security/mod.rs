@@ -4,8 +4,8 @@ pub(super) mod cert;
 pub(super) mod context;
 pub(super) mod key;
 
-use crate::domain::{Caller, Credential, Role};
-use crate::input;
+use stampede_domain::{Caller, Credential, Role};
+use stampede_input as input;
 
 fn parse_role(text: &str) -> Result<Role, String> {
     Role::named(&input::unquote(text).to_ascii_lowercase())

@@ -12,8 +12,8 @@ use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::Mutex;
 
-use crate::consensus::types::TypeConfig;
 use crate::limits;
+use crate::types::TypeConfig;
 
 pub(crate) struct CatchUps<RT: AsyncRuntime>(Mutex<BTreeMap<u64, Hold<RT>>>);
 

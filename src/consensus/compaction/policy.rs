@@ -5,7 +5,7 @@
 //! its rank, and in its own turn on the wall clock. At the limit it no longer waits for its turn.
 
 use super::log_sizes::LogSizes;
-use crate::consensus::api::{LogBudget, NodeSettings};
+use crate::api::{LogBudget, NodeSettings};
 use crate::limits;
 
 /// This node's place among the members, and the time.

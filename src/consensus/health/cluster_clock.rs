@@ -25,12 +25,12 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant};
 use parking_lot::Mutex;
+use stampede_base::planted::Bug;
+use stampede_domain::LedgerTime;
 
-use crate::consensus::api::Clock;
-use crate::consensus::types::TypeConfig;
-use crate::domain::LedgerTime;
+use crate::api::Clock;
 use crate::limits;
-use crate::planted::Bug;
+use crate::types::TypeConfig;
 
 pub(crate) struct ClusterClock<RT: AsyncRuntime> {
     local_clock: Clock,

@@ -7,7 +7,7 @@
 //! that reports nothing runs a version without this feature and counts as not low.
 //!
 //! See also `operations::disk_floor` (computes the floor), `node::tasks::disk_floor` (the periodic
-//! check) and [`FirstFailure`](crate::consensus::raft::first_failure::FirstFailure) (a disk that
+//! check) and [`FirstFailure`](crate::raft::first_failure::FirstFailure) (a disk that
 //! fills up anyway stops its node).
 
 use std::collections::BTreeSet;

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use parking_lot::{Mutex, MutexGuard};
+use stampede_base::planted;
+use stampede_storage::StateDigest;
 
-use crate::consensus::types::Membership;
-use crate::planted;
-use crate::storage::StateDigest;
+use crate::types::Membership;
 
 /// The divergence that this node has detected.
 #[derive(Debug, Default)]

@@ -23,7 +23,7 @@ use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant};
 use parking_lot::Mutex;
 
-use crate::consensus::types::TypeConfig;
+use crate::types::TypeConfig;
 
 pub(crate) struct FollowerSilence<RT: AsyncRuntime> {
     /// For each peer, the first message sent since its last response.

@@ -23,8 +23,8 @@ use openraft::{AsyncRuntime, Instant};
 use parking_lot::{Mutex, MutexGuard};
 
 use super::leadership::{LeaderContact, has_quorum_contact};
-use crate::consensus::types::TypeConfig;
 use crate::limits;
+use crate::types::TypeConfig;
 
 pub(crate) struct IsolationDetector<RT: AsyncRuntime> {
     metrics: WatchReceiverOf<TypeConfig<RT>, RaftMetrics<TypeConfig<RT>>>,

@@ -9,8 +9,8 @@ use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant, ServerState};
 use parking_lot::Mutex;
 
-use crate::consensus::api::RetryReason;
-use crate::consensus::types::{Member, TypeConfig};
+use crate::api::RetryReason;
+use crate::types::{Member, TypeConfig};
 
 pub(crate) struct Leadership<RT: AsyncRuntime> {
     metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,

@@ -5,22 +5,22 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
+use stampede_domain::caller::ShortText;
+use stampede_domain::{Caller, FeatureLevel};
+use stampede_storage::access::AccessChange;
+use stampede_storage::cluster::ClusterRefusal;
+use stampede_storage::codec::{cluster_command_from_proto, cluster_command_to_proto};
+use stampede_storage::proto::ClusterCommand as StoredCommand;
+use stampede_storage::{ClusterCommand, LedgerStore, LogStore};
 
 use super::Node;
-use crate::consensus::api::PeerError;
-use crate::consensus::members::MemberError;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::TypeConfig;
-use crate::domain::caller::ShortText;
-use crate::domain::{Caller, FeatureLevel};
-use crate::proto::raft::{
+use crate::api::PeerError;
+use crate::members::MemberError;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proto::{
     NotLeader, Overloaded, ProposeRequest, ProposeResponse, Proposed, propose_response,
 };
-use crate::proto::storage::ClusterCommand as StoredCommand;
-use crate::storage::access::AccessChange;
-use crate::storage::cluster::ClusterRefusal;
-use crate::storage::codec::{cluster_command_from_proto, cluster_command_to_proto};
-use crate::storage::{ClusterCommand, LedgerStore, LogStore};
+use crate::types::TypeConfig;
 
 fn held() -> MemberError {
     MemberError::InProgress("the leader holds its proposals".to_owned())
@@ -60,7 +60,7 @@ where
     /// On any node: commits a command that only [records a fact](ClusterCommand::is_record). A
     /// follower forwards it. Needs feature level 2. [`MemberError::InProgress`] means that the
     /// leader holds its proposals.
-    pub(crate) async fn record(
+    pub async fn record(
         &self,
         command: ClusterCommand,
         within: Duration,

@@ -13,16 +13,16 @@ use std::time::Duration;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, ChangeMembers};
+use stampede_domain::FeatureLevel;
+use stampede_input::endpoint;
+use stampede_storage::proto::MemberNode;
+use stampede_storage::{LedgerStore, LogStore};
 
 use super::Node;
 use super::membership::ChangeGuard;
-use crate::consensus::members::{MemberError, Quorum, with_addresses};
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::{LogId, Member, TypeConfig};
-use crate::domain::FeatureLevel;
-use crate::input::endpoint;
-use crate::proto::storage::MemberNode;
-use crate::storage::{LedgerStore, LogStore};
+use crate::members::{MemberError, Quorum, with_addresses};
+use crate::peer_link::{PeerLink, Peers};
+use crate::types::{LogId, Member, TypeConfig};
 
 /// An address change that is valid and not yet proposed.
 struct AddressPlan {

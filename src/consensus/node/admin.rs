@@ -8,18 +8,16 @@ use openraft::errors::{InitializeError, RaftError};
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, ServerState};
+use stampede_storage::proto::MemberNode;
+use stampede_storage::{CommittedEntry, LedgerStore, LogStore};
 
 use super::Node;
-use crate::consensus::api::{
-    ExportError, InitError, MemberStatus, NodeStatus, SnapshotError, TransferError,
-};
-use crate::consensus::health::leadership::{Leadership, last_ack};
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::raft::state_machine::committed_entry;
-use crate::consensus::types::{Member, TypeConfig};
+use crate::api::{ExportError, InitError, MemberStatus, NodeStatus, SnapshotError, TransferError};
+use crate::health::leadership::{Leadership, last_ack};
 use crate::limits;
-use crate::proto::storage::MemberNode;
-use crate::storage::{CommittedEntry, LedgerStore, LogStore};
+use crate::peer_link::{PeerLink, Peers};
+use crate::raft::state_machine::committed_entry;
+use crate::types::{Member, TypeConfig};
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where

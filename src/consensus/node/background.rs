@@ -5,19 +5,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
+use stampede_base::planted::{self, Bug};
+use stampede_storage::{LedgerStore, LogStore};
 
 use super::tasks::{compaction, disk_floor, disk_stall, divergence, expiry};
 use super::{Inner, Node, repair};
-use crate::consensus::health::isolation::IsolationDetector;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::proposer::Proposer;
-use crate::consensus::proposer::raft_target::RaftTarget;
-use crate::consensus::raft::log_store::RaftLog;
-use crate::consensus::read_index::ReadIndexer;
-use crate::consensus::types::TypeConfig;
+use crate::health::isolation::IsolationDetector;
 use crate::limits;
-use crate::planted::{self, Bug};
-use crate::storage::{LedgerStore, LogStore};
+use crate::peer_link::{PeerLink, Peers};
+use crate::proposer::Proposer;
+use crate::proposer::raft_target::RaftTarget;
+use crate::raft::log_store::RaftLog;
+use crate::read_index::ReadIndexer;
+use crate::types::TypeConfig;
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where

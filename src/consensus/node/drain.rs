@@ -15,14 +15,13 @@ use std::sync::atomic::Ordering;
 
 use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
+use stampede_storage::{LedgerStore, LogStore};
 
 use super::Node;
-use crate::consensus::Role;
-use crate::consensus::health::draining::DrainState;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::TypeConfig;
-use crate::limits;
-use crate::storage::{LedgerStore, LogStore};
+use crate::health::draining::DrainState;
+use crate::peer_link::{PeerLink, Peers};
+use crate::types::TypeConfig;
+use crate::{Role, limits};
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where
@@ -52,7 +51,7 @@ where
     ///
     /// # Errors
     /// The reason why a drill may not drain this node now. Undoing never fails.
-    pub(crate) fn set_drained_by_drill(&self, drained: bool) -> Result<(), String> {
+    pub fn set_drained_by_drill(&self, drained: bool) -> Result<(), String> {
         let flag = &self.inner.draining.is_drained_by_drill;
         if drained && !flag.load(Ordering::Relaxed) {
             self.check_drill_may_drain()?;

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
+use stampede_domain::Command;
+use stampede_domain::recovery::{LeaseChange, RecoveryCommand};
+use stampede_storage::{LedgerStore, LogStore};
 
 use super::Node;
-use crate::consensus::api::{SubmitError, Submitted};
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::proposer::request::Origin;
-use crate::domain::Command;
-use crate::domain::recovery::{LeaseChange, RecoveryCommand};
-use crate::storage::{LedgerStore, LogStore};
+use crate::api::{SubmitError, Submitted};
+use crate::peer_link::{PeerLink, Peers};
+use crate::proposer::request::Origin;
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where
@@ -21,21 +21,21 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     /// While it is held, this node as the leader keeps all commands in its queue.
-    pub(crate) fn hold_proposals(&self, is_held: bool) {
+    pub fn hold_proposals(&self, is_held: bool) {
         self.inner.proposer.set_held(is_held);
     }
 
-    pub(crate) fn holds_proposals(&self) -> bool {
+    pub fn holds_proposals(&self) -> bool {
         self.inner.proposer.is_held()
     }
 
     /// Returns the term in which this node leads.
-    pub(crate) fn leader_term(&self) -> Option<u64> {
+    pub fn leader_term(&self) -> Option<u64> {
         self.leadership().my_term().filter(|_| !self.inner.gate.is_closed())
     }
 
     /// Proposes `change` if this node leads. It is never forwarded.
-    pub(crate) async fn set_leases(
+    pub async fn set_leases(
         &self,
         change: LeaseChange,
         within: Duration,
@@ -45,7 +45,7 @@ where
     }
 
     /// Returns the commands that this leader saw refused for lack of a lease since the last call.
-    pub(crate) fn take_beyond_lease(&self) -> Vec<Command> {
+    pub fn take_beyond_lease(&self) -> Vec<Command> {
         std::mem::take(&mut self.inner.proposer.target().beyond_lease.lock())
     }
 }

@@ -18,20 +18,20 @@ use futures_util::future::join_all;
 use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
+use stampede_domain::{Command, FeatureLevel};
+use stampede_storage::proto::MemberNode;
+use stampede_storage::{ClusterCommand, LedgerStore, LogStore};
 use tokio::sync::oneshot;
 
 use super::Node;
 use super::membership::ChangeGuard;
-use crate::consensus::api::{PeerError, ReadError, SubmitError};
-use crate::consensus::levels::{LevelSurvey, MemberLevels, NodeLevels};
-use crate::consensus::members::MemberError;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::{Member, TypeConfig};
-use crate::domain::{Command, FeatureLevel};
+use crate::api::{PeerError, ReadError, SubmitError};
+use crate::levels::{LevelSurvey, MemberLevels, NodeLevels};
 use crate::limits;
-use crate::proto::raft::{LevelRequest, LevelResponse};
-use crate::proto::storage::MemberNode;
-use crate::storage::{ClusterCommand, LedgerStore, LogStore};
+use crate::members::MemberError;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proto::{LevelRequest, LevelResponse};
+use crate::types::{Member, TypeConfig};
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where

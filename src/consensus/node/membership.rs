@@ -4,7 +4,7 @@
 //! completes even if its caller goes away, because the joint configuration must be followed by the
 //! final one. Across leaders, each change carries the membership that it was planned against as a
 //! precondition, which openraft checks. A leader that dies half-way leaves a joint configuration:
-//! see [`crate::consensus::members`].
+//! see [`crate::members`].
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,19 +18,19 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::vote::leader_id_std::CommittedLeaderId;
 use openraft::{AsyncRuntime, ChangeMembers, Instant, Precondition, ServerState};
+use stampede_domain::FeatureLevel;
+use stampede_storage::cluster::{ClusterCommand, ClusterRefusal, JoinerId, Token, TokenId};
+use stampede_storage::proto::MemberNode;
+use stampede_storage::{CommandBatch, LedgerStore, LogStore};
 use tokio::sync::oneshot;
 
 use super::Node;
 use super::tasks::divergence;
-use crate::consensus::api::{ReadError, RetryReason};
-use crate::consensus::members::{MemberChange, MemberError, MemberPlan, MembershipView};
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::{Batch, LogId, Member, TypeConfig};
-use crate::domain::FeatureLevel;
+use crate::api::{ReadError, RetryReason};
 use crate::limits;
-use crate::proto::storage::MemberNode;
-use crate::storage::cluster::{ClusterCommand, ClusterRefusal, JoinerId, Token, TokenId};
-use crate::storage::{CommandBatch, LedgerStore, LogStore};
+use crate::members::{MemberChange, MemberError, MemberPlan, MembershipView};
+use crate::peer_link::{PeerLink, Peers};
+use crate::types::{Batch, LogId, Member, TypeConfig};
 
 type Changes = ChangeMembers<u64, Member>;
 
@@ -209,7 +209,7 @@ where
                 None => return Err(ClusterRefusal::TokenUnknown.into()),
             };
         if facts.members.contains(&node_id) {
-            let is_at = |member: &crate::consensus::api::MemberStatus| {
+            let is_at = |member: &crate::api::MemberStatus| {
                 member.peer_address == addresses.peer_address
                     && member.client_address == addresses.client_address
             };
@@ -399,9 +399,7 @@ where
             .await
         {
             Ok(leader) => MemberError::NotLeader { leader: Some(leader) },
-            Err(crate::consensus::api::TransferError::Stopped(reason)) => {
-                MemberError::Stopped(reason)
-            }
+            Err(crate::api::TransferError::Stopped(reason)) => MemberError::Stopped(reason),
             // The membership is unchanged, but the leader may have changed.
             Err(_) => MemberError::NotLeader { leader: None },
         }

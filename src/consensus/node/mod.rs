@@ -9,7 +9,7 @@ mod leases;
 mod levels;
 pub(super) mod membership;
 pub(super) mod peer_rpc;
-pub(crate) mod repair;
+pub mod repair;
 mod replay;
 mod restored;
 mod startup;
@@ -25,6 +25,10 @@ use openraft::metrics::RaftMetrics;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::WatchReceiverOf;
 use openraft::{AsyncRuntime, Config, Instant as _, Raft};
+#[cfg(feature = "planted-bugs")]
+use stampede_base::planted::Bug;
+use stampede_domain::Command;
+use stampede_storage::{LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
 use tokio::sync::Semaphore;
 
 use super::admission;
@@ -55,11 +59,7 @@ use super::raft::state_machine::StateMachine;
 use super::read_index::ReadIndexer;
 use super::repair::gate::Gate;
 use super::types::TypeConfig;
-use crate::domain::Command;
 use crate::limits;
-#[cfg(feature = "planted-bugs")]
-use crate::planted::Bug;
-use crate::storage::{LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
 
 /// Handle to a cluster member. Cheap to clone; all clones share the node.
 pub struct Node<RT, L, S, P>
@@ -260,7 +260,7 @@ where
         Ok(node)
     }
 
-    /// Proposes 1 to `limits::BATCH_COMMANDS_MAX` validated commands through the leader, and
+    /// Proposes 1 to `stampede_domain::limits::BATCH_COMMANDS_MAX` validated commands through the leader, and
     /// returns once a quorum has synced them and they are applied. Dropping the future does not
     /// cancel the proposal.
     ///

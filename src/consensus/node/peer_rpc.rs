@@ -12,28 +12,26 @@ use openraft::raft::{AppendEntriesRequest, StreamAppendError};
 use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, EntryPayload};
 use parking_lot::Mutex;
+use stampede_domain::{FeatureLevel, limits};
+use stampede_storage::codec::reply_to_proto;
+use stampede_storage::proto::RepairCause;
+use stampede_storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, Vote};
 
 use super::Node;
-use crate::consensus::api::{PeerError, RetryReason, SubmitError};
-use crate::consensus::health::log_reversion::reversion_error;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::proposer::request::Origin;
-use crate::consensus::read_index::RoundError;
-use crate::consensus::repair::gate::Phase;
-use crate::consensus::types::codec::{self, WireError};
-use crate::consensus::types::wire;
-use crate::consensus::types::{Snapshot, TypeConfig};
-use crate::domain::FeatureLevel;
-use crate::limits;
-use crate::proto::raft::{
+use crate::api::{PeerError, RetryReason, SubmitError};
+use crate::health::log_reversion::reversion_error;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proposer::request::Origin;
+use crate::proto::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, NotInTime, NotLeader, Overloaded,
     ProposeRequest, ProposeResponse, Proposed, ReadIndexRequest, ReadIndexResponse,
     SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
     propose_response, read_index_response,
 };
-use crate::proto::storage::RepairCause;
-use crate::storage::codec::reply_to_proto;
-use crate::storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, Vote};
+use crate::read_index::RoundError;
+use crate::repair::gate::Phase;
+use crate::types::codec::{self, WireError};
+use crate::types::{Snapshot, TypeConfig, wire};
 
 impl From<WireError> for PeerError {
     fn from(error: WireError) -> Self {
@@ -204,7 +202,7 @@ where
     }
 
     /// Whether this node refuses entries and snapshots, so that none is worth receiving.
-    pub(crate) fn refuses_leaders(&self) -> bool {
+    pub fn refuses_leaders(&self) -> bool {
         self.inner.gate.is_closed()
     }
 

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
+use stampede_storage::{LedgerStore, LogStore};
 
 use super::{Node, repair};
-use crate::consensus::api::{ReadError, RetryReason};
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::TypeConfig;
-use crate::storage::{LedgerStore, LogStore};
+use crate::api::{ReadError, RetryReason};
+use crate::peer_link::{PeerLink, Peers};
+use crate::types::TypeConfig;
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where
@@ -47,13 +47,13 @@ where
         }
     }
 
-    pub(crate) fn is_replaying(&self) -> bool {
+    pub fn is_replaying(&self) -> bool {
         self.inner.replay.is_running()
     }
 
     /// Waits until the ledger has every entry that this node knew to be committed at its start.
     /// Returns false if the node has failed or stopped before that.
-    pub(crate) async fn replayed(&self) -> bool {
+    pub async fn replayed(&self) -> bool {
         self.inner.replay.completes(&self.inner.ledger).await
     }
 

@@ -8,15 +8,15 @@
 use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
+use stampede_storage::offline::is_restore_vote;
+use stampede_storage::proto::MemberNode;
+use stampede_storage::{LedgerStore, LogStore};
 
 use super::Node;
-use crate::consensus::api::InitError;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::{TypeConfig, Vote, wire};
+use crate::api::InitError;
 use crate::limits;
-use crate::proto::storage::MemberNode;
-use crate::storage::offline::is_restore_vote;
-use crate::storage::{LedgerStore, LogStore};
+use crate::peer_link::{PeerLink, Peers};
+use crate::types::{TypeConfig, Vote, wire};
 
 /// Whether this is still the vote that a restore wrote.
 pub(super) fn awaits_init(vote: &Vote) -> bool {

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use openraft::AsyncRuntime;
+use stampede_storage::{LedgerMeta, LedgerStore, LogStore, StorageError};
 
 use super::repair;
-use crate::consensus::raft::log_store::RaftLog;
-use crate::consensus::raft::replay::Replay;
-use crate::consensus::repair::gate::Gate;
-use crate::storage::{LedgerMeta, LedgerStore, LogStore, StorageError};
+use crate::raft::log_store::RaftLog;
+use crate::raft::replay::Replay;
+use crate::repair::gate::Gate;
 
 /// Opens the log, and begins a run on it and `ledger`.
 pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(

@@ -7,15 +7,14 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::Fatal;
 use openraft::metrics::RaftMetrics;
 use openraft::{AsyncRuntime, ServerState};
+use stampede_storage::proto::RepairCause;
+use stampede_storage::{LedgerStore, LogStore};
 
 use super::{Node, restored};
-use crate::consensus::api::{MemberStatus, NodeStatus, Role};
-use crate::consensus::health::leadership::{Leadership, has_quorum_contact, has_recent_ack};
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::TypeConfig;
-use crate::consensus::types::wire;
-use crate::proto::storage::RepairCause;
-use crate::storage::{LedgerStore, LogStore};
+use crate::api::{MemberStatus, NodeStatus, Role};
+use crate::health::leadership::{Leadership, has_quorum_contact, has_recent_ack};
+use crate::peer_link::{PeerLink, Peers};
+use crate::types::{TypeConfig, wire};
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where
@@ -103,7 +102,7 @@ where
 
     /// Yields when the role, the vote, the leader or the membership changes, and ends when
     /// consensus stops. Unlike [`Self::status_changes`], it stays quiet under load.
-    pub(crate) fn role_changes(&self) -> impl Stream<Item = ()> + use<RT, L, S, P> {
+    pub fn role_changes(&self) -> impl Stream<Item = ()> + use<RT, L, S, P> {
         let leadership = Leadership::<RT>::new(self.inner.raft.server_metrics());
         stream::unfold(leadership, |mut leadership| async {
             leadership.changed().await.then_some(((), leadership))

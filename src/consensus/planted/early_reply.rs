@@ -1,7 +1,7 @@
 //! Planted bug 1: the leader responds to the client before the entry is committed.
 
-use crate::domain::{Command, LedgerTime, Overlay, Place, Reply, apply, clamp_time};
-use crate::storage::LedgerStore;
+use stampede_domain::{Command, LedgerTime, Overlay, Place, Reply, apply, clamp_time};
+use stampede_storage::LedgerStore;
 
 /// Computes the replies as if the entry were the next to be applied.
 pub(crate) fn before_commit<S: LedgerStore>(

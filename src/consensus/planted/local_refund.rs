@@ -1,7 +1,8 @@
 //! Planted bug 4: a refund is decided from this node's applied state, outside the log.
 
-use crate::consensus::api::Submitted;
-use crate::domain::{Command, LedgerTime, LedgerView, Outcome, PaymentOutcome, Place, apply};
+use stampede_domain::{Command, LedgerTime, LedgerView, Outcome, PaymentOutcome, Place, apply};
+
+use crate::api::Submitted;
 
 /// For each command, the refund that would be due if the payment were the next to be recorded here.
 pub(crate) fn local_refunds<V: LedgerView>(

@@ -1,4 +1,4 @@
-//! Planted bugs that need code of their own in the consensus layer; see [`crate::planted`].
+//! Planted bugs that need code of their own in the consensus layer; see [`stampede_base::planted`].
 
 pub(super) mod early_reply;
 pub(super) mod local_refund;

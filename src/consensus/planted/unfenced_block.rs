@@ -6,8 +6,7 @@
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
-
-use crate::domain::{Outcome, PaymentOutcome, Reply, SeriesCode, StampNumber};
+use stampede_domain::{Outcome, PaymentOutcome, Reply, SeriesCode, StampNumber};
 
 #[derive(Default)]
 pub(crate) struct Blocks(Mutex<HashMap<SeriesCode, Block>>);

@@ -6,15 +6,15 @@ use std::time::Duration;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant};
+use stampede_domain::limits;
 
 use super::Proposer;
 use super::in_flight::{InFlightBatch, InFlightBatches, LeaderTerm};
 use super::priority_queue::{PriorityQueue, StreamOrder, StreamSlot};
 use super::request::{Request, RequestBatch};
 use super::target::Target;
-use crate::consensus::api::RetryReason;
-use crate::consensus::types::TypeConfig;
-use crate::limits;
+use crate::api::RetryReason;
+use crate::types::TypeConfig;
 
 pub(crate) struct Batcher<RT: AsyncRuntime> {
     pub(crate) lanes: PriorityQueue<RT>,

@@ -2,7 +2,7 @@
 //! lanes and streams may send next.
 
 use super::priority_queue::{Eligibility, EligibleStreams};
-use crate::consensus::admission::PriorityClass;
+use crate::admission::PriorityClass;
 use crate::limits;
 
 /// A leader's node id and its term.

@@ -22,26 +22,26 @@ pub(super) mod target;
 use std::sync::Arc;
 use std::time::Duration;
 
+use batcher::{Batcher, Dequeued};
+use forward_timeout::ForwardTimeout;
+use in_flight::{InFlightBatch, LeaderTerm};
 use openraft::async_runtime::Select2;
 use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, Instant};
 use parking_lot::{Mutex, MutexGuard};
+use priority_queue::StreamOrder;
+use request::{
+    Origin, Request, RequestBatch, RequestState, SubmitResult, count_outcome, is_transient_refusal,
+};
+use stampede_domain::{Command, Reply};
+use target::{Attempt, Target};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::admission::{PriorityClass, main_portal};
 use super::api::{RetryReason, SubmitError, Submitted, UnknownReason};
 use super::metrics::Metrics;
 use super::types::TypeConfig;
-use crate::domain::{Command, Reply};
 use crate::limits;
-use batcher::{Batcher, Dequeued};
-use forward_timeout::ForwardTimeout;
-use in_flight::{InFlightBatch, LeaderTerm};
-use priority_queue::StreamOrder;
-use request::{
-    Origin, Request, RequestBatch, RequestState, SubmitResult, count_outcome, is_transient_refusal,
-};
-use target::{Attempt, Target};
 
 pub(super) struct Proposer<RT: AsyncRuntime, T> {
     target: T,

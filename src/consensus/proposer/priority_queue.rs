@@ -20,11 +20,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use openraft::AsyncRuntime;
+use stampede_domain::portal::PortalName;
 
 use super::request::Request;
-use crate::consensus::admission::{PriorityClass, portals_of};
-use crate::consensus::fair_share::Shares;
-use crate::domain::portal::PortalName;
+use crate::admission::{PriorityClass, portals_of};
+use crate::fair_share::Shares;
 use crate::limits;
 
 const LANES: usize = PriorityClass::ALL.len();

@@ -11,26 +11,25 @@ use openraft::impls::OneshotResponder;
 use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, Raft};
 use parking_lot::Mutex;
+#[cfg(feature = "planted-bugs")]
+use stampede_base::planted::Bug;
+use stampede_domain::{Command, LedgerTime, Outcome, Refusal, Reply};
+use stampede_storage::codec::command_to_proto;
+use stampede_storage::{CommandBatch, LedgerStore};
 use tokio::sync::oneshot;
 
 use super::target::{Attempt, ReturnedCommands, Target};
-use crate::consensus::api::RetryReason;
-use crate::consensus::health::cluster_clock::ClusterClock;
-use crate::consensus::health::leadership::{Leadership, has_quorum_contact};
-use crate::consensus::peer_link::{LinkError, PeerLink, Peers};
-#[cfg(feature = "planted-bugs")]
-use crate::consensus::planted::early_reply;
-use crate::consensus::raft::network::Links;
-use crate::consensus::raft::state_machine::StateMachine;
-use crate::consensus::types::codec;
-use crate::consensus::types::{Batch, TypeConfig};
-use crate::domain::{Command, LedgerTime, Outcome, Refusal, Reply};
+use crate::api::RetryReason;
+use crate::health::cluster_clock::ClusterClock;
+use crate::health::leadership::{Leadership, has_quorum_contact};
 use crate::limits;
+use crate::peer_link::{LinkError, PeerLink, Peers};
 #[cfg(feature = "planted-bugs")]
-use crate::planted::Bug;
-use crate::proto::raft::{ProposeRequest, ProposeResponse, propose_response};
-use crate::storage::codec::command_to_proto;
-use crate::storage::{CommandBatch, LedgerStore};
+use crate::planted::early_reply;
+use crate::proto::{ProposeRequest, ProposeResponse, propose_response};
+use crate::raft::network::Links;
+use crate::raft::state_machine::StateMachine;
+use crate::types::{Batch, TypeConfig, codec};
 
 pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     pub(crate) raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
@@ -44,7 +43,7 @@ pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     #[cfg(feature = "planted-bugs")]
     pub(crate) ledger: S,
     #[cfg(feature = "planted-bugs")]
-    pub(crate) blocks: crate::consensus::planted::unfenced_block::Blocks,
+    pub(crate) blocks: crate::planted::unfenced_block::Blocks,
 }
 
 impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {

@@ -5,15 +5,15 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use openraft::AsyncRuntime;
 use openraft::type_config::alias::InstantOf;
+use stampede_domain::portal::PortalName;
+use stampede_domain::{Command, Outcome, Reply};
 use tokio::sync::oneshot;
 
 use super::priority_queue::{StreamOrder, StreamSlot};
-use crate::consensus::admission::PriorityClass;
-use crate::consensus::api::{RetryReason, SubmitError, Submitted};
-use crate::consensus::metrics::Metrics;
-use crate::consensus::types::TypeConfig;
-use crate::domain::portal::PortalName;
-use crate::domain::{Command, Outcome, Reply};
+use crate::admission::PriorityClass;
+use crate::api::{RetryReason, SubmitError, Submitted};
+use crate::metrics::Metrics;
+use crate::types::TypeConfig;
 
 pub(crate) type SubmitResult = Result<Submitted, SubmitError>;
 

@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
+use stampede_domain::{Command, Reply};
 use tokio::sync::oneshot;
 
-use crate::consensus::api::RetryReason;
-use crate::consensus::health::leadership::Leadership;
-use crate::domain::{Command, Reply};
+use crate::api::RetryReason;
+use crate::health::leadership::Leadership;
 
 /// The outcome of one attempt to commit a batch.
 #[derive(Debug)]

@@ -12,10 +12,10 @@ use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
-use crate::consensus::peer_link::{LinkError, PeerLink};
-use crate::consensus::types::TypeConfig;
 use crate::limits;
-use crate::proto::raft::{AppendRequest, AppendResponse, append_response};
+use crate::peer_link::{LinkError, PeerLink};
+use crate::proto::{AppendRequest, AppendResponse, append_response};
+use crate::types::TypeConfig;
 
 pub(super) type Responses = BoxStream<'static, Result<AppendResponse, LinkError>>;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use openraft::{Config, SnapshotPolicy};
 
-use crate::consensus::api::{NodeSettings, StartError};
+use crate::api::{NodeSettings, StartError};
 use crate::limits;
 
 fn millis(name: &str, duration: Duration) -> Result<u64, StartError> {
@@ -57,15 +57,15 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
 
 impl NodeSettings {
     /// Scales the timeout of an exchange between peers to this node's timing.
-    pub(crate) fn scaled(&self, timeout: Duration) -> Duration {
+    pub fn scaled(&self, timeout: Duration) -> Duration {
         limits::scaled_timeout(timeout, self.heartbeat)
     }
 }
 
-/// Turns off a [`Safeguard`](crate::consensus::api::Safeguard). For tests only.
+/// Turns off a [`Safeguard`](crate::api::Safeguard). For tests only.
 #[cfg(debug_assertions)]
-pub(crate) fn without(safeguard: crate::consensus::api::Safeguard, config: Config) -> Config {
-    use crate::consensus::api::Safeguard;
+pub(crate) fn without(safeguard: crate::api::Safeguard, config: Config) -> Config {
+    use crate::api::Safeguard;
     match safeguard {
         Safeguard::NoLeaderRestore => Config { enable_leader_restore: Some(true), ..config },
         Safeguard::PreVote => Config { enable_pre_vote: Some(false), ..config },

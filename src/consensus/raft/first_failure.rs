@@ -6,7 +6,7 @@
 use std::io;
 use std::sync::{Arc, OnceLock};
 
-use crate::storage::StorageError;
+use stampede_storage::StorageError;
 
 /// Cheap to clone; clones share the record.
 #[derive(Clone, Default)]

@@ -19,18 +19,17 @@ use futures_util::{Stream, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{AsyncRuntime, OptionalSend};
 use parking_lot::{Mutex, MutexGuard};
+use stampede_storage::codec::corrupt;
+use stampede_storage::{
+    LogPosition, LogRecord, LogState as StoredState, LogStore, LogWrite, StorageError,
+};
 use tokio::sync::oneshot;
 
 use super::first_failure::FirstFailure;
 use super::log_tail::{Tail, TailEntry};
-use crate::consensus::compaction::log_sizes::LogSizes;
-use crate::consensus::types::wire;
-use crate::consensus::types::{Entry, LogId, TypeConfig, Vote};
+use crate::compaction::log_sizes::LogSizes;
 use crate::limits;
-use crate::storage::codec::corrupt;
-use crate::storage::{
-    LogPosition, LogRecord, LogState as StoredState, LogStore, LogWrite, StorageError,
-};
+use crate::types::{Entry, LogId, TypeConfig, Vote, wire};
 
 pub(crate) struct RaftLog<L> {
     store: L,
@@ -228,8 +227,10 @@ impl<L: LogStore> RaftLog<L> {
             if range.start >= tail.start {
                 return Ok(tail.entries(range, bytes_max));
             }
-            let disk_end =
-                range.end.min(tail.start).min(range.start + limits::LOG_READ_ENTRIES_MAX);
+            let disk_end = range
+                .end
+                .min(tail.start)
+                .min(range.start + stampede_storage::limits::LOG_READ_ENTRIES_MAX);
             (range.start..disk_end, tail.truncations)
         };
         let records = self.store.read(on_disk.clone()).await?;
@@ -490,10 +491,10 @@ mod tests {
     use futures_util::{StreamExt, TryStreamExt};
     use openraft::EntryPayload;
     use openraft_rt_tokio::TokioRuntime;
+    use stampede_storage::WriteCallback;
 
     use super::*;
-    use crate::consensus::types::log_id;
-    use crate::storage::WriteCallback;
+    use crate::types::log_id;
 
     /// An in-memory log that syncs immediately.
     #[derive(Clone, Default)]

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use crate::consensus::compaction::log_sizes::LogSizes;
-use crate::consensus::types::{Entry, LogId, Vote};
+use crate::compaction::log_sizes::LogSizes;
 use crate::limits;
+use crate::types::{Entry, LogId, Vote};
 
 pub(super) struct Tail {
     pub(super) entries: VecDeque<TailEntry>,

@@ -31,22 +31,21 @@ use parking_lot::Mutex;
 use super::append_stream::{Heartbeats, delay_commit_notices};
 use super::first_failure::FirstFailure;
 use super::snapshot_retry::SnapshotRetry;
-use crate::consensus::api::PeerError;
-use crate::consensus::compaction::catch_up::CatchUps;
-use crate::consensus::health::cluster_clock::ClusterClock;
-use crate::consensus::health::confirmations::Confirmations;
-use crate::consensus::health::disk_space::LowDiskState;
-use crate::consensus::health::divergence::DivergenceState;
-use crate::consensus::health::draining::DrainState;
-use crate::consensus::health::follower_silence::FollowerSilence;
-use crate::consensus::health::log_reversion::MatchIndexes;
-use crate::consensus::peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
-use crate::consensus::repair::gate::Gate;
-use crate::consensus::types::codec::WireError;
-use crate::consensus::types::wire;
-use crate::consensus::types::{LogId, Member, Snapshot, TypeConfig, Vote};
-use crate::limits;
-use crate::proto::raft::{self, AppendResponse};
+use crate::api::PeerError;
+use crate::compaction::catch_up::CatchUps;
+use crate::health::cluster_clock::ClusterClock;
+use crate::health::confirmations::Confirmations;
+use crate::health::disk_space::LowDiskState;
+use crate::health::divergence::DivergenceState;
+use crate::health::draining::DrainState;
+use crate::health::follower_silence::FollowerSilence;
+use crate::health::log_reversion::MatchIndexes;
+use crate::peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
+use crate::proto::AppendResponse;
+use crate::repair::gate::Gate;
+use crate::types::codec::WireError;
+use crate::types::{LogId, Member, Snapshot, TypeConfig, Vote, wire};
+use crate::{limits, proto as raft};
 
 /// One link per member, created on first use and dropped when the member is removed or moves.
 pub(crate) struct Links<P: Peers> {

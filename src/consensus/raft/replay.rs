@@ -5,9 +5,8 @@
 //! machine skips them at first, and applies them once Raft runs. Until then its other work waits,
 //! and the node votes and appends, but neither campaigns nor serves a read.
 
+use stampede_storage::{LedgerState as _, LedgerStore};
 use tokio::sync::Semaphore;
-
-use crate::storage::{LedgerState as _, LedgerStore};
 
 pub(crate) struct Replay {
     /// The index after the last entry to replay, or 0.

@@ -5,9 +5,10 @@
 
 use std::time::Duration;
 
-use crate::consensus::peer_link::{LinkError, SnapshotSendError};
+use stampede_storage::StorageError;
+
 use crate::limits;
-use crate::storage::StorageError;
+use crate::peer_link::{LinkError, SnapshotSendError};
 
 #[derive(Default)]
 pub(super) struct SnapshotRetry {
@@ -44,8 +45,9 @@ impl SnapshotRetry {
 
 #[cfg(test)]
 mod tests {
+    use stampede_storage::codec::corrupt;
+
     use super::*;
-    use crate::storage::codec::corrupt;
 
     #[test]
     fn only_refusals_back_off_and_up_to_a_limit() {

@@ -16,16 +16,17 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{WatchReceiverOf, WatchSenderOf};
 use openraft::{AsyncRuntime, EntryPayload, Instant, OptionalSend};
 use parking_lot::Mutex;
+use stampede_storage::codec::corrupt;
+use stampede_storage::{
+    CommittedEntry, EntryBody, LedgerMeta, LedgerStore, LogStore, StorageError,
+};
 
 use super::first_failure::FirstFailure;
 use super::log_store::RaftLog;
 use super::replay::Replay;
-use crate::consensus::metrics::Metrics;
-use crate::consensus::types::wire;
-use crate::consensus::types::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::limits;
-use crate::storage::codec::corrupt;
-use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, LedgerStore, LogStore, StorageError};
+use crate::metrics::Metrics;
+use crate::types::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, wire};
 
 pub(crate) struct StateMachine<RT: AsyncRuntime, S> {
     ledger: S,

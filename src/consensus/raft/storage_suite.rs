@@ -16,14 +16,14 @@ use openraft::storage::{EntryResponder, IOFlushed, LogState, RaftLogStorage, Raf
 use openraft::testing::log::{StoreBuilder, Suite};
 use openraft::{EntryPayload, OptionalSend};
 use openraft_rt_tokio::TokioRuntime;
+use stampede_storage::{DataDir, MemoryBudget, RocksLedger, RocksLog, RocksSnapshot};
 use tempfile::TempDir;
 
 use super::log_store::RaftLog;
 use super::state_machine::{SnapshotBuilder, StateMachine};
-use crate::consensus::types::{
+use crate::types::{
     Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, Vote, log_id,
 };
-use crate::storage::{DataDir, MemoryBudget, RocksLedger, RocksLog, RocksSnapshot};
 
 type Config = TypeConfig<TokioRuntime>;
 type Log = RaftLog<RocksLog>;

@@ -6,13 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use parking_lot::Mutex;
+use stampede_base::planted::{self, DiskBug};
+use stampede_storage::proto::{Fork, MemberMark, Repair, RepairCause};
 use tokio::sync::Semaphore;
 
 use super::report::CurrentRepair;
-use crate::consensus::api::PeerError;
-use crate::consensus::types::LogId;
-use crate::planted::{self, DiskBug};
-use crate::proto::storage::{Fork, MemberMark, Repair, RepairCause};
+use crate::api::PeerError;
+use crate::types::LogId;
 
 /// The identity of one run of a node.
 #[derive(Debug)]

@@ -5,12 +5,12 @@
 
 use bytes::Bytes;
 use prost::Message as _;
+use stampede_storage::codec::corrupt;
+use stampede_storage::proto::AuditRecord;
+use stampede_storage::proto::audit_record::Body;
+use stampede_storage::{AuditHash, LogPosition, StorageError};
 
-use crate::proto::raft::HistoryPoint;
-use crate::proto::storage::AuditRecord;
-use crate::proto::storage::audit_record::Body;
-use crate::storage::codec::corrupt;
-use crate::storage::{AuditHash, LogPosition, StorageError};
+use crate::proto::HistoryPoint;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Comparison {

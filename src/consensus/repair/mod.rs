@@ -3,5 +3,5 @@
 
 pub(super) mod gate;
 pub(super) mod history;
-pub(crate) mod report;
+pub mod report;
 pub(super) mod survey;

@@ -1,6 +1,6 @@
 //! State of a node's repairs, for its status, readiness and metrics.
 
-use crate::proto::storage::{Fork, HaltCause, Repair, RepairCause};
+use stampede_storage::proto::{Fork, Repair, RepairCause};
 
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct RepairReport {
@@ -21,30 +21,4 @@ pub struct CurrentRepair {
     pub waits_for: Vec<u64>,
     /// All members respond, and none has all entries that may have been acknowledged.
     pub is_history_lost: bool,
-}
-
-impl RepairCause {
-    /// The name in the admin API, the log and the metrics.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Unspecified => "unknown",
-            Self::TornWrite => "torn_write",
-            Self::LostWrites => "lost_writes",
-            Self::OldCopy => "old_copy",
-            Self::Corruption => "corruption",
-            Self::Divergence => "divergence",
-            Self::Restart => "restart",
-        }
-    }
-}
-
-impl HaltCause {
-    /// The name in logs and metrics.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Nodes => "nodes",
-            Self::TargetHistory => "target_history",
-            Self::RestoredElsewhere => "restored_elsewhere",
-        }
-    }
 }

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::planted::DiskBug;
-use crate::proto::raft::{NodeState, RepairPhase};
-use crate::storage::LogPosition;
+use stampede_base::planted::DiskBug;
+use stampede_storage::LogPosition;
+
+use crate::proto::{NodeState, RepairPhase};
 
 /// The states of the members at one instant.
 pub(crate) struct Survey<'a> {

@@ -2,10 +2,8 @@
 //! the part of the message.
 
 use bytes::Bytes;
-
-use crate::domain::{Command, Reply};
-use crate::proto::storage as wire;
-use crate::storage::{CommandBatch, codec};
+use stampede_domain::{Command, Reply};
+use stampede_storage::{CommandBatch, codec, proto as wire};
 
 /// A message that no correct node could have sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

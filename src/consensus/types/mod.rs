@@ -10,14 +10,14 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use codec::WireError;
 use openraft::impls::{InlineBatch, OneshotResponder, leader_id_std};
-use openraft::vote::{RaftLeaderId, leader_id_std::CommittedLeaderId};
+use openraft::vote::RaftLeaderId;
+use openraft::vote::leader_id_std::CommittedLeaderId;
 use openraft::{AnyError, AsyncRuntime, OptionalSend, RaftTypeConfig};
 use parking_lot::Mutex;
-
-use crate::domain::{FeatureLevel, Reply};
-use crate::storage::{ClusterCommand, CommandBatch};
-use codec::WireError;
+use stampede_domain::{FeatureLevel, Reply};
+use stampede_storage::{ClusterCommand, CommandBatch};
 
 /// Standard Raft: at most one leader per term.
 pub(crate) type LeaderId = leader_id_std::LeaderId<u64, u64>;

@@ -14,15 +14,15 @@ use openraft::raft::{
 };
 use openraft::{AsyncRuntime, EntryPayload};
 use prost::Message;
+use stampede_storage::proto::log_entry;
+use stampede_storage::{AppliedMembership, LedgerMeta, LogPosition, proto as wire};
 
 use super::codec::WireError;
 use super::{
     Batch, Entry, LogId, Member, Membership, SnapshotMeta, StoredMembership, TypeConfig, Vote,
     log_id, vote,
 };
-use crate::proto::raft;
-use crate::proto::storage::{self as wire, log_entry};
-use crate::storage::{AppliedMembership, LedgerMeta, LogPosition};
+use crate::proto as raft;
 
 pub(crate) fn position(id: &LogId) -> LogPosition {
     LogPosition { term: id.leader_id.term, index: id.index }

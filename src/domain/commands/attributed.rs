@@ -1,13 +1,13 @@
 //! Rights of a command's caller. They are checked before anything else, so that not even a replay
 //! shows one portal the order of another.
 
-use crate::domain::caller::{Caller, Role};
-use crate::domain::command::Command;
-use crate::domain::decision::Refusal;
-use crate::domain::ledger::{LedgerView, payment_ids};
-use crate::domain::payment::refund_command::RefundCommand;
-use crate::domain::recovery::RecoveryCommand;
-use crate::domain::stamping::{DocumentCommand, StampSource};
+use crate::caller::{Caller, Role};
+use crate::command::Command;
+use crate::decision::Refusal;
+use crate::ledger::{LedgerView, payment_ids};
+use crate::recovery::RecoveryCommand;
+use crate::refund::command::RefundCommand;
+use crate::stamping::{DocumentCommand, StampSource};
 
 pub(super) fn refusal<V: LedgerView>(
     view: &V,

@@ -3,10 +3,10 @@
 
 use super::portal::quota;
 use super::{Step, series_of_order};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::OrderId;
-use crate::domain::order::OrderState;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::OrderId;
+use crate::order::OrderState;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

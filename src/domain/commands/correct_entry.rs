@@ -7,13 +7,13 @@
 
 use super::paid_records::PaidRecords;
 use super::{Step, first_unequal};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{PaymentName, Place, Rupiah};
-use crate::domain::order::Revoked;
-use crate::domain::payment::obstacle::Obstacle;
-use crate::domain::payment::{Balance, Correction, CorrectionReason, Undone};
-use crate::domain::refund::Refund;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::{PaymentName, Place, Rupiah};
+use crate::order::Revoked;
+use crate::payment::{Balance, Correction, CorrectionReason, Undone};
+use crate::refund::Refund;
+use crate::refund::obstacle::Obstacle;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -1,11 +1,11 @@
 //! `Drill`: decides a command against a drill's ledger, by the same rules as any other.
 
 use super::{Step, apply_at_level};
-use crate::domain::command::Command;
-use crate::domain::decision::{Change, Decision};
-use crate::domain::drill::DrillId;
-use crate::domain::ledger::LedgerView;
-use crate::domain::totals::Totals;
+use crate::command::Command;
+use crate::decision::{Change, Decision};
+use crate::drill::DrillId;
+use crate::ledger::LedgerView;
+use crate::totals::Totals;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

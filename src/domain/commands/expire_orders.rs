@@ -3,14 +3,15 @@
 
 use std::collections::BTreeMap;
 
+use stampede_base::planted::PortalBug;
+
 use super::portal::quota;
 use super::{Step, series_of_order};
-use crate::domain::decision::{Change, Decision, Outcome};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::SeriesCode;
-use crate::domain::order::OrderState;
-use crate::domain::series::Series;
-use crate::planted::PortalBug;
+use crate::decision::{Change, Decision, Outcome};
+use crate::ledger::LedgerView;
+use crate::names::SeriesCode;
+use crate::order::OrderState;
+use crate::series::Series;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -4,11 +4,11 @@
 //! its number. A series must use the ledger's current serial key, and keeps it forever.
 
 use super::{Step, first_unequal};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::serial_keys;
-use crate::domain::series::{Series, SeriesTerms};
-use crate::domain::totals::Totals;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::serial_keys;
+use crate::series::{Series, SeriesTerms};
+use crate::totals::Totals;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -1,13 +1,13 @@
 //! The records that depend on one payment, for the commands that take its money back.
 
 use super::{Step, series_of_order};
-use crate::domain::decision::Change;
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::Rupiah;
-use crate::domain::order::{Order, OrderState, Revoked};
-use crate::domain::payment::{Balance, Payment};
-use crate::domain::refund::Refund;
-use crate::domain::totals::Totals;
+use crate::decision::Change;
+use crate::ledger::LedgerView;
+use crate::names::Rupiah;
+use crate::order::{Order, OrderState, Revoked};
+use crate::payment::{Balance, Payment};
+use crate::refund::Refund;
+use crate::totals::Totals;
 
 pub(super) struct PaidRecords {
     pub(super) payment: Payment,

@@ -3,13 +3,13 @@
 
 use super::portal::quota;
 use super::{Step, first_unequal};
-use crate::domain::caller::Caller;
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::level::FeatureLevel;
-use crate::domain::names::{AccountId, OrderId, Quantity, SeriesCode};
-use crate::domain::order::{Order, OrderState};
-use crate::domain::portal::PortalName;
+use crate::caller::Caller;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::level::FeatureLevel;
+use crate::names::{AccountId, OrderId, Quantity, SeriesCode};
+use crate::order::{Order, OrderState};
+use crate::portal::PortalName;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -8,15 +8,15 @@ use std::iter::once;
 
 use super::portal::quota;
 use super::{Step, find_payment, first_unequal, series_of_order};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::{LedgerView, payment_ids};
-use crate::domain::level::FeatureLevel;
-use crate::domain::names::{OrderId, PaymentId, PaymentName, Rupiah};
-use crate::domain::order::{Issue, Order, OrderState};
-use crate::domain::payment::{Payment, PaymentDetails, PaymentOutcome};
-use crate::domain::recovery::Recovery;
-use crate::domain::refund::{Refund, RefundReason};
-use crate::domain::series::{SerialRange, Series};
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::{LedgerView, payment_ids};
+use crate::level::FeatureLevel;
+use crate::names::{OrderId, PaymentId, PaymentName, Rupiah};
+use crate::order::{Issue, Order, OrderState};
+use crate::payment::{Payment, PaymentDetails, PaymentOutcome};
+use crate::recovery::Recovery;
+use crate::refund::{Refund, RefundReason};
+use crate::series::{SerialRange, Series};
 
 /// A payment as its gateway reports it.
 #[derive(Clone, Copy)]
@@ -57,13 +57,13 @@ pub(super) fn record_new<V: LedgerView>(
     let Report { name, order, amount, details } = *report;
     // Planted bug 9: each node's own clock decides.
     #[cfg(feature = "planted-bugs")]
-    let now = if crate::planted::Bug::LocalClockInApply.is_active() {
-        crate::clock::unix_ms()
+    let now = if stampede_base::planted::Bug::LocalClockInApply.is_active() {
+        stampede_base::clock::unix_ms()
     } else {
         step.now.0
     };
     #[cfg(feature = "planted-bugs")]
-    let step = Step { now: crate::domain::LedgerTime(now), ..step };
+    let step = Step { now: crate::LedgerTime(now), ..step };
 
     let mut totals = view.totals()?;
     let mut changes = Vec::with_capacity(6);

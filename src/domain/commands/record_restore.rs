@@ -2,9 +2,9 @@
 //! series needs a floor, because the lost history may have opened it too.
 
 use super::Step;
-use crate::domain::decision::{Change, Decision, Outcome};
-use crate::domain::ledger::LedgerView;
-use crate::domain::totals::Totals;
+use crate::decision::{Change, Decision, Outcome};
+use crate::ledger::LedgerView;
+use crate::totals::Totals;
 
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step) -> Result<Decision, V::Error> {
     let totals = Totals { restored_at_index: step.place.log_index, ..view.totals()? };

@@ -6,17 +6,15 @@
 
 use super::paid_records::PaidRecords;
 use super::{Step, find_payment, first_unequal};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
-use crate::domain::payment::key::attempt_of_key;
-use crate::domain::payment::payout::{Attempt, AttemptState};
-use crate::domain::payment::{
-    Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment,
-};
-use crate::domain::recovery::Recovery;
-use crate::domain::refund::{Refund, Settlement};
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
 use crate::limits;
+use crate::names::{PaymentName, Rupiah, SettlementReference};
+use crate::payment::{Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment};
+use crate::recovery::Recovery;
+use crate::refund::key::attempt_of_key;
+use crate::refund::payout::{Attempt, AttemptState};
+use crate::refund::{Refund, Settlement};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -5,10 +5,10 @@
 //! every member holds the new key, which the ledger cannot know.
 
 use super::Step;
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::serial_keys::{self, KeyRotation};
-use crate::domain::series::KeyCheck;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::serial_keys::{self, KeyRotation};
+use crate::series::KeyCheck;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -3,9 +3,9 @@
 //! are already due do not change.
 
 use super::{Step, first_unequal};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::policy::{Policy, PolicyTerms};
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::policy::{Policy, PolicyTerms};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -4,9 +4,9 @@
 //! fell into the gap gets a refund if it is paid.
 
 use super::Step;
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::SeriesCode;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::SeriesCode;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

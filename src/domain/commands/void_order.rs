@@ -8,15 +8,16 @@
 //! After a restore, no buyer can void until the portals have had time to put the lost stampings
 //! back. That holds for new orders too, because a lost order that was sold again looks like one.
 
+use stampede_base::planted::RestoreBug;
+
 use super::{Step, policy_in_force, series_of_order};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{OrderId, Rupiah};
-use crate::domain::order::{Issue, Order, OrderState};
-use crate::domain::payment::{Balance, Payment, PaymentOutcome};
-use crate::domain::policy::PolicyTerms;
-use crate::domain::refund::{Refund, RefundReason};
-use crate::planted::RestoreBug;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::{OrderId, Rupiah};
+use crate::order::{Issue, Order, OrderState};
+use crate::payment::{Balance, Payment, PaymentOutcome};
+use crate::policy::PolicyTerms;
+use crate::refund::{Refund, RefundReason};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 
 use super::Violation;
-use crate::domain::ledger::{LedgerView, MemoryLedger};
-use crate::domain::{AccountId, DocumentDigest, OrderId, Place, Stamping};
+use crate::ledger::{LedgerView, MemoryLedger};
+use crate::{AccountId, DocumentDigest, OrderId, Place, Stamping};
 
 /// Compares the look-ups of `indexed` with `records`, which are those of the same state.
 ///
@@ -62,7 +62,7 @@ pub fn account_indexes_match_records<V: LedgerView>(
 mod tests {
     use super::super::fixture::{ISSUED, clean};
     use super::*;
-    use crate::domain::{Change, OrderState};
+    use crate::{Change, OrderState};
 
     fn wrong_indexes(records: &MemoryLedger, indexed: &MemoryLedger) -> Vec<&'static str> {
         let Ok(found) = account_indexes_match_records(records, indexed);

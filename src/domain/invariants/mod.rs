@@ -17,7 +17,7 @@ mod payments;
 mod quotas;
 mod refunds;
 mod reversals;
-pub(crate) mod seals;
+pub mod seals;
 mod serials;
 mod stampings;
 mod stock;
@@ -45,9 +45,6 @@ pub use transitions::order_transition_is_valid;
 
 use super::ledger::MemoryLedger;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, SeriesCode};
-
-#[doc(hidden)]
-pub use crate::aliases::domain_invariants::*;
 
 /// A broken invariant and the records involved.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -135,8 +132,8 @@ fn found_by(predicate: findings::Predicate, ledger: &MemoryLedger) -> Vec<Violat
 /// tests.
 #[cfg(test)]
 mod fixture {
-    use crate::domain::series::SeriesTerms;
-    use crate::domain::{
+    use crate::series::SeriesTerms;
+    use crate::{
         AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, MemoryLedger, Order,
         OrderId, PaymentId, PaymentName, Place, Quantity, Rupiah, SeriesCode, SettlementReference,
         StampNumber, apply, clamp_time,
@@ -242,7 +239,7 @@ mod tests {
     fn records_of_missing_orders_are_reported_up_to_the_limit() {
         let records = fixture::clean().into_changes().into_iter();
         let ledger: MemoryLedger =
-            records.filter(|record| !matches!(record, crate::domain::Change::Order(_))).collect();
+            records.filter(|record| !matches!(record, crate::Change::Order(_))).collect();
         for (kept_max, expected) in [(usize::MAX, 3), (2, 2)] {
             let Ok(found) = violations_in(&ledger, kept_max);
             assert_eq!(

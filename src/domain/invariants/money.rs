@@ -3,12 +3,12 @@
 
 use super::findings::Predicate;
 use super::{Violation, found_by};
-use crate::domain::ledger::MemoryLedger;
-use crate::domain::names::{OrderId, PaymentName, Rupiah};
-use crate::domain::order::Order;
-use crate::domain::payment::{Correction, Payment, PaymentOutcome, Undone};
-use crate::domain::refund::Refund;
-use crate::domain::series::Series;
+use crate::ledger::MemoryLedger;
+use crate::names::{OrderId, PaymentName, Rupiah};
+use crate::order::Order;
+use crate::payment::{Correction, Payment, PaymentOutcome, Undone};
+use crate::refund::Refund;
+use crate::series::Series;
 
 pub(super) fn idr(amount: Rupiah) -> u128 {
     amount.as_idr().into()
@@ -157,7 +157,7 @@ pub(super) fn check_applied(
 mod tests {
     use super::super::fixture::{AWAITING, ISSUED, clean, payment};
     use super::*;
-    use crate::domain::Change;
+    use crate::Change;
 
     fn damage_payment(ledger: &mut MemoryLedger, id: &str, damage: impl FnOnce(&mut Payment)) {
         let mut record = ledger.peek_payment(&payment(id)).expect("in the fixture").clone();

@@ -2,7 +2,7 @@
 //! same outcome. Its refund, if any, is a separate record.
 
 use super::Violation;
-use crate::domain::payment::{Payment, Reversal};
+use crate::payment::{Payment, Reversal};
 
 /// Checks one payment between two states of the ledger, however far apart, if it was not
 /// corrected between them.
@@ -70,7 +70,7 @@ fn is_same_but_for_transfers(before: &Payment, after: &Payment) -> bool {
 mod tests {
     use super::super::fixture::{clean, payment};
     use super::*;
-    use crate::domain::PaymentOutcome;
+    use crate::PaymentOutcome;
 
     #[test]
     fn new_or_unchanged_payment_passes() {

@@ -2,7 +2,7 @@
 
 use super::findings::{Findings, Predicate};
 use super::{Tables, Violation};
-use crate::domain::portal::QuotaHolder;
+use crate::portal::QuotaHolder;
 
 fn wrong(holder: &QuotaHolder, kept: u64, counted: u64) -> Violation {
     Violation::QuotaWrong { holder: holder.to_string(), kept, counted }
@@ -53,8 +53,8 @@ mod tests {
     use super::super::fixture::clean;
     use super::super::violations;
     use super::*;
-    use crate::domain::portal::{PortalName, Quota};
-    use crate::domain::{AccountId, Change};
+    use crate::portal::{PortalName, Quota};
+    use crate::{AccountId, Change};
 
     #[test]
     fn missing_wrong_and_surplus_records_are_detected() {

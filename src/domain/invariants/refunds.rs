@@ -5,12 +5,12 @@
 use super::findings::Predicate;
 use super::money::idr;
 use super::{Violation, found_by};
-use crate::domain::ledger::MemoryLedger;
-use crate::domain::names::Place;
-use crate::domain::order::{Order, OrderState};
-use crate::domain::payment::{Payment, PaymentOutcome};
-use crate::domain::policy::{Policy, PolicyTerms};
-use crate::domain::refund::{Refund, RefundReason};
+use crate::ledger::MemoryLedger;
+use crate::names::Place;
+use crate::order::{Order, OrderState};
+use crate::payment::{Payment, PaymentOutcome};
+use crate::policy::{Policy, PolicyTerms};
+use crate::refund::{Refund, RefundReason};
 
 /// Checks every payment against its refund, and every refund against its payment.
 #[must_use]
@@ -230,8 +230,8 @@ pub fn refund_only_settled(
 mod tests {
     use super::super::fixture::{clean, payment};
     use super::*;
-    use crate::domain::{Change, Rupiah};
     use crate::limits::VOID_WINDOW_MS_DEFAULT;
+    use crate::{Change, Rupiah};
 
     fn damaged(id: &str, damage: impl FnOnce(&mut Refund)) -> Vec<Violation> {
         let mut ledger = clean();
@@ -280,11 +280,7 @@ mod tests {
     fn skipped_reordered_or_rewritten_policy_is_detected() {
         let policy = |version, log_index| {
             let terms = PolicyTerms::new(version, 50, 1_000).expect("valid");
-            Policy {
-                terms,
-                set: Place { log_index, offset: 0 },
-                set_at: crate::domain::LedgerTime(3_000),
-            }
+            Policy { terms, set: Place { log_index, offset: 0 }, set_at: crate::LedgerTime(3_000) }
         };
         let ledger = |policies: &[Policy]| {
             policies.iter().copied().map(Change::Policy).collect::<MemoryLedger>()

@@ -4,10 +4,10 @@
 use super::findings::{Findings, Predicate};
 use super::money::idr;
 use super::{Tables, Violation, found_by};
-use crate::domain::ledger::{LedgerView as _, MemoryLedger};
-use crate::domain::order::Order;
-use crate::domain::payment::{Correction, Payment, ReversalKind};
-use crate::domain::refund::Refund;
+use crate::ledger::{LedgerView as _, MemoryLedger};
+use crate::order::Order;
+use crate::payment::{Correction, Payment, ReversalKind};
+use crate::refund::Refund;
 
 #[must_use]
 pub fn reversals_and_corrections_add_up(ledger: &MemoryLedger) -> Vec<Violation> {
@@ -145,7 +145,7 @@ mod tests {
     use super::super::fixture::{ALSO_ISSUED, ISSUED, clean, payment};
     use super::super::violations;
     use super::*;
-    use crate::domain::{
+    use crate::{
         Change, Command, CorrectionReason, LedgerTime, Place, ReversedAmount, Rupiah,
         SettlementReference, apply,
     };

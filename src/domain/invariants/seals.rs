@@ -3,9 +3,9 @@
 
 use super::findings::{Findings, Predicate};
 use super::{Tables, Violation};
-use crate::domain::names::{SeriesCode, StampNumber};
-use crate::domain::stamping::{Seals, Stamping};
 use crate::limits;
+use crate::names::{SeriesCode, StampNumber};
+use crate::stamping::{Seals, Stamping};
 
 const fn wrong(seals: &Seals, conflict: &'static str) -> Violation {
     Violation::SealsWrong { series: seals.series, number: seals.number.get(), conflict }
@@ -79,8 +79,8 @@ mod tests {
     use super::super::fixture::{clean, series};
     use super::super::violations;
     use super::*;
-    use crate::domain::stamping::Seal;
-    use crate::domain::{Change, DocumentDigest, LedgerTime, Place};
+    use crate::stamping::Seal;
+    use crate::{Change, DocumentDigest, LedgerTime, Place};
 
     /// The fixture's only stamp on a document, which was stamped at log index 16.
     const STAMPED: u64 = 103;

@@ -3,10 +3,10 @@
 
 use super::findings::{Findings, Predicate};
 use super::{Tables, Violation, found_by};
-use crate::domain::ledger::MemoryLedger;
-use crate::domain::names::{OrderId, SeriesCode};
-use crate::domain::order::Order;
-use crate::domain::series::Series;
+use crate::ledger::MemoryLedger;
+use crate::names::{OrderId, SeriesCode};
+use crate::order::Order;
+use crate::series::Series;
 
 /// Reports the first stamp of each range that starts inside an earlier range.
 #[must_use]
@@ -66,7 +66,7 @@ pub(super) fn check_range(order: &Order, series: Option<&Series>) -> Option<Viol
 mod tests {
     use super::super::fixture::{ALSO_ISSUED, AWAITING, ISSUED, VOIDED, clean, series};
     use super::*;
-    use crate::domain::{Change, OrderState, Quantity, SerialGap, StampNumber};
+    use crate::{Change, OrderState, Quantity, SerialGap, StampNumber};
 
     fn with_first(at: u64) -> MemoryLedger {
         let mut ledger = clean();

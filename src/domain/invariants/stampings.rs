@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use super::findings::{Findings, Predicate};
 use super::{Tables, Violation, found_by};
-use crate::domain::ledger::MemoryLedger;
-use crate::domain::names::{SeriesCode, StampNumber};
-use crate::domain::order::{Order, OrderState};
-use crate::domain::series::Series;
-use crate::domain::stamping::{Origin, Stamping};
+use crate::ledger::MemoryLedger;
+use crate::names::{SeriesCode, StampNumber};
+use crate::order::{Order, OrderState};
+use crate::series::Series;
+use crate::stamping::{Origin, Stamping};
 
 #[must_use]
 pub fn stampings_are_consistent(ledger: &MemoryLedger) -> Vec<Violation> {
@@ -168,8 +168,8 @@ fn only_gained_serials(before: &Stamping, after: &Stamping) -> bool {
 mod tests {
     use super::super::fixture::{ALSO_ISSUED, DOCUMENT, ISSUED, clean, series};
     use super::*;
-    use crate::domain::stamping::{DocumentRef, StampingRecovery};
-    use crate::domain::{AccountId, Change, DocumentDigest, LedgerView, Place};
+    use crate::stamping::{DocumentRef, StampingRecovery};
+    use crate::{AccountId, Change, DocumentDigest, LedgerView, Place};
 
     fn stamping() -> Stamping {
         let Ok(found) = clean().stamping(ALSO_ISSUED, DOCUMENT);

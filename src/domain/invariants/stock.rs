@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use super::findings::Predicate;
 use super::{Violation, found_by};
-use crate::domain::ledger::MemoryLedger;
-use crate::domain::names::SeriesCode;
-use crate::domain::order::{Order, OrderState};
-use crate::domain::series::Series;
-use crate::domain::stamping::{Origin, Stamping};
+use crate::ledger::MemoryLedger;
+use crate::names::SeriesCode;
+use crate::order::{Order, OrderState};
+use crate::series::Series;
+use crate::stamping::{Origin, Stamping};
 
 #[must_use]
 pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
@@ -104,7 +104,7 @@ impl StockCounts {
 mod tests {
     use super::super::fixture::{clean, series};
     use super::*;
-    use crate::domain::Change;
+    use crate::Change;
 
     fn damaged(damage: impl FnOnce(&mut Series)) -> Vec<Violation> {
         let mut ledger = clean();

@@ -1,8 +1,8 @@
 //! Consistency checks on the stored totals alone. They read no orders or payments, so they are
 //! cheap enough to run repeatedly on a live node. The other predicates need every record.
 
-use crate::domain::series::Series;
-use crate::domain::totals::Totals;
+use crate::series::Series;
+use crate::totals::Totals;
 
 /// Sums that cannot all be right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,8 +78,8 @@ pub fn contradictions(totals: &Totals, series: &[Series]) -> Vec<Contradiction> 
 mod tests {
     use super::super::fixture::clean;
     use super::*;
-    use crate::domain::Rupiah;
-    use crate::domain::ledger::LedgerView;
+    use crate::Rupiah;
+    use crate::ledger::LedgerView;
 
     fn kept() -> (Totals, Vec<Series>) {
         let ledger = clean();

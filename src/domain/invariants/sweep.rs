@@ -11,8 +11,8 @@ use super::stock::StockCounts;
 use super::tables::{Rows, Tables};
 use super::totals::Counted;
 use super::{money, quotas, refunds, reversals, seals, serials, stampings};
-use crate::domain::stamping::Origin;
-use crate::domain::{
+use crate::stamping::Origin;
+use crate::{
     Correction, LedgerView, Order, OrderId, Payment, Place, Policy, Refund, Series, SeriesCode,
     Stamping,
 };

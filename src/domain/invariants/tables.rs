@@ -5,10 +5,10 @@
 
 use std::convert::Infallible;
 
-use crate::domain::ledger::{LedgerView, MemoryLedger};
-use crate::domain::portal::{Quota, QuotaHolder};
-use crate::domain::stamping::{DocumentRef, Seals};
-use crate::domain::{
+use crate::ledger::{LedgerView, MemoryLedger};
+use crate::portal::{Quota, QuotaHolder};
+use crate::stamping::{DocumentRef, Seals};
+use crate::{
     AccountId, Correction, Order, OrderId, Payment, PaymentName, Policy, Refund, SerialRange,
     Series, Stamping,
 };

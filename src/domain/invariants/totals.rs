@@ -1,15 +1,15 @@
 //! Totals invariant: the stored totals equal the sums of the records, and no record is later than
-//! the ledger time. Stored sums of money saturate ([`Rupiah`](crate::domain::Rupiah)), while the
+//! the ledger time. Stored sums of money saturate ([`Rupiah`](crate::Rupiah)), while the
 //! sums computed here do not.
 
 use super::findings::Predicate;
 use super::money::MoneySums;
 use super::{Violation, found_by};
-use crate::domain::ledger::MemoryLedger;
-use crate::domain::order::{Order, OrderState};
-use crate::domain::payment::{Correction, Payment, PaymentOutcome, Undone};
-use crate::domain::stamping::Origin;
-use crate::domain::{Policy, Refund, Stamping, Totals};
+use crate::ledger::MemoryLedger;
+use crate::order::{Order, OrderState};
+use crate::payment::{Correction, Payment, PaymentOutcome, Undone};
+use crate::stamping::Origin;
+use crate::{Policy, Refund, Stamping, Totals};
 
 const IDR_MAX: u128 = u64::MAX as u128;
 
@@ -158,7 +158,7 @@ impl Counted {
 mod tests {
     use super::super::fixture::clean;
     use super::*;
-    use crate::domain::{Change, LedgerTime, LedgerView, Rupiah};
+    use crate::{Change, LedgerTime, LedgerView, Rupiah};
 
     fn damaged(damage: impl FnOnce(&mut Totals)) -> Vec<Violation> {
         let mut ledger = clean();

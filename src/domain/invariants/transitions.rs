@@ -3,7 +3,7 @@
 //! change, a used stamp never becomes unused, and no order disappears.
 
 use super::Violation;
-use crate::domain::order::{Order, OrderState};
+use crate::order::{Order, OrderState};
 
 /// Checks one order between two states of the ledger, however far apart.
 ///
@@ -56,8 +56,8 @@ fn same_body(before: &Order, after: &Order) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::invariants::fixture::{AWAITING, ISSUED, clean};
-    use crate::domain::{LedgerTime, Place, Quantity};
+    use crate::invariants::fixture::{AWAITING, ISSUED, clean};
+    use crate::{LedgerTime, Place, Quantity};
 
     fn strayed(before: Option<&Order>, after: Option<&Order>) -> bool {
         matches!(order_transition_is_valid(before, after), Err(Violation::OrderStrayed { .. }))

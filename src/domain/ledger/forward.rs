@@ -3,20 +3,20 @@
 use std::marker::PhantomData;
 
 use super::{DrillView, LedgerView, MemoryLedger};
-use crate::domain::drill::DrillId;
-use crate::domain::names::{
+use crate::drill::DrillId;
+use crate::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
     StampNumber,
 };
-use crate::domain::order::Order;
-use crate::domain::payment::approval::Approval;
-use crate::domain::payment::{Correction, Payment};
-use crate::domain::policy::Policy;
-use crate::domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use crate::domain::refund::Refund;
-use crate::domain::series::Series;
-use crate::domain::stamping::{Seals, Stamping};
-use crate::domain::totals::Totals;
+use crate::order::Order;
+use crate::payment::{Correction, Payment};
+use crate::policy::Policy;
+use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use crate::refund::Refund;
+use crate::refund::approval::Approval;
+use crate::series::Series;
+use crate::stamping::{Seals, Stamping};
+use crate::totals::Totals;
 
 /// Implements every look-up of [`LedgerView`] except `drill` by that of `$target`, and converts its
 /// error with `$convert`.

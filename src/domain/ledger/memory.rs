@@ -5,21 +5,21 @@ use std::convert::Infallible;
 use std::ops::Bound;
 
 use super::{DrillView, LedgerView};
-use crate::domain::decision::Change;
-use crate::domain::drill::DrillId;
-use crate::domain::names::{
+use crate::decision::Change;
+use crate::drill::DrillId;
+use crate::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
     StampNumber,
 };
-use crate::domain::order::Order;
-use crate::domain::payment::approval::Approval;
-use crate::domain::payment::{Correction, Payment};
-use crate::domain::policy::Policy;
-use crate::domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use crate::domain::refund::Refund;
-use crate::domain::series::Series;
-use crate::domain::stamping::{Seals, Stamping};
-use crate::domain::totals::Totals;
+use crate::order::Order;
+use crate::payment::{Correction, Payment};
+use crate::policy::Policy;
+use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use crate::refund::Refund;
+use crate::refund::approval::Approval;
+use crate::series::Series;
+use crate::stamping::{Seals, Stamping};
+use crate::totals::Totals;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MemoryLedger {

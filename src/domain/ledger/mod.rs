@@ -21,7 +21,6 @@ use super::names::{
     StampNumber,
 };
 use super::order::Order;
-use super::payment::approval::Approval;
 use super::payment::{Correction, Payment};
 use super::policy::Policy;
 use super::portal::{Endpoint, PortalName, Quota, QuotaHolder};
@@ -29,6 +28,7 @@ use super::refund::Refund;
 use super::series::Series;
 use super::stamping::{Seals, Stamping};
 use super::totals::Totals;
+use crate::refund::approval::Approval;
 
 /// A consistent state of the ledger. An error means that the state could not be read, never that a
 /// record is absent.

@@ -10,21 +10,21 @@ use std::collections::BTreeMap;
 
 use super::overlay_table::Table;
 use super::{DrillView, LedgerView};
-use crate::domain::decision::Change;
-use crate::domain::drill::DrillId;
-use crate::domain::names::{
+use crate::decision::Change;
+use crate::drill::DrillId;
+use crate::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
     StampNumber,
 };
-use crate::domain::order::Order;
-use crate::domain::payment::approval::Approval;
-use crate::domain::payment::{Correction, Payment};
-use crate::domain::policy::Policy;
-use crate::domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use crate::domain::refund::Refund;
-use crate::domain::series::Series;
-use crate::domain::stamping::{Seals, Stamping};
-use crate::domain::totals::Totals;
+use crate::order::Order;
+use crate::payment::{Correction, Payment};
+use crate::policy::Policy;
+use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use crate::refund::Refund;
+use crate::refund::approval::Approval;
+use crate::series::Series;
+use crate::stamping::{Seals, Stamping};
+use crate::totals::Totals;
 
 #[derive(Debug)]
 pub struct Overlay<'a, V> {
@@ -91,7 +91,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
     }
 
     /// Like [`Self::take_edits`], in any order and without copying the records.
-    pub(crate) fn finish(mut self, visit: impl FnMut(Edit)) {
+    pub fn finish(mut self, visit: impl FnMut(Edit)) {
         self.visit_edits(true, visit);
     }
 
@@ -109,7 +109,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
     }
 
     /// Visits the orders that differ from the base, each with its drill.
-    pub(crate) fn for_each_changed_order<E>(
+    pub fn for_each_changed_order<E>(
         &self,
         mut visit: impl FnMut(Option<DrillId>, &Order) -> Result<(), E>,
     ) -> Result<(), E> {
@@ -122,7 +122,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
     }
 
     /// Allocates for the records of so many commands at once.
-    pub(crate) fn reserve(&mut self, commands: usize) {
+    pub fn reserve(&mut self, commands: usize) {
         self.real.orders.get_mut().reserve(commands);
         self.real.payments.get_mut().reserve(commands);
     }

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use super::Edit;
-use crate::domain::decision::Change;
+use crate::decision::Change;
 
 /// The records of one kind that were looked at.
 #[derive(Debug)]

@@ -6,11 +6,12 @@
 
 use std::iter::once;
 
+use stampede_base::planted::RepeatBug;
+
 use super::LedgerView;
-use crate::domain::names::{OrderId, PaymentId, PaymentName};
-use crate::domain::payment::{Payment, PaymentDetails};
 use crate::limits;
-use crate::planted::RepeatBug;
+use crate::names::{OrderId, PaymentId, PaymentName};
+use crate::payment::{Payment, PaymentDetails};
 
 /// The prefixes that a bare UUID is looked up with, which finds payments from before level 1 too.
 const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
@@ -38,7 +39,7 @@ pub fn implied_alias(name: &PaymentName, id: &PaymentId) -> Option<PaymentId> {
 
 impl Payment {
     /// The details with which a new record of it gets the same fee and aliases.
-    pub(crate) fn details(&self) -> PaymentDetails {
+    pub fn details(&self) -> PaymentDetails {
         let ids = || once(&self.name.payment_id).chain(&self.aliases);
         let is_implied = |alias: &PaymentId| {
             ids().any(|id| implied_alias(&self.name, id).as_ref() == Some(alias))
@@ -67,7 +68,7 @@ fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
 }
 
 /// Whether a look-up of `name` finds a payment that has the id `id`.
-pub(crate) fn is_spelling_of(name: &PaymentName, id: &PaymentId) -> bool {
+pub fn is_spelling_of(name: &PaymentName, id: &PaymentId) -> bool {
     let implied = implied_alias(name, id);
     once(name)
         .chain(&other_spellings(name))

@@ -1,8 +1,8 @@
 //! The money of one payment, apart from its stamps and its refund.
 
 use super::Payment;
-use crate::domain::names::Rupiah;
-use crate::domain::refund::Refund;
+use crate::names::Rupiah;
+use crate::refund::Refund;
 
 /// With these, amount + lost = valid stamps + refund + reversed + fees + held for every payment.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -26,7 +26,7 @@ impl Balance {
     }
 
     /// Returns the balance that the payment has once its reversals have withdrawn `reversed`.
-    pub(in crate::domain) fn with_withdrawn(
+    pub(crate) fn with_withdrawn(
         payment: &Payment,
         reversed: Rupiah,
         stamps: Rupiah,

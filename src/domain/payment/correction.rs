@@ -4,8 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::PaymentOutcome;
-use crate::domain::names::{InvalidValue, LedgerTime, OrderId, PaymentName, Place, Rupiah};
 use crate::limits;
+use crate::names::{InvalidValue, LedgerTime, OrderId, PaymentName, Place, Rupiah};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Correction {

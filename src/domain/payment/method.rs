@@ -3,7 +3,7 @@
 //! No ledger rule reads the table, so it can follow the gateways without a new feature level. The
 //! gateway has the last word: a refund that it rejects waits for a destination or a clerk.
 
-use crate::domain::names::{Gateway, LedgerTime};
+use crate::names::{Gateway, LedgerTime};
 
 /// How a buyer paid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,29 +1,14 @@
-//! Payments: their outcomes and refunds, and the reversals and corrections that undo them.
+//! Payments: their outcomes, and the reversals and corrections that undo them.
 
-pub(crate) mod approval;
 mod balance;
 mod correction;
-pub(crate) mod failure;
-pub(crate) mod key;
-pub(crate) mod method;
-pub(crate) mod obstacle;
-pub(crate) mod payout;
-#[doc(hidden)]
-pub mod refund;
-pub(crate) mod refund_command;
-pub(crate) mod refund_policy;
+pub mod method;
 mod reversal;
-mod settlement;
-pub(crate) mod status;
-pub(super) mod void_policy;
-pub(crate) mod waits;
 
 pub use balance::Balance;
 pub use correction::{Correction, CorrectionReason, Undone};
-pub use reversal::{Reversal, ReversalKind, ReversedAmount, ReversedPayment};
-
-use failure::FailedTransfer;
 use method::PaymentMethod;
+pub use reversal::{Reversal, ReversalKind, ReversedAmount, ReversedPayment};
 
 use super::names::{
     InvalidValue, LedgerTime, OrderId, PaymentId, PaymentName, Place, Rupiah, SettlementReference,
@@ -31,6 +16,7 @@ use super::names::{
 };
 use super::series::SerialRange;
 use crate::limits;
+use crate::refund::failure::FailedTransfer;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Payment {
@@ -61,37 +47,37 @@ pub struct Payment {
 
 impl Payment {
     /// The reversals that its gateway knows of. The others are payout links that paid too much.
-    pub(crate) fn gateway_reversals(&self) -> impl Iterator<Item = &Reversal> {
+    pub fn gateway_reversals(&self) -> impl Iterator<Item = &Reversal> {
         self.reversals.iter().filter(|reversal| !self.paid_links.contains(&reversal.reference))
     }
 
     /// The sum of [`Self::gateway_reversals`].
-    pub(crate) fn reversed_at_gateway(&self) -> Rupiah {
+    pub fn reversed_at_gateway(&self) -> Rupiah {
         self.gateway_reversals().fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
     }
 
-    pub(crate) fn failure(&self, reference: &SettlementReference) -> Option<&FailedTransfer> {
+    pub fn failure(&self, reference: &SettlementReference) -> Option<&FailedTransfer> {
         self.failures.iter().find(|failure| failure.reference == *reference)
     }
 
-    pub(crate) fn has_reversal(&self, reference: &SettlementReference) -> bool {
+    pub fn has_reversal(&self, reference: &SettlementReference) -> bool {
         self.reversals.iter().any(|reversal| reversal.reference == *reference)
     }
 
     /// The reversals whose money came back, in the order in which it did.
-    pub(crate) fn undone_reversals(&self) -> impl Iterator<Item = &Reversal> {
+    pub fn undone_reversals(&self) -> impl Iterator<Item = &Reversal> {
         self.failures.iter().filter_map(|failure| failure.reversal.as_ref())
     }
 
     /// The disputes that are neither lost, which is a reversal, nor won, which is a failed
     /// transfer.
-    pub(crate) fn open_disputes(&self) -> impl Iterator<Item = &SettlementReference> {
+    pub fn open_disputes(&self) -> impl Iterator<Item = &SettlementReference> {
         self.disputes
             .iter()
             .filter(|dispute| !self.has_reversal(dispute) && self.failure(dispute).is_none())
     }
 
-    pub(crate) fn is_disputed(&self) -> bool {
+    pub fn is_disputed(&self) -> bool {
         self.open_disputes().next().is_some()
     }
 

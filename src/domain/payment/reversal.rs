@@ -1,6 +1,6 @@
 //! Reversals: money that went back to the buyer at the gateway.
 
-use crate::domain::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SettlementReference};
+use crate::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SettlementReference};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReversalKind {

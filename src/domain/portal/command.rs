@@ -45,7 +45,7 @@ pub struct DeliveryReport {
 
 impl PortalCommand {
     /// Stable: the command's name in the exports of the log and of the audit trail.
-    pub(crate) const fn name(&self) -> &'static str {
+    pub const fn name(&self) -> &'static str {
         match self {
             Self::SetQuota { .. } => "SET_QUOTA",
             Self::ChangeEndpoint { change, .. } => match change {

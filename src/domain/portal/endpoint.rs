@@ -6,8 +6,8 @@
 use std::fmt;
 
 use super::name::PortalName;
-use crate::domain::names::{AccountId, LedgerTime, Place};
-use crate::domain::series::KeyCheck;
+use crate::names::{AccountId, LedgerTime, Place};
+use crate::series::KeyCheck;
 
 /// A portal has one record from its first endpoint on, so that no version is used twice.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,13 +27,13 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
-    pub(crate) fn exists(&self) -> bool {
+    pub fn exists(&self) -> bool {
         self.state != EndpointState::Removed
     }
 
     /// Whether it waits for an admin after a restore. The lost history may have removed it, or have
     /// replaced its URL or its secret.
-    pub(crate) fn is_held(&self, restored_at_index: u64) -> bool {
+    pub fn is_held(&self, restored_at_index: u64) -> bool {
         self.state == EndpointState::Active && self.changed.log_index < restored_at_index
     }
 }
@@ -48,7 +48,7 @@ pub enum EndpointState {
 }
 
 impl EndpointState {
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Active => "active",
             Self::Disabled => "disabled",
@@ -70,7 +70,7 @@ pub struct EndpointTarget {
 }
 
 impl EndpointTarget {
-    pub(crate) fn covers(&self, account: &AccountId) -> bool {
+    pub fn covers(&self, account: &AccountId) -> bool {
         account.as_str().starts_with(&self.account_prefix)
     }
 }

@@ -1,14 +1,14 @@
 //! Portals: their names, their quotas of unpaid stamps, and their webhook endpoints.
 
-pub(crate) mod command;
-pub(crate) mod endpoint;
-pub(crate) mod name;
-pub(crate) mod quota;
+pub mod command;
+pub mod endpoint;
+pub mod name;
+pub mod quota;
 
-pub(crate) use command::{DeliveryReport, EndpointChange, PortalCommand};
-pub(crate) use endpoint::{
+pub use command::{DeliveryReport, EndpointChange, PortalCommand};
+pub use endpoint::{
     DeliveryProblem, DeliveryProgress, Endpoint, EndpointState, EndpointTarget, FailedDelivery,
     FeedPosition, SecretSeed,
 };
-pub(crate) use name::PortalName;
-pub(crate) use quota::{Limit, Quota, QuotaHolder, QuotaSetting, QuotaTerms};
+pub use name::PortalName;
+pub use quota::{Limit, Quota, QuotaHolder, QuotaSetting, QuotaTerms};

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use crate::domain::caller::{Caller, Role};
-use crate::domain::names::{AccountId, Gateway, InvalidValue};
+use crate::caller::{Caller, Role};
 use crate::limits;
+use crate::names::{AccountId, Gateway, InvalidValue};
 
 const UNNAMED: &str = "_none";
 

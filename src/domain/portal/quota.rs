@@ -7,8 +7,8 @@
 use std::fmt;
 
 use super::name::PortalName;
-use crate::domain::names::{AccountId, InvalidValue, LedgerTime, Place, checked_range};
 use crate::limits;
+use crate::names::{AccountId, InvalidValue, LedgerTime, Place, checked_range};
 
 /// The key of a [`Quota`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

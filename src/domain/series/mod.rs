@@ -2,7 +2,7 @@
 
 pub(crate) mod recovery;
 
-pub(crate) use recovery::SeriesRecovery;
+pub use recovery::SeriesRecovery;
 
 use super::names::{
     InvalidValue, LedgerTime, Place, Quantity, Rupiah, SeriesCode, StampNumber, checked_range,

@@ -2,7 +2,7 @@
 
 use super::reference::DocumentRef;
 use super::seal::SealedFile;
-use crate::domain::names::{AccountId, DocumentDigest, OrderId};
+use crate::names::{AccountId, DocumentDigest, OrderId};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DocumentCommand {

@@ -1,14 +1,14 @@
 //! Stampings (*pembubuhan*): the permanent binding of a serial number to a document's digest.
 
-pub(crate) mod command;
-pub(crate) mod recovery;
-pub(crate) mod reference;
-pub(crate) mod seal;
+pub mod command;
+pub mod recovery;
+pub mod reference;
+pub mod seal;
 
-pub(crate) use command::{DocumentCommand, StampSource};
-pub(crate) use recovery::{Origin, StampingRecovery};
-pub(crate) use reference::DocumentRef;
-pub(crate) use seal::{Seal, SealedFile, Seals};
+pub use command::{DocumentCommand, StampSource};
+pub use recovery::{Origin, StampingRecovery};
+pub use reference::DocumentRef;
+pub use seal::{Seal, SealedFile, Seals};
 
 use super::names::{DocumentDigest, LedgerTime, OrderId, Place, SeriesCode, StampNumber};
 
@@ -27,12 +27,12 @@ pub struct Stamping {
 
 impl Stamping {
     /// Its key within its order. Without a reference, that is the document's digest.
-    pub(crate) fn key(&self) -> DocumentDigest {
+    pub fn key(&self) -> DocumentDigest {
         reference::stamping_key(self.document, self.reference)
     }
 
     /// The keys under which its account's index has it.
-    pub(crate) fn account_keys(&self) -> impl Iterator<Item = DocumentDigest> + use<> {
+    pub fn account_keys(&self) -> impl Iterator<Item = DocumentDigest> + use<> {
         let of_reference = self
             .reference
             .map(|it| [it.index_key(), reference::order_index_key(self.order, self.document)]);
@@ -43,13 +43,13 @@ impl Stamping {
     }
 
     /// Every serial that is on the document. Only a restore leads to more than one.
-    pub(crate) fn serials(&self) -> impl Iterator<Item = (SeriesCode, StampNumber)> + use<> {
+    pub fn serials(&self) -> impl Iterator<Item = (SeriesCode, StampNumber)> + use<> {
         std::iter::once((self.series, self.number))
             .chain(self.recovery.others.into_iter().flatten())
     }
 
     /// One copy for each of [`Self::serials`].
-    pub(crate) fn for_each_serial(self) -> impl Iterator<Item = Self> {
+    pub fn for_each_serial(self) -> impl Iterator<Item = Self> {
         self.serials().map(move |(series, number)| Self { series, number, ..self })
     }
 }

@@ -1,7 +1,7 @@
 //! The serials that a stamping can have after a restore.
 
-use crate::domain::names::{SeriesCode, StampNumber};
 use crate::limits;
+use crate::names::{SeriesCode, StampNumber};
 
 /// The part of a stamping that concerns restores.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

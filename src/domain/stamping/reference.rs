@@ -6,9 +6,9 @@
 
 use std::fmt;
 
-use crate::domain::caller::ShortText;
-use crate::domain::names::{DocumentDigest, InvalidValue, OrderId, checked_text};
+use crate::caller::ShortText;
 use crate::limits;
+use crate::names::{DocumentDigest, InvalidValue, OrderId, checked_text};
 
 /// A real SHA-256 begins with this once in 2^64 documents.
 const MARKER: &[u8; 8] = b"stampref";
@@ -28,12 +28,12 @@ impl DocumentRef {
     }
 
     /// Reads a field in which empty text means no reference.
-    pub(crate) fn optional(text: &str) -> Result<Option<Self>, InvalidValue> {
+    pub fn optional(text: &str) -> Result<Option<Self>, InvalidValue> {
         (!text.is_empty()).then(|| Self::new(text)).transpose()
     }
 
     /// The inverse of [`Self::optional`].
-    pub(crate) fn text_of(reference: Option<Self>) -> String {
+    pub fn text_of(reference: Option<Self>) -> String {
         reference.map(|reference| reference.to_string()).unwrap_or_default()
     }
 
@@ -43,7 +43,7 @@ impl DocumentRef {
     }
 
     /// The key under which an account's index has the stamping with this reference.
-    pub(crate) fn index_key(self) -> DocumentDigest {
+    pub fn index_key(self) -> DocumentDigest {
         derived_key("stampede document reference", &[self.as_str().as_bytes()])
     }
 }
@@ -74,7 +74,7 @@ pub(crate) fn order_index_key(order: OrderId, document: DocumentDigest) -> Docum
 }
 
 /// Whether `digest` could be mistaken for the key of a reference.
-pub(crate) fn is_derived_key(digest: DocumentDigest) -> bool {
+pub fn is_derived_key(digest: DocumentDigest) -> bool {
     digest.as_bytes().starts_with(MARKER)
 }
 

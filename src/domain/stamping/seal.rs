@@ -2,7 +2,7 @@
 //!
 //! A stamp may have several, because its label can be moved and the signing key can change.
 
-use crate::domain::names::{DocumentDigest, LedgerTime, Place, SeriesCode, StampNumber};
+use crate::names::{DocumentDigest, LedgerTime, Place, SeriesCode, StampNumber};
 
 /// The seals of one stamp. The list only grows.
 #[derive(Debug, Clone, PartialEq, Eq)]

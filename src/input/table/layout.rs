@@ -1,36 +1,36 @@
 //! Layout of a table: the columns that a kind of file has, and the search for its header.
 
 use super::row::{Row, word};
-use crate::input::typed::time::Zone;
+use crate::typed::time::Zone;
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Column {
+pub struct Column {
     /// Its name in errors and in `--column`.
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     /// In order of preference, in lower case and with letters only.
     pub(super) headings: &'static [&'static str],
 }
 
 impl Column {
-    pub(crate) const fn new(name: &'static str, headings: &'static [&'static str]) -> Self {
+    pub const fn new(name: &'static str, headings: &'static [&'static str]) -> Self {
         Self { name, headings }
     }
 
     /// Returns a column of the same name for each of its headings.
-    pub(crate) fn alternatives(self) -> impl Iterator<Item = Self> {
+    pub fn alternatives(self) -> impl Iterator<Item = Self> {
         self.headings.chunks(1).map(move |headings| Self { headings, ..self })
     }
 }
 
 /// The value of `--column NAME=HEADING`.
 #[derive(Debug, Clone)]
-pub(crate) struct Mapping {
+pub struct Mapping {
     name: String,
     heading: Vec<u8>,
 }
 
 impl Mapping {
-    pub(crate) fn parse(text: &str) -> Result<Self, &'static str> {
+    pub fn parse(text: &str) -> Result<Self, &'static str> {
         let (name, heading) = text.split_once('=').unwrap_or_default();
         let mapping = Self { name: word(name.as_bytes()), heading: spelling(heading.as_bytes()) };
         let is_whole = !mapping.name.is_empty() && !mapping.heading.is_empty();
@@ -45,10 +45,10 @@ fn spelling(heading: &[u8]) -> Vec<u8> {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Layout {
+pub struct Layout {
     /// The header has one column of each group. The first group identifies a row.
-    pub(crate) required: &'static [&'static [Column]],
-    pub(crate) optional: &'static [Column],
+    pub required: &'static [&'static [Column]],
+    pub optional: &'static [Column],
 }
 
 pub(super) struct Heading {

@@ -5,8 +5,6 @@
 
 mod archive;
 mod delimited;
-#[cfg(test)]
-pub(crate) mod fixtures;
 mod layout;
 mod row;
 mod sheet;
@@ -20,18 +18,17 @@ use std::io::Read as _;
 use std::path::Path;
 
 use encoding_rs_io::DecodeReaderBytesBuilder;
+use stampede_domain::Rupiah;
 
 use self::delimited::{Delimited, SEPARATORS};
-pub(crate) use self::layout::{Column, Layout, Mapping};
+pub use self::layout::{Column, Layout, Mapping};
 use self::layout::{Header, Search};
-pub(crate) use self::row::{Location, word};
+pub use self::row::{Location, word};
 use self::row::{Mark, Row};
 use self::sheet::Sheets;
-use crate::domain::Rupiah;
-use crate::input;
-use crate::input::typed::time::Zone;
-use crate::input::typed::{self, Sign};
 use crate::limits::{SKIPPED_ROWS_NAMED_MAX, TABLE_ROW_BYTES_MAX};
+use crate::typed::time::Zone;
+use crate::typed::{self, Sign};
 
 const TOTALS: [&str; 4] = ["total", "grandtotal", "subtotal", "jumlah"];
 const ZIP: &[u8] = b"PK\x03\x04";
@@ -53,9 +50,9 @@ enum Rows {
 }
 
 /// Receives remarks on how a file was read, such as a row that was skipped.
-pub(crate) type Notify = fn(&str);
+pub type Notify = fn(&str);
 
-pub(crate) struct Table {
+pub struct Table {
     notify: Notify,
     rows: Rows,
     search: Search,
@@ -65,23 +62,23 @@ pub(crate) struct Table {
 }
 
 /// A cell of the current row, with its heading.
-pub(crate) struct Cell<'a> {
+pub struct Cell<'a> {
     /// Counted from 0.
-    pub(crate) index: usize,
+    pub index: usize,
     /// As a [`word`]. It is the file's own text, so no error may quote it.
-    pub(crate) heading: &'a str,
-    pub(crate) text: Cow<'a, str>,
+    pub heading: &'a str,
+    pub text: Cow<'a, str>,
 }
 
 /// Whether the text labels a sum, as "Total pembayaran" does.
-pub(crate) fn is_total(text: &str) -> bool {
+pub fn is_total(text: &str) -> bool {
     let label = word(text.as_bytes());
     TOTALS.iter().any(|total| label.starts_with(total))
 }
 
 impl Table {
     /// Finds the first row that has the required columns of `layout`.
-    pub(crate) fn open(
+    pub fn open(
         file: &Path,
         layout: Layout,
         mappings: &[Mapping],
@@ -116,7 +113,7 @@ impl Table {
     }
 
     /// Returns the position of the current row.
-    pub(crate) const fn location(&self) -> Location {
+    pub const fn location(&self) -> Location {
         let sheet = if let Rows::Sheets(sheets) = &self.rows { sheets.position } else { None };
         Location { sheet, row: self.current.number }
     }
@@ -136,7 +133,7 @@ impl Table {
 
     /// Moves to the next row that is neither empty nor a header. A further header, as in exports
     /// that were joined, holds for the rows below it. Returns false at the end.
-    pub(crate) fn next(&mut self) -> Result<bool, String> {
+    pub fn next(&mut self) -> Result<bool, String> {
         while self.read_row()? {
             self.check_split()?;
             if self.current.filled() == 0 {
@@ -162,7 +159,7 @@ impl Table {
     }
 
     /// Remarks that the current row is left out.
-    pub(crate) fn skip(&mut self, why: impl Display) {
+    pub fn skip(&mut self, why: impl Display) {
         self.skipped += 1;
         if self.skipped <= SKIPPED_ROWS_NAMED_MAX {
             (self.notify)(&format!("{} is skipped: {why}", self.location()));
@@ -170,7 +167,7 @@ impl Table {
     }
 
     /// Refuses a row whose cells may have shifted.
-    pub(crate) fn check_width(&self) -> Result<(), String> {
+    pub fn check_width(&self) -> Result<(), String> {
         if self
             .current
             .cells
@@ -223,11 +220,7 @@ impl Table {
     }
 
     /// Unless the header has `column`, makes it the one column whose heading `is_it`.
-    pub(crate) fn adopt(
-        &mut self,
-        column: Column,
-        is_it: impl Fn(&str) -> bool,
-    ) -> Result<(), String> {
+    pub fn adopt(&mut self, column: Column, is_it: impl Fn(&str) -> bool) -> Result<(), String> {
         if self.has(column) {
             return Ok(());
         }
@@ -245,7 +238,7 @@ impl Table {
     }
 
     /// Returns the progress through the file. It never decreases.
-    pub(crate) fn bytes_read(&self) -> u64 {
+    pub fn bytes_read(&self) -> u64 {
         match &self.rows {
             Rows::Delimited(file) => file.bytes_read(),
             Rows::Sheets(sheets) => sheets.bytes_read(),
@@ -256,22 +249,22 @@ impl Table {
         self.header.places(column).map(|(at, _)| at)
     }
 
-    pub(crate) fn has(&self, column: Column) -> bool {
+    pub fn has(&self, column: Column) -> bool {
         self.place(column).is_some()
     }
 
     /// Whether `--column` has named it.
-    pub(crate) fn is_mapped(&self, column: Column) -> bool {
+    pub fn is_mapped(&self, column: Column) -> bool {
         self.place(column).is_some_and(|at| self.header.0[at].mapped.is_some())
     }
 
     /// Returns the zone that the column's heading names.
-    pub(crate) fn zone(&self, column: Column) -> Option<Zone> {
+    pub fn zone(&self, column: Column) -> Option<Zone> {
         self.header.0[self.place(column)?].zone
     }
 
     /// Returns the filled cells of the current row that are in none of the columns `used`.
-    pub(crate) fn other_cells(&self, used: &[Column]) -> impl Iterator<Item = Cell<'_>> {
+    pub fn other_cells(&self, used: &[Column]) -> impl Iterator<Item = Cell<'_>> {
         let used: Vec<_> = used.iter().filter_map(|column| self.place(*column)).collect();
         let filled =
             self.current.cells.iter().enumerate().filter(|(_, cell)| !cell.trim_ascii().is_empty());
@@ -283,7 +276,7 @@ impl Table {
 
     /// Returns the cell of the current row, which is empty if there is no such column. A workbook's
     /// number is its digits, and its date is `2026-10-05 10:14:51.000`, or one half of that.
-    pub(crate) fn text(&self, column: Column) -> Result<&str, String> {
+    pub fn text(&self, column: Column) -> Result<&str, String> {
         let Some((at, other)) = self.header.places(column) else { return Ok("") };
         if let Some(other) = other {
             return Err(two_columns(at + 1, other + 1, column));
@@ -296,7 +289,7 @@ impl Table {
     }
 
     /// Like [`Self::text`], but refuses an id such as 10-2026 that a spreadsheet took for a date.
-    pub(crate) fn id(&self, column: Column) -> Result<&str, String> {
+    pub fn id(&self, column: Column) -> Result<&str, String> {
         match self.place(column).and_then(|at| self.current.mark(at)) {
             Some(Mark::Date) => {
                 Err(self
@@ -308,23 +301,23 @@ impl Table {
 
     /// Like [`Self::text`], but never fails, and so only tells what kind of row this is. An
     /// unusable number is `0`, and any other unusable cell is `#`.
-    pub(crate) fn raw(&self, column: Column) -> &str {
+    pub fn raw(&self, column: Column) -> &str {
         let cell = self.place(column).and_then(|at| self.current.cells.get(at)).unwrap_or_default();
         str::from_utf8(cell).map_or("#", clean)
     }
 
-    pub(crate) fn word(&self, column: Column) -> Result<String, String> {
+    pub fn word(&self, column: Column) -> Result<String, String> {
         self.text(column).map(|text| word(text.as_bytes()))
     }
 
-    pub(crate) fn rupiah(&self, column: Column) -> Result<(Sign, i64), String> {
+    pub fn rupiah(&self, column: Column) -> Result<(Sign, i64), String> {
         let amount = typed::signed_rupiah(self.text(column)?)
             .filter(|(_, idr)| Rupiah::payment(*idr).is_ok());
         amount.ok_or_else(|| self.bad(column, "must be whole rupiah, such as 20000 or Rp20.000,00"))
     }
 
     /// Names the cell of the current row that has a problem.
-    pub(crate) fn bad(&self, column: Column, why: impl Display) -> String {
+    pub fn bad(&self, column: Column, why: impl Display) -> String {
         let (number, heading) =
             self.place(column).map_or((0, column.name), |at| (at + 1, &self.header.0[at].word));
         format!("{}, column {number} ({heading}) {why}", self.location())
@@ -333,7 +326,7 @@ impl Table {
 
 /// Removes the apostrophe that keeps a spreadsheet from converting a value.
 fn clean(text: &str) -> &str {
-    input::trim(text).trim_start_matches('\'')
+    crate::trim(text).trim_start_matches('\'')
 }
 
 fn two_columns(first: usize, second: usize, Column { name, .. }: Column) -> String {

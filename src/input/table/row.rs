@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 /// The position of a row in its file.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Location {
+pub struct Location {
     /// Counted from 1. It is set only in a workbook of which several sheets are read.
-    pub(crate) sheet: Option<u32>,
+    pub sheet: Option<u32>,
     /// Counted from 1, as in a spreadsheet.
-    pub(crate) row: u64,
+    pub row: u64,
 }
 
 impl fmt::Display for Location {
@@ -22,7 +22,7 @@ impl fmt::Display for Location {
 }
 
 /// Reduces a heading or a status to its letters, in lower case.
-pub(crate) fn word(cell: &[u8]) -> String {
+pub fn word(cell: &[u8]) -> String {
     cell.iter()
         .filter(|byte| byte.is_ascii_alphabetic())
         .map(|byte| char::from(byte.to_ascii_lowercase()))

@@ -1,9 +1,9 @@
 //! Cells, sheets and limits of workbooks. The tests of statements and payout files cover CSV.
 
 use rust_xlsxwriter::{Chart, ChartType, Worksheet};
+use stampede_testkit::tables::{SHEET, edited, pack, saved, sheet, unpack, workbook, xlsx};
 use zip::CompressionMethod::{Deflated, Stored};
 
-use super::fixtures::{SHEET, edited, pack, saved, sheet, unpack, workbook, xlsx};
 use super::*;
 use crate::limits::{
     WORKBOOK_BYTES_MAX, WORKBOOK_METADATA_BYTES_MAX, WORKBOOK_PARTS_MAX, WORKBOOK_SHEETS_MAX,

@@ -3,10 +3,9 @@
 use std::ops::Range;
 
 use super::time::{Time, Zone};
-use crate::input;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DateOrder {
+pub enum DateOrder {
     /// 05/10/2026 is in October
     Dmy,
     /// 05/10/2026 is in May
@@ -31,11 +30,11 @@ const MONTHS: [&str; 12] = [
 const MINUTE_MS: i64 = 60 * 1_000;
 const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
 const UNKNOWN: &str = "must be a time such as 2026-10-05 10:14:51";
-pub(crate) const AMBIGUOUS: &str = "has an ambiguous day and month: pass --date-order dmy or mdy";
+pub const AMBIGUOUS: &str = "has an ambiguous day and month: pass --date-order dmy or mdy";
 
 /// Rewrites the value of a flag so that [`Time::parse`] reads it.
-pub(crate) fn standardize(text: &str) -> Result<String, String> {
-    let text = input::unquote(text);
+pub fn standardize(text: &str) -> Result<String, String> {
+    let text = crate::unquote(text);
     let Err(why) = Time::parse(text) else { return Ok(text.to_owned()) };
     let (local, _) = split_zone(text);
     // 24-09-02 may begin or end with its year, and what follows a third dash may be an offset.
@@ -57,7 +56,7 @@ pub(crate) fn parse(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<
 }
 
 /// Like [`parse`], but a date without a time of day covers that whole day.
-pub(crate) fn span(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<Range<i64>, String> {
+pub fn span(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<Range<i64>, String> {
     let start = parse(text, zone, order)?;
     let standard = || {
         if Time::parse(text).is_ok() {
@@ -73,7 +72,7 @@ pub(crate) fn span(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<R
 }
 
 /// Whether it is only a time of day, such as `14:14:00`, `14.14 WIB` or `2:14 PM`.
-pub(crate) fn is_clock(text: &str) -> bool {
+pub fn is_clock(text: &str) -> bool {
     let (clock, rest) = text.split_once(' ').unwrap_or((text, ""));
     let parts: Vec<_> = clock.split([':', '.']).collect();
     let are_short = parts

@@ -2,14 +2,15 @@
 //!
 //! A value with one possible meaning is read. Any other is refused with the wanted form.
 
-pub(crate) mod dates;
-pub(crate) mod time;
+pub mod dates;
+pub mod time;
 
 use std::time::Duration;
 
-use crate::domain::{Gateway, SettlementReference, serial_code};
-use crate::input;
-use crate::limits::{REFERENCE_DIGEST_DIGITS, SETTLEMENT_REFERENCE_CHARS_MAX};
+use stampede_domain::limits::SETTLEMENT_REFERENCE_CHARS_MAX;
+use stampede_domain::{Gateway, SettlementReference, serial_code};
+
+use crate::limits::REFERENCE_DIGEST_DIGITS;
 
 const INDONESIAN_UNITS: [(&str, &str); 7] = [
     ("detik", "s"),
@@ -36,7 +37,7 @@ fn whole_number(text: &str) -> Option<u64> {
 }
 
 /// Parses `20000`, `Rp 20.000,00`, `IDR 20,000.00` or `Rp20.000,-`.
-pub(crate) fn whole_rupiah(text: &str) -> Option<i64> {
+pub fn whole_rupiah(text: &str) -> Option<i64> {
     let text = text.to_ascii_lowercase();
     let bare = ["rp.", "rp", "idr"].iter().find_map(|unit| text.strip_prefix(unit));
     let bare = bare
@@ -56,7 +57,7 @@ pub(crate) fn whole_rupiah(text: &str) -> Option<i64> {
 
 /// The direction that an amount's sign gives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Sign {
+pub enum Sign {
     Unsigned,
     /// A plus, or the `CR` of a bank statement.
     Credit,
@@ -94,8 +95,8 @@ pub(crate) fn signed_rupiah(text: &str) -> Option<(Sign, i64)> {
 /// Returns the ledger's form of a transfer's reference. One that the ledger takes is unchanged. Any
 /// other gets dashes for its other characters, and a digest that keeps it apart from similar ones.
 /// Ledgers hold these forms, so the rule must not change.
-pub(crate) fn reference(text: &str) -> Result<String, &'static str> {
-    let text = input::trim(text).split_whitespace().collect::<Vec<_>>().join(" ");
+pub fn reference(text: &str) -> Result<String, &'static str> {
+    let text = crate::trim(text).split_whitespace().collect::<Vec<_>>().join(" ");
     if SettlementReference::new(&text).is_ok() {
         return Ok(text);
     }
@@ -121,11 +122,11 @@ pub(crate) fn reference(text: &str) -> Result<String, &'static str> {
 
 /// Removes quotes, and the plus sign that Rust's own parser of numbers accepts.
 fn unsigned(text: &str) -> &str {
-    let text = input::unquote(text);
+    let text = crate::unquote(text);
     text.strip_prefix('+').unwrap_or(text)
 }
 
-pub(crate) fn rupiah(text: &str) -> Result<i64, &'static str> {
+pub fn rupiah(text: &str) -> Result<i64, &'static str> {
     let text = unsigned(text);
     // Typed by hand, 20.00 is more likely 20.000 without its last zero than twenty rupiah.
     let has_cents = text.rsplit_once([',', '.']).is_some_and(|(before, after)| {
@@ -136,25 +137,25 @@ pub(crate) fn rupiah(text: &str) -> Result<i64, &'static str> {
         .ok_or("must be whole rupiah, such as 20000, 20.000 or Rp20.000,00")
 }
 
-pub(crate) fn count<T: TryFrom<u64>>(text: &str) -> Result<T, &'static str> {
+pub fn count<T: TryFrom<u64>>(text: &str) -> Result<T, &'static str> {
     let number =
         whole_number(unsigned(text)).ok_or("must be a whole number, such as 1500 or 1.500")?;
     number.try_into().map_err(|_| "is too large")
 }
 
-pub(crate) fn percent(text: &str) -> Result<u32, &'static str> {
-    count(input::unquote(text).trim_end_matches('%'))
+pub fn percent(text: &str) -> Result<u32, &'static str> {
+    count(crate::unquote(text).trim_end_matches('%'))
         .map_err(|_| "must be a whole percentage, such as 75 or 75%")
 }
 
 /// Takes no separators, because 812.100 is also how the position of a command is written.
-pub(crate) fn log_index(text: &str) -> Result<u64, &'static str> {
-    input::unquote(text).parse().map_err(|_| "must be a log index of digits only, such as 1500")
+pub fn log_index(text: &str) -> Result<u64, &'static str> {
+    crate::unquote(text).parse().map_err(|_| "must be a log index of digits only, such as 1500")
 }
 
 /// Finds a number in a duration that may be thousands or a fraction. Returns it with its value as
 /// thousands.
-pub(crate) fn ambiguous_number(text: &str) -> Option<(&str, u64)> {
+pub fn ambiguous_number(text: &str) -> Option<(&str, u64)> {
     let numbers = text.split(|c: char| !c.is_ascii_digit() && !".,".contains(c));
     numbers
         .filter(|number| number.contains(['.', ',']))
@@ -162,7 +163,7 @@ pub(crate) fn ambiguous_number(text: &str) -> Option<(&str, u64)> {
 }
 
 /// Parses a duration with English or Indonesian units, and a decimal point or comma.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+pub fn duration(text: &str) -> Result<Duration, String> {
     // Scripts rely on the decimal point, so only a comma is refused.
     if let Some((number, whole)) = ambiguous_number(text).filter(|_| text.contains(',')) {
         return Err(format!(
@@ -175,16 +176,16 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
             .iter()
             .fold(text.to_lowercase(), |text, (unit, english)| text.replace(unit, english))
     };
-    input::duration(&text).or_else(|_| input::duration(&english()))
+    crate::duration(&text).or_else(|_| crate::duration(&english()))
 }
 
 /// Returns the clean spelling of an existing series' code. The node validates it.
-pub(crate) fn series(text: &str) -> Result<String, &'static str> {
-    Ok(serial_code::normalize_series(input::unquote(text)))
+pub fn series(text: &str) -> Result<String, &'static str> {
+    Ok(serial_code::normalize_series(crate::unquote(text)))
 }
 
-pub(crate) fn gateway(text: &str) -> Result<String, String> {
-    let name = input::unquote(text).to_ascii_lowercase();
+pub fn gateway(text: &str) -> Result<String, String> {
+    let name = crate::unquote(text).to_ascii_lowercase();
     // In a filter, the empty name means every gateway.
     if !name.is_empty() {
         Gateway::new(&name).map_err(|limit| limit.to_string())?;

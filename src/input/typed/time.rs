@@ -6,7 +6,6 @@ use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, TimeZone as _};
 use chrono_tz::{TZ_VARIANTS, Tz};
 
 use super::dates;
-use crate::input;
 
 /// Numbers of 13 digits, which cover the years 2001 to 2286. Other numbers are probably Unix
 /// seconds or dates, such as 20240902, 202409020700 or 20240902070000.
@@ -15,14 +14,14 @@ const INDONESIAN_ZONES: [(&str, Tz); 3] =
     [("WIB", Tz::Asia__Jakarta), ("WITA", Tz::Asia__Makassar), ("WIT", Tz::Asia__Jayapura)];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Zone {
+pub enum Zone {
     Named(Tz),
     Offset(FixedOffset),
 }
 
 impl Zone {
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
-        let text = input::unquote(text);
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let text = crate::unquote(text);
         let mut names = INDONESIAN_ZONES
             .into_iter()
             .chain([("Z", Tz::UTC)])
@@ -38,8 +37,8 @@ impl Zone {
     }
 
     /// Also reads the forms that label a report's times: `+0700 UTC`, `UTC+7` and `GMT+07:00`.
-    pub(crate) fn parse_label(text: &str) -> Result<Self, String> {
-        let upper = input::unquote(text).to_ascii_uppercase();
+    pub fn parse_label(text: &str) -> Result<Self, String> {
+        let upper = crate::unquote(text).to_ascii_uppercase();
         let offset = ["UTC", "GMT"]
             .into_iter()
             .find_map(|base| upper.strip_prefix(base).or_else(|| upper.strip_suffix(base)));
@@ -52,7 +51,7 @@ impl Zone {
         }
     }
 
-    pub(crate) fn unix_ms(self, local: NaiveDateTime) -> Result<i64, String> {
+    pub fn unix_ms(self, local: NaiveDateTime) -> Result<i64, String> {
         let exact = match self {
             Self::Named(zone) => {
                 zone.from_local_datetime(&local).single().map(|time| time.timestamp_millis())
@@ -69,7 +68,7 @@ impl Zone {
             .and_then(positive)
     }
 
-    pub(crate) fn day_of(self, unix_ms: i64) -> NaiveDate {
+    pub fn day_of(self, unix_ms: i64) -> NaiveDate {
         let time = DateTime::from_timestamp_millis(unix_ms).unwrap_or_default();
         match self {
             Self::Named(zone) => time.with_timezone(&zone).date_naive(),
@@ -84,7 +83,7 @@ fn positive(unix_ms: i64) -> Result<i64, String> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Time {
+pub enum Time {
     UnixMs(i64),
     /// Has neither an offset nor a zone.
     Local(NaiveDateTime),
@@ -92,7 +91,7 @@ pub(crate) enum Time {
 
 impl Time {
     /// Returns the time in Unix milliseconds. A time without an offset is in `zone`.
-    pub(crate) fn unix_ms(self, zone: Zone) -> Result<i64, String> {
+    pub fn unix_ms(self, zone: Zone) -> Result<i64, String> {
         match self {
             Self::UnixMs(ms) => Ok(ms),
             Self::Local(local) => zone.unix_ms(local),
@@ -100,12 +99,12 @@ impl Time {
     }
 
     /// Like [`Self::parse`], and also reads any other form that has one meaning.
-    pub(crate) fn parse_typed(text: &str) -> Result<Self, String> {
+    pub fn parse_typed(text: &str) -> Result<Self, String> {
         Self::parse(&dates::standardize(text)?)
     }
 
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
-        let text = input::unquote(text).to_ascii_uppercase();
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let text = crate::unquote(text).to_ascii_uppercase();
         if let Ok(ms) = text.parse::<i64>() {
             let refused = "must be a date such as 2024-09-02, or Unix milliseconds of 13 digits";
             return if PLAUSIBLE_UNIX_MS.contains(&ms) {

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
+use stampede_consensus::limits::MEMBERS_MAX;
+use stampede_input::endpoint;
+use stampede_transport::security::TlsMode;
+
 use super::{Config, ConfigError, GatewayApi};
-use crate::input::endpoint;
-use crate::limits::MEMBERS_MAX;
-use crate::transport::security::TlsMode;
 
 /// An election must not start because one heartbeat was late.
 const HEARTBEATS_PER_ELECTION_MIN: u32 = 2;

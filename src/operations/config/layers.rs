@@ -6,14 +6,15 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use stampede_input as input;
+use stampede_transport::security::TlsMode;
+
 use super::ConfigError;
 use super::profile::Profile;
 use super::schema::{KEYS, Key, SECTIONS};
 use super::security::Roles;
 use super::size::Size;
 use super::value::{LogFormat, LogLevel, MemberAddresses, Value};
-use crate::input;
-use crate::transport::security::TlsMode;
 
 /// Prefix of configuration variables: `STAMPEDE_RAFT__HEARTBEAT` sets `raft.heartbeat`.
 const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";

@@ -29,11 +29,7 @@ pub use schema::{
 };
 pub use security::Roles;
 pub use size::Size;
-pub(crate) use value::https_url;
-pub use value::{LogFormat, LogLevel, MemberAddresses};
-
-#[doc(hidden)]
-pub use crate::aliases::operations_config::*;
+pub use value::{LogFormat, LogLevel, MemberAddresses, https_url};
 
 /// All problems found in a configuration.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

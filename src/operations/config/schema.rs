@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bytesize::{GIB, MIB, TIB};
+use stampede_transport::security::TlsMode;
 
 use super::layers::{FromValue, Values};
 use super::profile::{PROFILES, Profile};
@@ -16,7 +17,6 @@ use super::security::{ROLES, Roles, TLS_MODES};
 use super::size::Size;
 use super::value::{Kind, LOG_FORMATS, LOG_LEVELS, LogFormat, LogLevel, MemberAddresses};
 use crate::limits;
-use crate::transport::security::TlsMode;
 
 pub(super) struct Key {
     /// `section.field`
@@ -83,10 +83,10 @@ sections! {
         /// cluster assigns the id, and the data directory stores it.
         /// Never reuse an id, either for another node or for this one after it has lost its disk.
         /// If wrong: the node refuses a data directory that belongs to another id (exit code 22).
-        id: u64 = Kind::Integer { default: Some(0), min: 0, max: limits::NODE_ID_MAX };
+        id: u64 = Kind::Integer { default: Some(0), min: 0, max: stampede_domain::limits::NODE_ID_MAX };
         /// Display name in logs and metrics. If empty, it is `node-` followed by the id.
         /// If wrong: nothing breaks, but two nodes with the same name are hard to tell apart.
-        name: String = Kind::Name { default: "", chars_max: limits::NODE_NAME_CHARS_MAX };
+        name: String = Kind::Name { default: "", chars_max: stampede_consensus::limits::NODE_NAME_CHARS_MAX };
         /// Directory for all durable state: identity, Raft log, ledger and snapshots.
         /// If wrong: a member with an empty directory cannot take part and must be replaced. A disk
         /// that acknowledges syncs it has not completed can lose orders.
@@ -108,7 +108,7 @@ sections! {
         /// this, for requests in flight.
         /// If wrong: if too small, a large ledger is read from disk more often, and throughput
         /// falls. If too large, the node is killed for lack of memory.
-        storage_memory: Size = bytes(limits::STORAGE_MEMORY_BYTES as u64, 32 * MIB, 64 * GIB);
+        storage_memory: Size = bytes(stampede_storage::limits::STORAGE_MEMORY_BYTES as u64, 32 * MIB, 64 * GIB);
         /// Time limit for a graceful shutdown: transferring leadership, completing in-flight
         /// requests and flushing the stores.
         /// If wrong: if too short, in-flight requests end with an unknown outcome. If longer than
@@ -121,7 +121,7 @@ sections! {
     cluster: Cluster {
         /// Display name. Destructive commands ask for it as confirmation. `init` can override it.
         /// If wrong: nothing breaks, but the name cannot be changed after `init`.
-        name: String = Kind::Name { default: "stampede", chars_max: limits::CLUSTER_NAME_CHARS_MAX };
+        name: String = Kind::Name { default: "stampede", chars_max: stampede_transport::limits::CLUSTER_NAME_CHARS_MAX };
         /// All members, including this node unless it joins with a token. The list is the same on
         /// all nodes except for `dial`, the address that this node uses for a peer that it cannot
         /// reach at its `peer` address.
@@ -199,7 +199,7 @@ sections! {
         snapshot_after_entries: u64 = Kind::Integer { default: Some(500_000), min: 100, max: 1_000_000_000 };
         /// Most log between two snapshots, by size.
         /// If wrong: if too small, snapshots are frequent. If too large, the log fills the disk.
-        snapshot_after_log: Size = bytes(limits::LOG_BYTES_DEFAULT, MIB, TIB);
+        snapshot_after_log: Size = bytes(stampede_consensus::limits::LOG_BYTES_DEFAULT, MIB, TIB);
         /// Maximum number of entries in one AppendEntries message.
         /// If wrong: with too few, a lagging follower catches up slowly, or never.
         append_entries_max: u64 = Kind::Integer { default: Some(256), min: 1, max: 10_000 };
@@ -216,16 +216,16 @@ sections! {
         /// Most log kept behind a snapshot, by size.
         /// If wrong: if too small, a restart under load sends the whole ledger over the network. If
         /// too large, the log fills the disk.
-        log_kept_after_snapshot: Size = bytes(limits::LOG_BYTES_DEFAULT, 0, TIB);
+        log_kept_after_snapshot: Size = bytes(stampede_consensus::limits::LOG_BYTES_DEFAULT, 0, TIB);
         /// Most log that the leader keeps behind its snapshot for a node that is receiving an
         /// earlier one, or catching up after it.
         /// If wrong: if less than is written during a transfer, the node needs another snapshot. If
         /// too large, a slow transfer takes the leader's disk down to `node.disk_floor`.
-        log_kept_for_catch_up: Size = bytes(limits::CATCH_UP_LOG_BYTES_DEFAULT, 0, TIB);
+        log_kept_for_catch_up: Size = bytes(stampede_consensus::limits::CATCH_UP_LOG_BYTES_DEFAULT, 0, TIB);
         /// Most data of a snapshot to send to one node per second.
         /// If wrong: if too high, a transfer slows down the leader's writes. If too low, the
         /// cluster runs with one node fewer for longer.
-        snapshot_max_rate: Size = bytes(limits::SNAPSHOT_RATE_DEFAULT, limits::SNAPSHOT_RATE_MIN, TIB);
+        snapshot_max_rate: Size = bytes(stampede_consensus::limits::SNAPSHOT_RATE_DEFAULT, stampede_consensus::limits::SNAPSHOT_RATE_MIN, TIB);
     }
 
     /// Repair of a node whose disk has lost or damaged data. See docs/operate/disks.md.
@@ -237,7 +237,7 @@ sections! {
         /// Most automatic repairs in 24 hours. A node that needs more exits, because its disk keeps
         /// failing. Torn writes, which any power cut can leave, do not count.
         /// If wrong: if too high, a failing disk stays in service.
-        max_per_day: u64 = Kind::Integer { default: Some(3), min: 1, max: limits::REPAIRS_LISTED_MAX as u64 - 1 };
+        max_per_day: u64 = Kind::Integer { default: Some(3), min: 1, max: stampede_storage::limits::REPAIRS_LISTED_MAX as u64 - 1 };
         /// Treats every start as one on an old copy of the disk: the node votes only after a
         /// leader, or all other members, have confirmed what it may have forgotten. Set it on all
         /// nodes if disks can be reverted to snapshots, or lose synced writes in a power cut. If
@@ -296,11 +296,11 @@ sections! {
         /// The largest fee on top of the price, in rupiah, that is taken from a Midtrans
         /// notification when the status API does not confirm it. Midtrans does not sign the fee.
         /// If wrong: buyers who paid a higher fee get a refund instead of stamps.
-        midtrans_fee_max_idr: u64 = Kind::Integer { default: Some(limits::UNCONFIRMED_FEE_IDR_DEFAULT), min: 0, max: limits::PAYMENT_AMOUNT_IDR_MAX };
+        midtrans_fee_max_idr: u64 = Kind::Integer { default: Some(stampede_gateways::limits::UNCONFIRMED_FEE_IDR_DEFAULT), min: 0, max: stampede_domain::limits::PAYMENT_AMOUNT_IDR_MAX };
         /// How many unpaid orders per second the leader may ask the status API about, shortly
         /// before they expire, so that a lost notification heals by itself. 0 turns that off.
         /// If wrong: Midtrans may throttle the merchant, and with it the confirmation of payments.
-        midtrans_polls_per_second: u64 = Kind::Integer { default: Some(0), min: 0, max: limits::MIDTRANS_POLLS_PER_SECOND_MAX };
+        midtrans_polls_per_second: u64 = Kind::Integer { default: Some(0), min: 0, max: stampede_transport::limits::MIDTRANS_POLLS_PER_SECOND_MAX };
         /// File with the callback tokens (x-callback-token) of the Xendit account.
         /// If wrong: the effect is the same as with wrong Midtrans keys. Anyone who knows a token
         /// can report any payment.
@@ -338,17 +338,17 @@ sections! {
         /// sent again only if the gateway still lacks it after twice this time.
         /// If wrong: if shorter than a gateway takes to list a refund that it has received, a
         /// refund can be paid twice. If too long, refunds wait after a change of leader.
-        request_timeout: Duration = millis(limits::REFUND_REQUEST_TIMEOUT_MS_DEFAULT, 100, 2 * MINUTE_MS);
+        request_timeout: Duration = millis(stampede_refunds::limits::REFUND_REQUEST_TIMEOUT_MS_DEFAULT, 100, 2 * MINUTE_MS);
         /// Wait before a refund that could not be paid is tried again. It doubles with each try, up
         /// to 16 times this value.
         /// If wrong: if too short, a lack of balance fills the log with failed attempts. If too
         /// long, buyers wait after the cause has gone.
-        retry_interval: Duration = millis(limits::REFUND_RETRY_INTERVAL_MS_DEFAULT, 10, 60 * MINUTE_MS);
+        retry_interval: Duration = millis(stampede_refunds::limits::REFUND_RETRY_INTERVAL_MS_DEFAULT, 10, 60 * MINUTE_MS);
         /// How many refunds per second the leader works on at each gateway. Each takes up to three
         /// calls.
         /// If wrong: if too high, a gateway may throttle the merchant, and with it the confirmation
         /// of payments. If too low, a backlog takes long.
-        per_second: u64 = Kind::Integer { default: Some(limits::REFUNDS_PER_SECOND_DEFAULT), min: 1, max: limits::REFUNDS_PER_SECOND_MAX };
+        per_second: u64 = Kind::Integer { default: Some(stampede_refunds::limits::REFUNDS_PER_SECOND_DEFAULT), min: 1, max: stampede_refunds::limits::REFUNDS_PER_SECOND_MAX };
     }
 
     /// Scheduled backups and the audit archive. Use the same values on all nodes.
@@ -368,7 +368,7 @@ sections! {
         archive_interval: Duration = millis(10_000, 0, 60 * MINUTE_MS);
         /// Most data to send per second, for backups and for the archive each; "0B" means no limit.
         /// If wrong: if too high, a backup slows down writes. If too low, it is never up to date.
-        max_rate: Size = bytes(limits::BACKUP_RATE_DEFAULT, 0, limits::BACKUP_RATE_MAX);
+        max_rate: Size = bytes(stampede_backup::limits::BACKUP_RATE_DEFAULT, 0, stampede_backup::limits::BACKUP_RATE_MAX);
         /// Records a ceiling for each series in the target before issuing up to it, so that a
         /// restore continues the series without a floor. Without a target it has no effect.
         /// If wrong: if off, a restore seals each series that it gets no floor for. If on, orders
@@ -381,7 +381,7 @@ sections! {
         /// Fewest stamps in a new lease, unless that is more than half of the free stock.
         /// If wrong: if too low, a sudden rush stops while the target is unavailable. If too high,
         /// a restore skips many serials.
-        lease_stamps_min: u64 = Kind::Integer { default: Some(100_000), min: 1, max: limits::SERIES_CAPACITY_MAX };
+        lease_stamps_min: u64 = Kind::Integer { default: Some(100_000), min: 1, max: stampede_domain::limits::SERIES_CAPACITY_MAX };
         /// Public keys, from `stampede backup keygen` or `age-keygen`, to which backups and the
         /// archive are encrypted. If empty, they are not encrypted.
         /// If wrong: nothing can be restored without the private key of one of them.
@@ -390,7 +390,7 @@ sections! {
         /// If wrong: damage goes unnoticed for this long. Each check lists the target, and reads
         /// about 64 MiB of it.
         check_interval: Duration = Kind::Duration {
-            default: limits::BACKUP_CHECK_INTERVAL_DEFAULT,
+            default: stampede_backup::limits::BACKUP_CHECK_INTERVAL_DEFAULT,
             min: Duration::from_millis(100),
             max: Duration::from_secs(24 * 60 * 60),
         };

@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
+use stampede_transport::security::TlsMode;
+
 use super::{Config, Security};
-use crate::transport::security::TlsMode;
 
 pub(super) const TLS_MODES: &[&str] = &["require", "prefer", "accept"];
 pub(super) const ROLES: &[&str] = &["auto", "enforce", "open"];

@@ -143,7 +143,7 @@ fn unrelated_variable_warns_at_most_and_mistyped_key_is_rejected() {
     }
     assert_eq!(warnings("STAMPEDE_VERSION").len(), 1);
     let of_kubernetes = ["STAMPEDE_SERVICE_HOST", "STAMPEDE_PORT", "STAMPEDE_PORT_7700_TCP_ADDR"];
-    for known in [crate::planted::VARIABLE, "STAMPEDE_ADMIN", "STAMPEDE_IMAGE"]
+    for known in [stampede_base::planted::VARIABLE, "STAMPEDE_ADMIN", "STAMPEDE_IMAGE"]
         .into_iter()
         .chain(of_kubernetes)
     {
@@ -470,7 +470,11 @@ fn profile_sets_the_timing_and_explicit_keys_win() {
 #[test]
 fn only_the_region_profile_lengthens_fixed_timeouts() {
     let scaled = |profile: Profile| {
-        crate::limits::scaled_timeout(Duration::from_secs(1), profile.timing().heartbeat).as_secs()
+        stampede_consensus::limits::scaled_timeout(
+            Duration::from_secs(1),
+            profile.timing().heartbeat,
+        )
+        .as_secs()
     };
     assert_eq!(Profile::ALL.map(scaled), [1, 1, 4]);
 }

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::Deserialize;
+use stampede_backup::encryption::Recipients;
+use stampede_backup::location::Location;
+use stampede_input as input;
 
 use super::size::Size;
-use crate::input;
-use crate::operations::backup::encryption::Recipients;
-use crate::operations::backup::location::Location;
 
 /// The values that a key accepts. Bounds are inclusive. A kind without a default is required.
 #[derive(Debug, Clone, Copy)]
@@ -344,7 +344,7 @@ fn read_recipients(texts: Option<Vec<String>>) -> Result<Value, String> {
 }
 
 /// The error does not repeat the text, which may contain a password.
-pub(crate) fn https_url(text: &str) -> Result<String, String> {
+pub fn https_url(text: &str) -> Result<String, String> {
     let has_extras = |url: &reqwest::Url| {
         !url.username().is_empty()
             || url.password().is_some()

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use stampede_backup::leases::HISTORY_PENDING;
+use stampede_base::exit::{Code, Failure, counted};
+use stampede_proto::admin::{GetStatusResponse, NodeRole, Problem};
+use stampede_transport::peers::Cause;
+
 use super::{backups, diagnosis, repairs};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
-use crate::operations::backup::leases::HISTORY_PENDING;
-use crate::operations::exit::{Code, Failure, counted};
-use crate::proto::admin::{GetStatusResponse, NodeRole, Problem};
-use crate::transport::peers::Cause;
 
 /// Determines the exit code of `status`: the worst condition that the responses show. There
 /// is at least one.
-pub(crate) fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
+pub fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
     backups::add_to(assess_members(answers, asked), answers)
 }
 
@@ -122,7 +123,7 @@ fn is_uninitialized(status: &GetStatusResponse) -> bool {
 }
 
 /// Returns the one-word verdict for exit codes 0, 11, 3 and 10.
-pub(crate) fn verdict_word(verdict: &Result<(), Failure>) -> &'static str {
+pub fn verdict_word(verdict: &Result<(), Failure>) -> &'static str {
     match verdict.as_ref().map_err(|failure| failure.code) {
         Ok(()) => "healthy",
         Err(Code::Degraded) => "degraded",
@@ -133,7 +134,7 @@ pub(crate) fn verdict_word(verdict: &Result<(), Failure>) -> &'static str {
 }
 
 /// Puts the verdict before the message.
-pub(crate) fn prefix_verdict(verdict: Result<(), Failure>) -> Result<(), Failure> {
+pub fn prefix_verdict(verdict: Result<(), Failure>) -> Result<(), Failure> {
     let word = verdict_word(&verdict);
     verdict
         .map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
@@ -141,7 +142,7 @@ pub(crate) fn prefix_verdict(verdict: Result<(), Failure>) -> Result<(), Failure
 
 /// # Errors
 /// The healthy voters other than `node` are not a majority.
-pub(crate) fn check_quorum_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
+pub fn check_quorum_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
     let voters = voters(all).len();
     let left = healthy_voters(all).into_iter().filter(|voter| *voter != node).count();
     let quorum = voters / 2 + 1;
@@ -217,7 +218,7 @@ fn explained(symptom: String, next: &str, cause: Option<&Problem>) -> (String, S
 }
 
 /// Returns the voters according to the most up-to-date node.
-pub(crate) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
+pub fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
     diagnosis::members(answers)
         .iter()
         .filter(|member| member.voter)
@@ -315,8 +316,9 @@ fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, String)> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::admin::Member;
+
     use super::*;
-    use crate::proto::admin::Member;
 
     fn node(hears_leader: bool) -> GetStatusResponse {
         let members =

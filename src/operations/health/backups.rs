@@ -1,8 +1,8 @@
 //! Backup problems in a node's status, and their effect on the cluster's verdict.
 
-use crate::operations::backup::leases::LEASE_FAILING;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::{GetStatusResponse, NodeRole, Problem};
+use stampede_backup::leases::LEASE_FAILING;
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::{GetStatusResponse, NodeRole, Problem};
 
 pub(super) const CAUSE: &str = "backup";
 

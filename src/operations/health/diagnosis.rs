@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::input::endpoint;
-use crate::operations::peer_watch::TIMING;
-use crate::proto::admin::{GetStatusResponse, Member, Problem};
-use crate::transport::peers::Cause;
+use stampede_input::endpoint;
+use stampede_proto::admin::{GetStatusResponse, Member, Problem};
+use stampede_transport::peers::Cause;
+
+use crate::peer_watch::TIMING;
 
 /// Returns the problems without repeats: many nodes see the same one.
-pub(crate) fn distinct_problems(answers: &[GetStatusResponse]) -> Vec<&Problem> {
+pub fn distinct_problems(answers: &[GetStatusResponse]) -> Vec<&Problem> {
     let mut seen = BTreeSet::new();
     let problems = answers.iter().flat_map(|status| &status.problems);
     problems
@@ -64,11 +65,7 @@ fn responds(answers: &[GetStatusResponse], node: u64) -> bool {
 
 /// Returns the id of the member at an admin `address` that does not respond, if the others can
 /// tell. `silent` is the number of such addresses.
-pub(crate) fn silent_node(
-    answers: &[GetStatusResponse],
-    address: &str,
-    silent: usize,
-) -> Option<u64> {
+pub fn silent_node(answers: &[GetStatusResponse], address: &str, silent: usize) -> Option<u64> {
     let members = members(answers);
     let absent: Vec<&Member> =
         members.iter().filter(|member| !responds(answers, member.node_id)).collect();
@@ -96,8 +93,9 @@ pub(crate) fn silent_node(
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::admin::AdminAddress;
+
     use super::*;
-    use crate::proto::admin::AdminAddress;
 
     fn node(node_id: u64, problems: &[(&str, u64)]) -> GetStatusResponse {
         let member = |node_id| Member {

@@ -2,22 +2,23 @@
 
 use std::collections::BTreeMap;
 
+use stampede_admin::limits::DIGESTS_LISTED_MAX;
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::Fork;
+
 use super::repairs;
-use crate::limits::DIGESTS_LISTED_MAX;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::Fork;
 
 /// Digests reported by one node.
 #[derive(Debug, Clone)]
-pub(crate) struct Replica {
-    pub(crate) node_id: u64,
-    pub(crate) cluster_id: String,
+pub struct Replica {
+    pub node_id: u64,
+    pub cluster_id: String,
     /// By log index.
-    pub(crate) digests: BTreeMap<u64, String>,
-    pub(crate) fork: Option<Fork>,
+    pub digests: BTreeMap<u64, String>,
+    pub fork: Option<Fork>,
 }
 
-pub(crate) fn newest_common(replicas: &[Replica]) -> Option<u64> {
+pub fn newest_common(replicas: &[Replica]) -> Option<u64> {
     let (first, others) = replicas.split_first()?;
     let is_known_to_all =
         |index: &&u64| others.iter().all(|other| other.digests.contains_key(*index));
@@ -27,11 +28,7 @@ pub(crate) fn newest_common(replicas: &[Replica]) -> Option<u64> {
 /// # Errors
 /// The history has forked, a replica differs at `index`, or fewer than the `asked` nodes could be
 /// compared.
-pub(crate) fn compare(
-    replicas: &[Replica],
-    index: Option<u64>,
-    asked: usize,
-) -> Result<(), Failure> {
+pub fn compare(replicas: &[Replica], index: Option<u64>, asked: usize) -> Result<(), Failure> {
     let [first, others @ ..] = replicas else {
         return Err(Failure::new(
             Code::Unreachable,

@@ -6,24 +6,25 @@
 //! `/livez` is not here: it succeeds as long as the process responds. It never depends on the
 //! quorum, so that the nodes of a leaderless cluster are not restarted one by one.
 
-pub(crate) mod assessment;
+pub mod assessment;
 pub(crate) mod backups;
-pub(crate) mod diagnosis;
-pub(crate) mod digests;
+pub mod diagnosis;
+pub mod digests;
 mod repairs;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use parking_lot::{Mutex, MutexGuard};
+use stampede_backup::leases::LeaseStats;
+use stampede_backup::schedule::TargetProblems;
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::repair::report::RepairReport;
+use stampede_consensus::{NodeStatus, Role};
+use stampede_transport::wire;
 
-use super::exit::{Code, Failure};
-use crate::consensus::repair::report::RepairReport;
-use crate::consensus::{NodeStatus, Role};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
-use crate::operations::backup::leases::LeaseStats;
-use crate::operations::backup::schedule::TargetProblems;
-use crate::transport::wire;
 
 /// Process state that readiness depends on, in addition to the node's status.
 #[derive(Debug, Default)]
@@ -202,11 +203,12 @@ fn ledger_problem(status: &NodeStatus, report: &RepairReport) -> Option<String> 
 
 #[cfg(test)]
 pub mod tests {
+    use stampede_consensus::MemberStatus;
+    use stampede_consensus::repair::report::CurrentRepair;
+    use stampede_storage::proto::{Fork, RepairCause};
+    use stampede_storage::{LogPosition, StateDigest};
+
     use super::*;
-    use crate::consensus::MemberStatus;
-    use crate::consensus::repair::report::CurrentRepair;
-    use crate::proto::storage::{Fork, RepairCause};
-    use crate::storage::{LogPosition, StateDigest};
 
     /// A voter, without the details that only the leader knows.
     pub fn member(node_id: u64) -> MemberStatus {
@@ -239,8 +241,8 @@ pub mod tests {
             snapshot: None,
             purged: None,
             digest: StateDigest::default(),
-            level: crate::domain::FeatureLevel::BASE,
-            supported_level: crate::domain::FeatureLevel::LATEST,
+            level: stampede_domain::FeatureLevel::BASE,
+            supported_level: stampede_domain::FeatureLevel::LATEST,
             members: Vec::new(),
             joint: false,
             removed: false,

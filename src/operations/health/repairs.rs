@@ -5,9 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::{Fork, GetStatusResponse, HaltCause};
+
 use super::diagnosis;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::{Fork, GetStatusResponse, HaltCause};
 
 pub(super) const WAIT: &str =
     "no action is needed: a repair finishes by itself; wait for it with `stampede health --wait`";
@@ -140,9 +141,10 @@ fn nodes(ids: &BTreeSet<u64>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::admin::{Member, NodeRole, Problem, RepairStatus};
+
     use super::super::assessment::{assess, check_quorum_without, prefix_verdict};
     use super::*;
-    use crate::proto::admin::{Member, NodeRole, Problem, RepairStatus};
 
     type Status = GetStatusResponse;
 

@@ -4,8 +4,9 @@
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use stampede_backup::schedule::{BackupStats, TargetProblems};
+
 use super::page::{Page, as_f64};
-use crate::operations::backup::schedule::{BackupStats, TargetProblems};
 
 pub(super) fn encode(
     page: &mut Page<'_>,

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use stampede_transport::CallMetrics;
+use stampede_transport::metrics::MethodCalls;
+
 use super::US_PER_SECOND;
 use super::page::{Label, Page};
-use crate::transport::CallMetrics;
-use crate::transport::metrics::MethodCalls;
 
 pub(super) fn encode(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
     let all = calls.all();

@@ -2,14 +2,15 @@
 
 use std::fmt;
 
+use stampede_consensus::admission::PriorityClass;
+use stampede_consensus::metrics::Metrics;
+use stampede_consensus::{NodeStatus, Role};
+use stampede_storage::LogPosition;
+use stampede_storage::log::LogLatencies;
+
 use super::US_PER_SECOND;
 use super::page::{Page, as_f64};
-use crate::consensus::admission::PriorityClass;
-use crate::consensus::metrics::Metrics;
-use crate::consensus::{NodeStatus, Role};
-use crate::operations::status_watcher::StatusWatcher;
-use crate::storage::LogPosition;
-use crate::storage::log::LogLatencies;
+use crate::status_watcher::StatusWatcher;
 
 const ROLES: [(Role, &str); 6] = [
     (Role::Uninitialized, "uninitialized"),

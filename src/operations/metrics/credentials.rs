@@ -2,10 +2,11 @@
 
 use std::fmt;
 
+use stampede_domain::LedgerTime;
+use stampede_storage::access::AccessState;
+use stampede_transport::security::Denials;
+
 use super::page::{Page, as_f64};
-use crate::domain::LedgerTime;
-use crate::storage::access::AccessState;
-use crate::transport::security::Denials;
 
 pub(super) fn encode(
     page: &mut Page<'_>,

@@ -2,8 +2,9 @@
 
 use std::fmt;
 
+use stampede_webhooks::metrics::{DeliveryMetrics, EndpointStats};
+
 use super::page::{Page, as_f64};
-use crate::transport::portals::webhooks::metrics::{DeliveryMetrics, EndpointStats};
 
 pub(super) fn encode(page: &mut Page<'_>, metrics: &DeliveryMetrics) -> fmt::Result {
     let all = metrics.0.lock().clone();

@@ -2,10 +2,11 @@
 
 use std::fmt;
 
+use stampede_backup::leases::LeaseStats;
+use stampede_domain::Series;
+
 use super::LedgerStats;
 use super::page::{Page, as_f64};
-use crate::domain::Series;
-use crate::operations::backup::leases::LeaseStats;
 
 /// Stands for a lease that does not run out.
 const YEAR_SECONDS: f64 = 365.0 * 24.0 * 3600.0;

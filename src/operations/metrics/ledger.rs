@@ -2,10 +2,11 @@
 
 use std::fmt;
 
+use stampede_admin::recovery::unexplained_gaps;
+use stampede_domain::recovery::Recovery;
+
 use super::LedgerStats;
 use super::page::Page;
-use crate::domain::recovery::Recovery;
-use crate::transport::admin::recovery::unexplained_gaps;
 
 pub(super) fn encode(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
     let totals = &stats.totals;

@@ -13,10 +13,10 @@ mod credentials;
 mod deliveries;
 mod leases;
 mod ledger;
-pub(crate) mod page;
+pub mod page;
 mod peers;
 mod portals;
-pub(crate) mod process;
+pub mod process;
 mod refunds;
 mod repairs;
 mod runtimes;
@@ -31,30 +31,28 @@ use std::time::Instant;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, text};
 use prometheus_client::registry::Registry;
+use stampede_backup::schedule::BackupStats;
+use stampede_base::clock;
+use stampede_base::counters::Histogram;
+use stampede_consensus::NodeStatus;
+use stampede_consensus::repair::report::RepairReport;
+use stampede_domain::portal::{PortalName, Quota};
+use stampede_domain::{LedgerTime, Series, Totals};
+use stampede_gateways::WebhookMetrics;
+use stampede_refunds::survey::RefundSurvey;
+use stampede_storage::access::AccessState;
+use stampede_storage::log::LogLatencies;
+use stampede_storage::{RefundsDue, StorageError};
+use stampede_transport::peers::PeerMetrics;
+use stampede_transport::{CallMetrics, OnStorageError};
 
 use self::page::Page;
 pub use self::runtimes::Runtimes;
 pub use self::security::{Reloaded, SecurityStats};
-use super::backup::schedule::BackupStats;
 use super::health::{Check, Lifecycle, readiness_with};
 use super::peer_watch::SharedFindings;
 use super::status_watcher::StatusWatcher;
-use super::storage_stats::{RefundSurvey, StorageStatsCache};
-use crate::clock;
-use crate::consensus::NodeStatus;
-use crate::consensus::repair::report::RepairReport;
-use crate::counters::Histogram;
-use crate::domain::portal::{PortalName, Quota};
-use crate::domain::{LedgerTime, Series, Totals};
-use crate::storage::access::AccessState;
-use crate::storage::log::LogLatencies;
-use crate::storage::{RefundsDue, StorageError};
-use crate::transport::gateways::WebhookMetrics;
-use crate::transport::peers::PeerMetrics;
-use crate::transport::{CallMetrics, OnStorageError};
-
-#[doc(hidden)]
-pub use crate::aliases::operations_metrics::*;
+use super::storage_stats::StorageStatsCache;
 
 /// Recorded in microseconds, shown in seconds.
 const US_PER_SECOND: f64 = 1e6;
@@ -62,7 +60,7 @@ const US_PER_SECOND: f64 = 1e6;
 /// Source of the node's state for the page.
 pub trait Observed: Send + Sync + 'static {
     fn status(&self) -> NodeStatus;
-    fn counters(&self) -> &crate::consensus::Metrics;
+    fn counters(&self) -> &stampede_consensus::Metrics;
     /// Returns how many other voters this node, as leader, cannot reach.
     fn unheard_voters(&self) -> usize;
     /// Reads the ledger: blocks.
@@ -204,7 +202,7 @@ impl<O: Observed> Collector for Scrape<O> {
         ledger::encode(&mut page, &self.stats)?;
         portals::encode_unpaid(&mut page, &self.unpaid)?;
         refunds::encode(&mut page, &self.stats.totals, &self.survey, LedgerTime(clock::unix_ms()))?;
-        refunds::encode_node(&mut page, &self.metrics.notices.refunds, &self.survey)?;
+        refunds::encode_node(&mut page, &self.metrics.figures.refund_calls, &self.survey)?;
         let observed = &self.metrics.observed;
         consensus::encode_state(
             &mut page,
@@ -237,7 +235,7 @@ impl<O: Observed> Collector for Scrape<O> {
         )?;
         calls::encode(&mut page, &self.metrics.calls)?;
         webhooks::encode(&mut page, &self.metrics.notices)?;
-        deliveries::encode(&mut page, &self.metrics.notices.deliveries)?;
+        deliveries::encode(&mut page, &self.metrics.figures.deliveries)?;
         page.histogram(
             "stampede_scrape_duration_seconds",
             "Time to render this page, excluding the current scrape",
@@ -258,7 +256,7 @@ impl<O: Observed> Scrape<O> {
     fn encode_identity(&self, page: &mut Page<'_>) -> fmt::Result {
         let build = [
             ("version", env!("CARGO_PKG_VERSION")),
-            ("revision", crate::operations::build::REVISION),
+            ("revision", stampede_base::build_info::revision()),
             ("profile", if cfg!(debug_assertions) { "dev" } else { "release" }),
             ("features", self.metrics.features.as_str()),
         ];

@@ -7,32 +7,26 @@ use prometheus_client::encoding::{
 };
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
-
-use crate::counters::{Histogram, Latencies};
+use stampede_base::counters::{Histogram, Latencies};
 
 /// Name and value.
-pub(crate) type Label<'a> = (&'static str, &'a str);
+pub type Label<'a> = (&'static str, &'a str);
 
-pub(crate) struct Page<'e> {
+pub struct Page<'e> {
     encoder: DescriptorEncoder<'e>,
 }
 
 impl<'e> Page<'e> {
-    pub(crate) fn new(encoder: DescriptorEncoder<'e>) -> Self {
+    pub fn new(encoder: DescriptorEncoder<'e>) -> Self {
         Self { encoder }
     }
 
-    pub(crate) fn gauge(
-        &mut self,
-        name: &str,
-        help: &str,
-        value: impl EncodeGaugeValue,
-    ) -> fmt::Result {
+    pub fn gauge(&mut self, name: &str, help: &str, value: impl EncodeGaugeValue) -> fmt::Result {
         self.encoder.encode_descriptor(name, help, None, MetricType::Gauge)?.encode_gauge(&value)
     }
 
     /// One series for each value of a label, or of several.
-    pub(crate) fn gauges<'l, V: EncodeGaugeValue, const N: usize>(
+    pub fn gauges<'l, V: EncodeGaugeValue, const N: usize>(
         &mut self,
         name: &str,
         help: &str,
@@ -46,7 +40,7 @@ impl<'e> Page<'e> {
     }
 
     /// `_total` is added to the name.
-    pub(crate) fn counter(&mut self, name: &str, help: &str, value: u64) -> fmt::Result {
+    pub fn counter(&mut self, name: &str, help: &str, value: u64) -> fmt::Result {
         ConstCounter::new(value).encode(self.encoder.encode_descriptor(
             name,
             help,
@@ -65,7 +59,7 @@ impl<'e> Page<'e> {
         )?)
     }
 
-    pub(crate) fn counters<'l, V: EncodeCounterValue, const N: usize>(
+    pub fn counters<'l, V: EncodeCounterValue, const N: usize>(
         &mut self,
         name: &str,
         help: &str,
@@ -103,7 +97,7 @@ impl<'e> Page<'e> {
     }
 
     /// In seconds.
-    pub(crate) fn latencies(&mut self, name: &str, help: &str, of: &Latencies) -> fmt::Result {
+    pub fn latencies(&mut self, name: &str, help: &str, of: &Latencies) -> fmt::Result {
         let encoder = self.encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
         encode_latencies(encoder, of)
     }
@@ -142,6 +136,6 @@ fn scaled(buckets: impl Iterator<Item = (u64, u64)>, per_unit: f64) -> Vec<(f64,
 
 /// Exact up to 2^53; above, a metric may be off by one in 10^16.
 #[expect(clippy::cast_precision_loss, reason = "a metric is read by its leading digits")]
-pub(crate) fn as_f64(value: u64) -> f64 {
+pub fn as_f64(value: u64) -> f64 {
     value as f64
 }

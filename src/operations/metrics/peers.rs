@@ -2,9 +2,10 @@
 
 use std::fmt;
 
+use stampede_transport::peers::PeerMetrics;
+
 use super::page::Page;
-use crate::operations::peer_watch::Findings;
-use crate::transport::peers::PeerMetrics;
+use crate::peer_watch::Findings;
 
 /// `peers` with their names as labels.
 pub(super) fn encode(

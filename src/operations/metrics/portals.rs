@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use stampede_domain::portal::{Limit, PortalName, QuotaHolder};
+use stampede_storage::StorageError;
+use stampede_transport::methods::by_portal::{CountsByPortal, OrderCounts, PortalCounters};
+
 use super::Observed;
 use super::page::Page;
-use crate::domain::portal::{Limit, PortalName, QuotaHolder};
-use crate::storage::StorageError;
-use crate::transport::methods::by_portal::{CountsByPortal, OrderCounts, PortalCounters};
 
 const OTHER: &str = "_other";
 

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::page::{Page, as_f64};
 
-pub(crate) fn encode(page: &mut Page<'_>, started_at_ms: u64) -> fmt::Result {
+pub fn encode(page: &mut Page<'_>, started_at_ms: u64) -> fmt::Result {
     page.gauge(
         "process_start_time_seconds",
         "Unix time at which the process started",

@@ -3,16 +3,17 @@
 
 use std::fmt;
 
+use stampede_domain::limits::REFUND_WAIT_BOUNDS_MS;
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::status::{Payer, RefundState};
+use stampede_domain::{LedgerTime, Totals};
+use stampede_gateways::Source;
+use stampede_refunds::survey::RefundSurvey;
+use stampede_refunds::{AttemptResult, RefundMetrics, RequestResult};
+use stampede_storage::DueTotal;
+
 use super::page::{Page, as_f64};
-use crate::domain::payment::method::PaymentMethod;
-use crate::domain::payment::obstacle::Obstacle;
-use crate::domain::payment::status::{Payer, RefundState};
-use crate::domain::{LedgerTime, Totals};
-use crate::limits::REFUND_WAIT_BOUNDS_MS;
-use crate::operations::storage_stats::RefundSurvey;
-use crate::storage::DueTotal;
-use crate::transport::gateways::Source;
-use crate::transport::gateways::refunds::{AttemptResult, RefundMetrics, RequestResult};
 
 const MS_PER_SECOND: f64 = 1e3;
 

@@ -3,9 +3,10 @@
 
 use std::fmt;
 
+use stampede_consensus::repair::report::RepairReport;
+use stampede_storage::proto::{HaltCause, RepairCause};
+
 use super::page::{Page, as_f64};
-use crate::consensus::repair::report::RepairReport;
-use crate::proto::storage::{HaltCause, RepairCause};
 
 /// The causes of the repairs that a data directory records.
 const CAUSES: [RepairCause; 5] = [

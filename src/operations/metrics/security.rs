@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwap;
+use stampede_transport::security::{Denial, Denials, HttpsCertificate, Tls};
 
 use super::page::{Page, as_f64};
-use crate::transport::security::{Denial, Denials, HttpsCertificate, Tls};
 
 /// Files that a node reloads together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

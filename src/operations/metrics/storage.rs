@@ -3,11 +3,12 @@
 
 use std::fmt;
 
+use stampede_consensus::NodeStatus;
+use stampede_storage::StoreStats;
+
 use super::Metrics;
 use super::page::{Page, as_f64};
-use crate::consensus::NodeStatus;
-use crate::operations::storage_stats::StorageStatsCache;
-use crate::storage::StoreStats;
+use crate::storage_stats::StorageStatsCache;
 
 pub(super) fn encode_disk<O>(
     page: &mut Page<'_>,

@@ -4,17 +4,18 @@ mod outages;
 
 use std::sync::Arc;
 
+use stampede_domain::Rupiah;
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::status::{Payer, RefundState};
+use stampede_storage::DueTotal;
+use stampede_storage::proto::{Fork, Repair, RepairCause};
+
 use super::*;
-use crate::domain::Rupiah;
-use crate::domain::payment::method::PaymentMethod;
-use crate::domain::payment::obstacle::Obstacle;
-use crate::domain::payment::status::{Payer, RefundState};
-use crate::operations::health::tests::{healthy, in_repair};
-use crate::proto::storage::{Fork, Repair, RepairCause};
-use crate::storage::DueTotal;
+use crate::health::tests::{healthy, in_repair};
 
 struct Fresh {
-    counters: crate::consensus::Metrics,
+    counters: stampede_consensus::Metrics,
     ledger: Result<LedgerStats, StorageError>,
     repairs: RepairReport,
 }
@@ -24,7 +25,7 @@ impl Observed for Fresh {
         healthy()
     }
 
-    fn counters(&self) -> &crate::consensus::Metrics {
+    fn counters(&self) -> &stampede_consensus::Metrics {
         &self.counters
     }
 
@@ -38,7 +39,7 @@ impl Observed for Fresh {
 
     /// With a series come a default limit, and unpaid orders of a portal without a label.
     fn quotas(&self, _portals: &[PortalName]) -> Result<Vec<Quota>, StorageError> {
-        use crate::domain::portal::{Limit, QuotaHolder, QuotaSetting, QuotaTerms};
+        use stampede_domain::portal::{Limit, QuotaHolder, QuotaSetting, QuotaTerms};
         let terms = QuotaTerms { portal: Limit::Stamps(9), ..QuotaTerms::default() };
         let of_series = |series: Series| {
             let default = Quota {
@@ -58,8 +59,8 @@ impl Observed for Fresh {
 
     /// With a series comes a key of each role that expires.
     fn access(&self) -> Arc<AccessState> {
-        use crate::domain::{Caller, Credential, Role};
-        use crate::storage::access::life_cycle::LifeCycleChange::CreateExpiringKey;
+        use stampede_domain::{Caller, Credential, Role};
+        use stampede_storage::access::life_cycle::LifeCycleChange::CreateExpiringKey;
         let mut access = AccessState::default();
         for (number, role) in (0..).zip(
             Role::every().filter(|_| self.ledger.as_ref().is_ok_and(|it| !it.series.is_empty())),
@@ -105,19 +106,19 @@ fn render_with(
     };
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     // With a series comes a portal's webhook endpoint.
-    let notices = Arc::<WebhookMetrics>::default();
-    notices.deliveries.0.lock().extend(
+    let figures = Arc::<StorageStatsCache>::default();
+    figures.deliveries.0.lock().extend(
         ledger.iter().flat_map(|it| &it.series).map(|_| (PortalName::NONE, Default::default())),
     );
     let metrics = Metrics {
-        observed: Fresh { counters: crate::consensus::Metrics::default(), ledger, repairs },
+        observed: Fresh { counters: stampede_consensus::Metrics::default(), ledger, repairs },
         names: Box::new(move || names.clone()),
         calls: CallMetrics::new(),
-        notices,
+        notices: Arc::default(),
         peers: Arc::default(),
         runtimes: Runtimes::new(runtime.handle(), runtime.handle()),
         log_times: Arc::default(),
-        figures: Arc::default(),
+        figures,
         findings: Arc::default(),
         backups: Arc::default(),
         security: Arc::default(),
@@ -383,7 +384,7 @@ const UPDATE: &str = "STAMPEDE_UPDATE_METRICS_MD";
 
 #[test]
 fn metrics_reference_is_up_to_date() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/monitoring/metrics.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster-config/monitoring/metrics.md");
     let made = metrics_md();
     if std::env::var_os(UPDATE).is_some() {
         std::fs::write(path, &made).unwrap();
@@ -451,12 +452,12 @@ fn types(page: &str) -> Vec<(String, String)> {
 }
 
 fn a_series() -> Series {
-    let terms = |code| crate::domain::SeriesCode::new(code).unwrap();
+    let terms = |code| stampede_domain::SeriesCode::new(code).unwrap();
     Series {
         code: terms("CPN"),
         gaps: Vec::new(),
         recovery: Default::default(),
-        first_number: crate::domain::StampNumber::new(1).unwrap(),
+        first_number: stampede_domain::StampNumber::new(1).unwrap(),
         capacity: 0,
         face_value: Rupiah::from_idr(10_000),
         payment_window_ms: 1,
@@ -464,7 +465,7 @@ fn a_series() -> Series {
         issued: 0,
         voided: 0,
         reserved: 0,
-        opened: crate::domain::Place { log_index: 1, offset: 0 },
+        opened: stampede_domain::Place { log_index: 1, offset: 0 },
     }
 }
 

@@ -2,8 +2,9 @@
 
 use std::fmt;
 
+use stampede_gateways::{OTHER_GATEWAY, Outcome, Source, WebhookMetrics};
+
 use super::page::Page;
-use crate::transport::gateways::{OTHER_GATEWAY, Outcome, Source, WebhookMetrics};
 
 pub(super) fn encode(page: &mut Page<'_>, notices: &WebhookMetrics) -> fmt::Result {
     let all = Source::ALL.into_iter().flat_map(|source| {

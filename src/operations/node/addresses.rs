@@ -9,31 +9,32 @@
 //!    comparing addresses, because a member may have moved again, so it asks the other members.
 //! 5. The next start removes the file. Until then a power cut could undo the apply.
 
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::MemberError;
+use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+use stampede_consensus::members::with_addresses;
+use stampede_storage::proto::{AddressChange, MemberNode};
+use stampede_storage::{
+    DataDir, LedgerMeta, LedgerStore as _, MemoryBudget, OpenError, StorageError,
+};
+use stampede_transport::limits::PEERS_POLL_INTERVAL;
+use stampede_transport::peers::contact::ConfiguredMembers;
+use stampede_transport::{ClusterIdentity, ClusterNode};
 use tokio::time::sleep;
 
 use super::{RunningNode, configured_members, fatal, join};
-use crate::consensus::MemberError;
-use crate::consensus::members::with_addresses;
-use crate::limits::{CALL_DEADLINE_DEFAULT, PEERS_POLL_INTERVAL};
-use crate::operations::config::Config;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::storage::{AddressChange, MemberNode};
-use crate::storage::{
-    DataDir, LedgerMeta, LedgerStore as _, MemoryBudget, OpenError, StorageError,
-};
-use crate::transport::peers::contact::ConfiguredMembers;
-use crate::transport::{ClusterIdentity, ClusterNode};
+use crate::config::Config;
 
 /// The members that a stopped node has applied, before and after an offline change.
-pub(crate) struct OfflineChange {
-    pub(crate) before: Vec<MemberNode>,
-    pub(crate) after: Vec<MemberNode>,
+pub struct OfflineChange {
+    pub before: Vec<MemberNode>,
+    pub after: Vec<MemberNode>,
     /// Members that the configuration has no addresses for.
-    pub(crate) unlisted: Vec<u64>,
+    pub unlisted: Vec<u64>,
 }
 
 /// Saves the addresses in `config` in its data directory, replacing any that were saved before.
-pub(crate) fn set_offline(config: &Config) -> Result<OfflineChange, Failure> {
+pub fn set_offline(config: &Config) -> Result<OfflineChange, Failure> {
     let path = &config.node.data_dir;
     let refuse = |message: String, next: &str| Failure::new(Code::RefusedForSafety, message, next);
     let open_failure = |error| match error {

@@ -5,16 +5,16 @@
 
 use std::sync::Arc;
 
+use stampede_admin::Admin;
+use stampede_backup::encryption::Recipients;
+use stampede_backup::location::Location;
+use stampede_backup::schedule::{BackupStats, Schedule, Settings};
+use stampede_backup::target::Target;
+use stampede_base::exit::{Code, Failure};
 use tokio::sync::watch;
 
 use super::RunningNode;
-use crate::operations::backup::encryption::Recipients;
-use crate::operations::backup::location::Location;
-use crate::operations::backup::schedule::{BackupStats, Schedule, Settings};
-use crate::operations::backup::target::Target;
-use crate::operations::config::Config;
-use crate::operations::exit::{Code, Failure};
-use crate::transport::admin::Admin;
+use crate::config::Config;
 
 pub(super) fn stats(config: &Config) -> Arc<BackupStats> {
     let backup = &config.backup;

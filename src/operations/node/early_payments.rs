@@ -3,12 +3,14 @@
 //! A gateway may retry before the portal has placed a lost order again. The payment is then a
 //! refund due, which the open recovery holds. The task only proposes; the ledger decides again.
 
-use crate::domain::recovery::RecoveryCommand;
-use crate::domain::{self, Command, LedgerView as _, Outcome, Place, RefundReason};
+use stampede_base::planted::RestoreBug;
+use stampede_domain as domain;
+use stampede_domain::recovery::RecoveryCommand;
+use stampede_domain::{Command, LedgerView as _, Outcome, Place, RefundReason};
+use stampede_storage::{LedgerStore as _, RocksView, StorageError};
+use stampede_transport::{ClusterNode, OnStorageError};
+
 use crate::limits;
-use crate::planted::RestoreBug;
-use crate::storage::{LedgerStore as _, RocksView, StorageError};
-use crate::transport::{ClusterNode, OnStorageError};
 
 /// Runs until `closed` completes.
 pub(super) async fn run(
@@ -36,7 +38,9 @@ pub(super) async fn run(
         match found {
             Ok(commands) if commands.is_empty() => searched = index,
             // Whatever the result, the next search shows what is left.
-            Ok(commands) => drop(node.submit(commands, limits::CALL_DEADLINE_DEFAULT).await),
+            Ok(commands) => {
+                drop(node.submit(commands, stampede_consensus::limits::CALL_DEADLINE_DEFAULT).await)
+            }
             Err(error) => return on_storage_error(&error),
         }
     }
@@ -49,8 +53,9 @@ fn commands_for(view: &RocksView) -> Result<Vec<Command>, StorageError> {
     let mut after =
         totals.recovery.open.map(|open| Place { log_index: open.since_index, offset: 0 });
     let mut commands = Vec::new();
-    while after.is_some() && commands.len() < limits::BATCH_COMMANDS_MAX {
-        let page = view.refunds_due(after, limits::BATCH_COMMANDS_MAX - commands.len())?;
+    while after.is_some() && commands.len() < stampede_domain::limits::BATCH_COMMANDS_MAX {
+        let page =
+            view.refunds_due(after, stampede_domain::limits::BATCH_COMMANDS_MAX - commands.len())?;
         after = page.last().map(|refund| refund.due);
         for refund in page {
             if refund.reason == RefundReason::OrderUnknown && view.order(refund.order)?.is_some() {

@@ -2,9 +2,9 @@
 //!
 //! An operator or a supervisor must handle a full disk and a corrupt one differently.
 
-use crate::consensus::StartError;
-use crate::operations::exit::{Code, Failure};
-use crate::storage::{NoRepair, OpenError, StorageError};
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::StartError;
+use stampede_storage::{NoRepair, OpenError, StorageError};
 
 const DISK: &str = "check the disk and the kernel log; restart the node once the disk is healthy";
 const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a \

@@ -10,16 +10,17 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::proto::JoinToken;
+use stampede_domain::KeyCheck;
+use stampede_storage::data_dir::{NodeIdentity, reject_unfinished_restore};
+use stampede_storage::{DataDir, StorageError};
+use stampede_transport::peers::contact::{self, AdvertisedAddresses};
+use stampede_transport::peers::{Ban, token};
+use stampede_transport::security::{Dialer, KEY_REFUSED};
+
 use super::fatal;
-use crate::domain::KeyCheck;
-use crate::operations::config::Config;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::raft::JoinToken;
-use crate::storage::data_dir::{NodeIdentity, reject_unfinished_restore};
-use crate::storage::{DataDir, StorageError};
-use crate::transport::peers::contact::{self, AdvertisedAddresses};
-use crate::transport::peers::{Ban, token};
-use crate::transport::security::{Dialer, KEY_REFUSED};
+use crate::config::Config;
 
 const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member, and start the \
                            node with `stampede node --join TOKEN`; for a cluster that `stampede \

@@ -3,15 +3,15 @@
 //! They have a thread and a runtime of their own, so that neither a backup nor a hung target delays
 //! a renewal or a client. They run without a target too, because the ledger may still have a lease.
 
+use stampede_admin::Admin;
+use stampede_backup::leases::{Settings, Task};
+use stampede_backup::limits::{LEASE_POLL_MAX, LEASE_POLL_MIN};
+use stampede_base::exit::{Code, Failure};
+use stampede_transport::ClusterNode;
 use tokio::sync::watch;
 
 use super::RunningNode;
-use crate::limits::{LEASE_POLL_MAX, LEASE_POLL_MIN};
-use crate::operations::backup::leases::{Settings, Task};
-use crate::operations::config::Config;
-use crate::operations::exit::{Code, Failure};
-use crate::transport::ClusterNode;
-use crate::transport::admin::Admin;
+use crate::config::Config;
 
 /// Keeps a node that has a target from proposing, until the guard has compared its history.
 pub(super) fn hold(config: &Config, node: &ClusterNode) {

@@ -12,7 +12,7 @@
 //! supervisor restarts it, and a half-working node would be worse than a stopped one. A node that
 //! has lost data restarts instead, to get it back from the others (`repair`).
 
-pub(crate) mod addresses;
+pub mod addresses;
 mod backups;
 mod early_payments;
 pub mod fatal;
@@ -22,55 +22,50 @@ mod observe;
 mod ports;
 mod protection;
 mod refunds;
-pub(crate) mod reload;
+pub mod reload;
 mod repair;
 mod scrub;
 mod settings;
 pub mod stop;
-pub(crate) mod supervisor;
+pub mod supervisor;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
 use sd_notify::NotifyState;
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::limits::{MEMBER_CONTACT_TIMEOUT, TRANSFER_ATTEMPT_TIMEOUT};
+use stampede_consensus::{NodeStatus, TransferError};
+use stampede_domain::invariants::contradictions;
+use stampede_domain::serial_keys::KeyRing;
+use stampede_domain::{KeyCheck, LedgerView as _};
+use stampede_gateways as gateways;
+use stampede_storage::data_dir::NodeIdentity;
+use stampede_storage::proto::AddressChange;
+use stampede_storage::{DataDir, LedgerMeta, LedgerStore as _, RocksLog, StorageError};
+use stampede_transport::peers::contact;
+use stampede_transport::security::Dialer;
+use stampede_transport::{ClusterIdentity, ClusterNode, GrpcPeers, OnStorageError};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
 use self::ports::Ports;
 use self::protection::Protection;
-pub use self::protection::read_certificates;
-pub(crate) use self::protection::{certificate_failure, check_certificates};
-pub(crate) use self::refunds::check_gateway_files;
-pub(crate) use self::repair::Ended;
+pub use self::protection::{certificate_failure, check_certificates, read_certificates};
+pub use self::refunds::check_gateway_files;
+pub use self::repair::Ended;
 use self::repair::Repairer;
-pub(super) use self::settings::members;
+pub use self::settings::members;
 use self::settings::{configured_members, dial, log_budget, settings};
 use self::stop::{LeadershipTransfer, StopRequests, hand_over};
 use super::config::{Config, LoadedConfig};
-use super::exit::{Code, Failure};
-use super::gateway_secrets;
 use super::health::Lifecycle;
-use super::serial_key;
 use super::storage_stats::StorageSample;
 use super::telemetry::LogControl;
-use crate::clock;
-use crate::consensus::{Node, NodeStatus, TransferError};
-use crate::domain::invariants::contradictions;
-use crate::domain::serial_keys::KeyRing;
-use crate::domain::{KeyCheck, LedgerView as _};
-use crate::limits::{MEMBER_CONTACT_TIMEOUT, STATUS_POLL_INTERVAL, TRANSFER_ATTEMPT_TIMEOUT};
-use crate::proto::storage::AddressChange;
-use crate::storage::data_dir::NodeIdentity;
-use crate::storage::{DataDir, LedgerMeta, LedgerStore as _, RocksLog, StorageError};
-use crate::transport::gateways;
-use crate::transport::peers::contact;
-use crate::transport::security::Dialer;
-use crate::transport::{ClusterIdentity, ClusterNode, GrpcPeers, OnStorageError};
-
-#[doc(hidden)]
-pub use crate::aliases::operations_node::*;
+use super::{gateway_secrets, serial_key};
+use crate::limits::STATUS_POLL_INTERVAL;
 
 /// Everything that lives as long as the node.
 struct RunningNode {
@@ -106,7 +101,7 @@ pub async fn run(
 }
 
 /// Like [`run`], for a caller that can restart the process.
-pub(crate) async fn run_once(
+pub async fn run_once(
     loaded: &LoadedConfig,
     log: &LogControl,
     join: Option<&str>,
@@ -126,7 +121,7 @@ pub(crate) async fn run_once(
         version = env!("CARGO_PKG_VERSION"),
         "starting"
     );
-    let features = super::build::features().join(",");
+    let features = stampede_base::build_info::features().join(",");
     for warning in &loaded.warnings {
         tracing::warn!(event = "configuration", "{warning}");
     }
@@ -309,13 +304,12 @@ async fn start(
     }
     let budget = log_budget(config);
     let settings = settings(config, node_id);
-    let node = Node::start_within(
+    let node = stampede_server::production::start_node(
         budget,
         settings,
         log.clone(),
         ledger,
         peers.clone(),
-        Arc::new(clock::unix_ms),
     )
     .await;
     let node = match node {

@@ -2,35 +2,34 @@
 
 use std::sync::Arc;
 
+use stampede_base::clock;
+use stampede_base::counters::Histogram;
+use stampede_consensus::NodeStatus;
+use stampede_consensus::repair::report::RepairReport;
+use stampede_domain::LedgerView as _;
+use stampede_domain::portal::{PortalName, Quota, QuotaHolder};
+use stampede_gateways::WebhookMetrics;
+use stampede_proto::admin::{AdminAddress, GetStatusResponse};
+use stampede_refunds::survey::RefundSurvey;
+use stampede_storage::{LedgerStore as _, StorageError};
+use stampede_transport::{CallMetrics, ClusterNode};
 use tokio::runtime::Handle;
 
 use super::RunningNode;
-use crate::clock;
-use crate::consensus::NodeStatus;
-use crate::consensus::repair::report::RepairReport;
-use crate::counters::Histogram;
-use crate::domain::LedgerView as _;
-use crate::domain::portal::{PortalName, Quota, QuotaHolder};
+use crate::config::{Config, MemberAddresses};
+use crate::health::{Lifecycle, backups};
 use crate::limits::REFUND_SURVEY_PAUSE;
-use crate::operations::config::{Config, MemberAddresses};
-use crate::operations::health::{Lifecycle, backups};
-use crate::operations::metrics::{
-    LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats,
-};
-use crate::operations::peer_watch::SharedFindings;
-use crate::operations::status_watcher::StatusWatcher;
-use crate::operations::storage_stats::{RefundSurvey, StorageStatsCache};
-use crate::proto::admin::{AdminAddress, GetStatusResponse};
-use crate::storage::{LedgerStore as _, StorageError};
-use crate::transport::gateways::WebhookMetrics;
-use crate::transport::{CallMetrics, ClusterNode};
+use crate::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats};
+use crate::peer_watch::SharedFindings;
+use crate::status_watcher::StatusWatcher;
+use crate::storage_stats::StorageStatsCache;
 
 impl Observed for ClusterNode {
     fn status(&self) -> NodeStatus {
         self.status()
     }
 
-    fn counters(&self) -> &crate::consensus::Metrics {
+    fn counters(&self) -> &stampede_consensus::Metrics {
         self.metrics()
     }
 
@@ -38,7 +37,7 @@ impl Observed for ClusterNode {
         self.unheard_voters()
     }
 
-    fn access(&self) -> Arc<crate::storage::access::AccessState> {
+    fn access(&self) -> Arc<stampede_storage::access::AccessState> {
         self.ledger().access().0
     }
 
@@ -50,7 +49,8 @@ impl Observed for ClusterNode {
         let view = self.ledger().view();
         let holders =
             portals.iter().copied().map(QuotaHolder::Portal).chain([QuotaHolder::Default]);
-        let first = view.portal_quotas(crate::limits::QUOTAS_LISTED_MAX)?.into_iter().map(Ok);
+        let first =
+            view.portal_quotas(stampede_admin::limits::QUOTAS_LISTED_MAX)?.into_iter().map(Ok);
         holders.map(|holder| view.quota_or_unused(holder)).chain(first).collect()
     }
 

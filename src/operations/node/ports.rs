@@ -7,6 +7,21 @@ use std::num::NonZero;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
+use stampede_admin::Admin;
+use stampede_admin::port::serve_admin;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::Rupiah;
+use stampede_domain::serial_keys::KeyRing;
+use stampede_gateways::http::WebhookServer;
+use stampede_gateways::{MidtransSettings, Polling, StatusClient, WebhookMetrics};
+use stampede_server::peer_service::Peers;
+use stampede_server::production;
+use stampede_storage::StorageError;
+use stampede_transport::events::Feed;
+use stampede_transport::limits::SERIAL_KEY_INTERVAL;
+use stampede_transport::security::Port;
+use stampede_transport::{CallMetrics, ClusterNode, Handler, Listener, Signals};
+use stampede_webhooks::Deliveries;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -15,32 +30,17 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
 use super::protection::SocketFile;
 use super::{RunningNode, Secrets, observe};
-use crate::domain::Rupiah;
-use crate::domain::serial_keys::KeyRing;
-use crate::limits::{HEALTH_INTERVAL, SERIAL_KEY_INTERVAL, STATS_REFRESH_INTERVAL};
-use crate::operations::config::{Config, LoadedConfig, Size};
-use crate::operations::disk_floor::DiskFloor;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::health::Lifecycle;
-use crate::operations::http;
-use crate::operations::metrics::Metrics;
-use crate::operations::peer_watch::{PeerWatch, SharedFindings};
-use crate::operations::status_watcher::StatusWatcher;
-use crate::operations::storage_stats::{StorageSample, StorageStatsCache};
-use crate::operations::support::NodeInternals;
-use crate::operations::telemetry::LogControl;
-use crate::storage::StorageError;
-use crate::transport::admin::Admin;
-use crate::transport::gateways::http::{self as webhooks, WebhookServer};
-use crate::transport::gateways::{MidtransSettings, Polling, StatusClient, WebhookMetrics};
-use crate::transport::peer_service::Peers;
-use crate::transport::portals::events::Feed;
-use crate::transport::portals::webhooks::Deliveries;
-use crate::transport::security::Port;
-use crate::transport::server::serve_peer_service;
-use crate::transport::{
-    CallMetrics, ClusterNode, Handler, Listener, Signals, serve_admin, serve_client_with_links,
-};
+use crate::config::{Config, LoadedConfig, Size};
+use crate::disk_floor::DiskFloor;
+use crate::health::Lifecycle;
+use crate::http;
+use crate::limits::{HEALTH_INTERVAL, STATS_REFRESH_INTERVAL};
+use crate::metrics::Metrics;
+use crate::peer_watch::{PeerWatch, SharedFindings};
+use crate::status_watcher::StatusWatcher;
+use crate::storage_stats::{StorageSample, StorageStatsCache};
+use crate::support::NodeInternals;
+use crate::telemetry::LogControl;
 
 /// Name of a port, and how its task ended.
 type Ended = (&'static str, Result<(), String>);
@@ -106,7 +106,7 @@ impl Ports {
         let edge = start_handler(running, secrets.serial_keys).await?;
         start_watchers(config, running, &edge, &metrics, &close_outer);
         protection.lock_out_removed_nodes(running, wait_for(close_peers.subscribe()));
-        let refunds = (edge.clone(), apis, notices.refunds.clone());
+        let refunds = (edge.clone(), apis, metrics.figures.refund_calls.clone());
         let refunder = super::refunds::start(
             config,
             running,
@@ -123,8 +123,8 @@ impl Ports {
         let client = Listener { public_url, ..grpc(client, Port::Grpc) };
         let admin = Listener { local, ..grpc(admin, Port::Grpc) };
         let metrics_listener = protection.metrics(bind("metrics", listen.metrics).await?, config);
-        let feed = start_deliveries(&edge, &notices, clients, close_outer.subscribe());
-        let served = serve_client_with_links(
+        let feed = start_deliveries(&edge, &metrics.figures, clients, close_outer.subscribe());
+        let served = production::serve_clients(
             client,
             edge.clone(),
             refunder.clone(),
@@ -146,7 +146,7 @@ impl Ports {
                 links: Some(refunder),
                 metrics: notices,
             };
-            let served = webhooks::serve(listener, server, close_outer.subscribe());
+            let served = production::serve_gateways(listener, server, close_outer.subscribe());
             outer.spawn_on(served.map(|()| ("webhook", Ok(()))), clients);
         }
         let service = Admin::new(
@@ -234,8 +234,11 @@ fn serve_peers(
     let identity = running.identity.clone();
     let service =
         Peers::new(node, identity, calls.clone(), running.on_storage_error(), close.subscribe());
-    let served =
-        serve_peer_service(listener, service.with_diagnostics(inside.clone()), close.subscribe());
+    let served = production::serve_peers(
+        listener,
+        service.with_diagnostics(inside.clone()),
+        close.subscribe(),
+    );
     JoinSet::from_iter([async { ("peer", served.await.map_err(|error| error.to_string())) }])
 }
 
@@ -260,7 +263,7 @@ async fn start_handler(
 /// Runs the portals' webhooks among the clients. Returns the feed that they share with the port.
 fn start_deliveries(
     edge: &Handler<ClusterNode>,
-    notices: &WebhookMetrics,
+    figures: &StorageStatsCache,
     clients: &Handle,
     closed: watch::Receiver<bool>,
 ) -> Arc<Feed> {
@@ -268,7 +271,7 @@ fn start_deliveries(
     let task = Deliveries {
         handler: edge.clone(),
         feed: feed.clone(),
-        metrics: notices.deliveries.clone(),
+        metrics: figures.deliveries.clone(),
     }
     .run();
     clients.spawn(async {
@@ -286,7 +289,7 @@ fn midtrans_settings(
     status: Option<StatusClient>,
 ) -> MidtransSettings {
     let node = running.node.clone();
-    let is_leader = Box::new(move || node.status().role == crate::consensus::Role::Leader);
+    let is_leader = Box::new(move || node.status().role == stampede_consensus::Role::Leader);
     let polling = usize::try_from(config.gateways.midtrans_polls_per_second)
         .ok()
         .and_then(NonZero::new)
@@ -398,7 +401,7 @@ async fn watch_serial_key(
             let _ = edge.meet_all_series().await;
             let others: Vec<String> =
                 edge.series_of_other_keys().iter().map(ToString::to_string).collect();
-            let keys = crate::operations::serial_key::list(&edge.missing_keys());
+            let keys = crate::serial_key::list(&edge.missing_keys());
             if lifecycle.set_series_of_other_keys(others.clone())
                 | lifecycle.set_missing_serial_keys(&keys)
             {

@@ -8,25 +8,25 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_gateways::{Secret, SharedSecrets, SharedSnapKeys, SnapKey};
+use stampede_transport::peers::node_keys;
+use stampede_transport::security::{
+    Acceptor, Access, Certificate, Dialer, Findings, HttpsCertificate, Port, Recorder, Tls,
+    format_time,
+};
+use stampede_transport::{ClusterNode, Listener};
 use tokio::net::{TcpListener, UnixListener};
 
 use super::join::advertised_addresses;
 use super::reload::{self, Files};
 use super::{RunningNode, read_gateway_secrets};
-use crate::clock;
+use crate::config::Config;
+use crate::gateway_secrets;
 use crate::limits::{READY_APPLY_LAG_ENTRIES_MAX, RELOAD_INTERVAL};
-use crate::operations::config::Config;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::gateway_secrets;
-use crate::operations::metrics::{Reloaded, SecurityStats};
-use crate::operations::tls_dir::{self, check};
-use crate::transport::gateways::{Secret, SharedSecrets, SharedSnapKeys, SnapKey};
-use crate::transport::peers::node_keys;
-use crate::transport::security::{
-    Acceptor, Access, Certificate, Dialer, Findings, HttpsCertificate, Port, Recorder, Tls,
-    format_time,
-};
-use crate::transport::{ClusterNode, Listener};
+use crate::metrics::{Reloaded, SecurityStats};
+use crate::tls_dir::{self, check};
 
 /// Reads the node's own certificates, and the webhook port's.
 ///
@@ -37,7 +37,7 @@ pub fn read_certificates(config: &Config) -> Result<SecurityStats, Failure> {
 }
 
 /// Like [`read_certificates`], with what is wrong in the files that could be loaded.
-pub(crate) fn check_certificates(config: &Config) -> Result<(SecurityStats, Findings), Failure> {
+pub fn check_certificates(config: &Config) -> Result<(SecurityStats, Findings), Failure> {
     let refused =
         |key: &'static str| move |problem| certificate_failure(format!("{key}: {problem}"));
     let node =
@@ -55,7 +55,7 @@ pub(crate) fn check_certificates(config: &Config) -> Result<(SecurityStats, Find
     ))
 }
 
-pub(crate) fn certificate_failure(message: String) -> Failure {
+pub fn certificate_failure(message: String) -> Failure {
     Failure::new(
         Code::Configuration,
         message,

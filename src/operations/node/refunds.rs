@@ -2,20 +2,20 @@
 
 use std::sync::Arc;
 
+use stampede_base::exit::{Code, Failure};
+use stampede_gateways::endpoint::Endpoint;
+use stampede_refunds::{Apis, RefundMetrics, Refunder, Settings};
+use stampede_storage::LedgerStore as _;
+use stampede_transport::{ClusterNode, Handler};
 use tokio::runtime::Handle;
 
 use super::protection::read_gateway_keys;
 use super::{RunningNode, Secrets};
-use crate::operations::config::Config;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::gateway_secrets;
-use crate::storage::LedgerStore as _;
-use crate::transport::gateways::endpoint::Endpoint;
-use crate::transport::gateways::refunds::{Apis, RefundMetrics, Refunder, Settings};
-use crate::transport::{ClusterNode, Handler};
+use crate::config::Config;
+use crate::gateway_secrets;
 
 /// Reads the gateways' files that no other check of a configuration reads.
-pub(crate) fn check_gateway_files(config: &Config) -> Result<(), Failure> {
+pub fn check_gateway_files(config: &Config) -> Result<(), Failure> {
     read_gateway_keys(config).and_then(|_| xendit_api(config)).map(drop)
 }
 

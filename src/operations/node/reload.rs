@@ -7,15 +7,15 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use stampede_base::exit::{Code, Failure};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::limits::{PEM_FILE_BYTES_MAX, RELOAD_INTERVAL};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::metrics::{Reloaded, SecurityStats};
+use crate::metrics::{Reloaded, SecurityStats};
 
 /// Files that are loaded together, and their contents at the last attempt.
-pub(crate) struct Files {
+pub struct Files {
     paths: Vec<PathBuf>,
     tried: blake3::Hash,
     seen: blake3::Hash,
@@ -23,7 +23,7 @@ pub(crate) struct Files {
 
 impl Files {
     /// Call it before the first load, so that no change is missed.
-    pub(crate) fn new(paths: impl IntoIterator<Item = PathBuf>) -> Self {
+    pub fn new(paths: impl IntoIterator<Item = PathBuf>) -> Self {
         let paths: Vec<_> = paths.into_iter().collect();
         let contents = hash_contents(&paths);
         Self { paths, tried: contents, seen: contents }
@@ -43,7 +43,7 @@ fn hash_contents(paths: &[PathBuf]) -> blake3::Hash {
 }
 
 /// Listens for SIGHUP, which would otherwise end the process.
-pub(crate) fn hangups() -> Result<Signal, Failure> {
+pub fn hangups() -> Result<Signal, Failure> {
     signal(SignalKind::hangup()).map_err(|error| {
         Failure::new(
             Code::Failed,
@@ -55,7 +55,7 @@ pub(crate) fn hangups() -> Result<Signal, Failure> {
 
 /// Result of an attempt to load files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Attempt {
+pub enum Attempt {
     Loaded,
     Refused,
     /// The files are those of the last refusal.
@@ -77,7 +77,7 @@ pub(super) fn watch(
 }
 
 /// Runs `load` after each change, for as long as the runtime lives. It logs its own success.
-pub(crate) fn watch_files(
+pub fn watch_files(
     name: &'static str,
     files: Files,
     mut hangups: Signal,

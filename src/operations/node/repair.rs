@@ -5,28 +5,28 @@
 
 use std::sync::Arc;
 
-use tokio::time::sleep;
-
-use super::{configured_members, fatal, join};
-use crate::consensus::node::repair::rebuild::may_discard;
-use crate::consensus::{Peers as _, StartError};
-use crate::limits;
-use crate::operations::config::Config;
-use crate::operations::exit::Failure;
-use crate::planted;
-use crate::proto::storage::{AppliedMembership, Repair, RepairCause};
-use crate::storage::offline::SelfRepair;
-use crate::storage::{
+use stampede_base::exit::Failure;
+use stampede_base::planted;
+use stampede_consensus::node::repair::rebuild::may_discard;
+use stampede_consensus::{Peers as _, StartError};
+use stampede_storage::offline::SelfRepair;
+use stampede_storage::proto::{AppliedMembership, Repair, RepairCause};
+use stampede_storage::{
     DataDir, LedgerMeta, LogPosition, MemoryBudget, OpenError, RepairPolicy, RocksLedger, RocksLog,
     StorageError,
 };
-use crate::transport::{ClusterIdentity, GrpcPeers};
+use stampede_transport::{ClusterIdentity, GrpcPeers};
+use tokio::time::sleep;
+
+use super::{configured_members, fatal, join};
+use crate::config::Config;
+use crate::limits;
 
 /// The end of a node's run, other than a requested stop.
-pub(crate) struct Ended {
-    pub(crate) failure: Failure,
+pub struct Ended {
+    pub failure: Failure,
     /// A repair is recorded, which a new process will carry out.
-    pub(crate) restarts: bool,
+    pub restarts: bool,
 }
 
 impl From<Failure> for Ended {
@@ -126,7 +126,10 @@ impl Repairer {
             "this node needs new stores: it keeps the old ones until a leader confirms that a \
              majority has all their data"
         );
-        let within = limits::scaled_timeout(limits::REBUILD_PERMIT_TIMEOUT, config.raft.heartbeat);
+        let within = stampede_consensus::limits::scaled_timeout(
+            limits::REBUILD_PERMIT_TIMEOUT,
+            config.raft.heartbeat,
+        );
         while !may_discard(me, committed, &links, within).await {
             sleep(limits::REBUILD_RETRY_DELAY).await;
         }

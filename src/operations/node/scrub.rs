@@ -2,10 +2,9 @@
 
 use std::time::Instant;
 
-use crate::limits;
-use crate::storage::StorageError;
-use crate::storage::ledger::snapshot::Scrubber;
-use crate::transport::OnStorageError;
+use stampede_storage::ledger::snapshot::Scrubber;
+use stampede_storage::{StorageError, limits};
+use stampede_transport::OnStorageError;
 
 /// Runs until `closed` completes. Corruption stops the node. An I/O error may pass, and does not.
 pub(super) async fn run(

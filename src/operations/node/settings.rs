@@ -1,10 +1,11 @@
 //! The parts of the configuration that consensus and the peer links need, in their own types.
 
-use crate::consensus::{LogBudget, NodeSettings};
-use crate::operations::config::{Config, MemberAddresses};
-use crate::proto::storage::MemberNode;
-use crate::transport::peers::DialOverrides;
-use crate::transport::peers::contact::ConfiguredMembers;
+use stampede_consensus::{LogBudget, NodeSettings};
+use stampede_storage::proto::MemberNode;
+use stampede_transport::peers::DialOverrides;
+use stampede_transport::peers::contact::ConfiguredMembers;
+
+use crate::config::{Config, MemberAddresses};
 
 pub(super) fn configured_members(config: &Config) -> ConfiguredMembers {
     let members =
@@ -48,7 +49,7 @@ pub(super) fn log_budget(config: &Config) -> LogBudget {
 }
 
 /// Returns the initial members for `init`.
-pub(in crate::operations) fn members(config: &Config) -> Vec<MemberNode> {
+pub fn members(config: &Config) -> Vec<MemberNode> {
     let member = |member: &MemberAddresses| MemberNode {
         node_id: member.id,
         peer_address: member.peer.clone(),

@@ -7,15 +7,13 @@
 
 use std::time::Duration;
 
+use stampede_consensus::limits::TRANSFER_ATTEMPT_TIMEOUT;
+use stampede_consensus::{NodeStatus, TransferError};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use crate::consensus::{NodeStatus, TransferError};
-use crate::limits::{TRANSFER_ATTEMPT_TIMEOUT, TRANSFER_RETRY_DELAY};
-
-#[doc(hidden)]
-pub use crate::aliases::operations_node_stop::*;
+use crate::limits::TRANSFER_RETRY_DELAY;
 
 /// Source of stop requests: SIGINT, SIGTERM and, optionally, the end of standard input.
 pub struct StopRequests {
@@ -147,10 +145,10 @@ pub async fn hand_over(node: &impl LeadershipTransfer, deadline: Instant) -> boo
 mod tests {
 
     use parking_lot::Mutex;
+    use stampede_consensus::Role;
 
     use super::*;
-    use crate::consensus::Role;
-    use crate::operations::health::tests::{healthy, member};
+    use crate::health::tests::{healthy, member};
 
     /// A node that leads until a transfer succeeds. It returns the results in order, and then
     /// repeats the last.

@@ -10,16 +10,17 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
+use stampede_consensus::{NodeStatus, Peers as _};
+use stampede_proto::admin::Problem;
+use stampede_storage::log::LogLatencies;
+use stampede_transport::GrpcPeers;
+use stampede_transport::limits::PEERS_POLL_INTERVAL;
+use stampede_transport::peers::{Cause, Fault, PeerProbe};
 use tokio::time::sleep;
 
 use self::timing::{Delays, SyncTimes, Window};
 use super::config::Timing;
-use crate::consensus::{NodeStatus, Peers as _};
-use crate::limits::{PEER_PROBE_FAILURES_MIN, PEERS_POLL_INTERVAL};
-use crate::proto::admin::Problem;
-use crate::storage::log::LogLatencies;
-use crate::transport::GrpcPeers;
-use crate::transport::peers::{Cause, Fault, PeerProbe};
+use crate::limits::PEER_PROBE_FAILURES_MIN;
 
 /// `Problem::cause` of delays that do not fit the timing.
 pub const TIMING: &str = "timing";

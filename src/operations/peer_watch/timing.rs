@@ -7,9 +7,10 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use crate::counters::Histogram;
+use stampede_base::counters::Histogram;
+
+use crate::config::{Profile, Timing};
 use crate::limits::{TIMING_SAMPLES_MIN, TIMING_WINDOW};
-use crate::operations::config::{Profile, Timing};
 
 /// Recent samples of one duration.
 #[derive(Debug, Default)]

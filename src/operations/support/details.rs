@@ -2,11 +2,12 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::operations::metrics::Metrics;
-use crate::operations::telemetry::notable_events;
-use crate::proto::admin::{BackupDetails, CertificateExpiry, DiskSpace, NodeDetails};
-use crate::transport::security::Tls;
-use crate::transport::{ClusterNode, wire};
+use stampede_proto::admin::{BackupDetails, CertificateExpiry, DiskSpace, NodeDetails};
+use stampede_transport::security::Tls;
+use stampede_transport::{ClusterNode, wire};
+
+use crate::metrics::Metrics;
+use crate::telemetry::notable_events;
 
 /// Reads memory only.
 pub(super) fn of(metrics: &Metrics<ClusterNode>) -> NodeDetails {

@@ -7,12 +7,14 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use stampede_base::build_info;
+use stampede_consensus::NodeStatus;
+use stampede_storage::LogPosition;
+use stampede_storage::limits::DEBUG_FILE_BYTES_MAX;
 
 use super::{NodeInternals, process};
-use crate::consensus::NodeStatus;
-use crate::limits::{DEBUG_DIGESTS_MAX, DEBUG_FILE_BYTES_MAX, DEBUG_NAMES_MAX};
-use crate::operations::{build, config};
-use crate::storage::LogPosition;
+use crate::config;
+use crate::limits::{DEBUG_DIGESTS_MAX, DEBUG_NAMES_MAX};
 
 pub(super) type File = (String, Vec<u8>);
 
@@ -59,9 +61,9 @@ fn page(inside: &NodeInternals, name: &str) -> File {
 fn build_facts() -> Value {
     json!({
         "version": env!("CARGO_PKG_VERSION"),
-        "revision": build::REVISION,
+        "revision": build_info::revision(),
         "profile": if cfg!(debug_assertions) { "dev" } else { "release" },
-        "features": build::features(),
+        "features": build_info::features(),
     })
 }
 

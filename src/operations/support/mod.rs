@@ -13,17 +13,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use stampede_admin::support::Diagnostics;
+use stampede_proto::admin;
+use stampede_storage::{DataDir, RocksLog};
+use stampede_transport::{ClusterNode, wire};
+
 use self::redact::Redactor;
 use super::config::LoadedConfig;
 use super::metrics::Metrics;
 use super::telemetry::LogControl;
-use crate::proto::admin;
-use crate::storage::{DataDir, RocksLog};
-use crate::transport::admin::support::Diagnostics;
-use crate::transport::{ClusterNode, wire};
-
-#[doc(hidden)]
-pub use crate::aliases::operations_support::*;
 
 /// The state of a running node that the support service exposes.
 pub struct NodeInternals {
@@ -74,7 +72,7 @@ impl Diagnostics for NodeInternals {
 
     fn complete_report(&self, report: &mut admin::NodeReport) {
         let backups = &self.metrics.backups;
-        report.revision = super::build::REVISION.to_owned();
+        report.revision = stampede_base::build_info::revision().to_owned();
         report.started_at_ms = wire::ms(self.metrics.started_at_ms);
         report.not_ready = self
             .metrics

@@ -4,8 +4,8 @@
 
 use std::path::Path;
 
-use crate::limits::DEBUG_FILE_BYTES_MAX;
-use crate::storage::read_file_tail;
+use stampede_storage::limits::DEBUG_FILE_BYTES_MAX;
+use stampede_storage::read_file_tail;
 
 /// Name in the bundle, and source path. Files that the kernel does not provide are skipped.
 const FILES: [(&str, &str); 11] = [

@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
-use crate::input;
-use crate::operations::config::Config;
+use stampede_input as input;
+
+use crate::config::Config;
 
 const SECRET: &str = "<secret>";
 const IP_ADDRESS: &str = "<ip>";

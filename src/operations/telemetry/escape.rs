@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 
 /// Replaces control characters, line breaks and bidirectional controls with visible escapes.
-pub(crate) fn escape(text: &str) -> Cow<'_, str> {
+pub fn escape(text: &str) -> Cow<'_, str> {
     if !text.contains(is_control) {
         return Cow::Borrowed(text);
     }
@@ -27,7 +27,7 @@ pub(crate) fn escape(text: &str) -> Cow<'_, str> {
 }
 
 /// Like [`escape`], for text whose line breaks are this program's own.
-pub(crate) fn escape_lines(text: &str) -> String {
+pub fn escape_lines(text: &str) -> String {
     text.split('\n').map(escape).collect::<Vec<_>>().join("\n")
 }
 

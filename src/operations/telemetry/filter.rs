@@ -9,14 +9,15 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
+use stampede_input as input;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 
-use crate::input;
+use super::released_targets;
+use crate::config::LogLevel;
 use crate::limits;
-use crate::operations::config::LogLevel;
 
-/// The target of this program's own lines.
+/// The beginning of the targets of this program's own lines.
 const OWN_TARGET: &str = "stampede";
 /// Libraries whose warnings repeat what stampede already logs.
 const NOISY_LIBRARIES: [&str; 1] = ["openraft"];
@@ -56,11 +57,16 @@ impl LogFilter {
         let quiet =
             NOISY_LIBRARIES.map(|target| (target.to_owned(), self.ours.min(LevelFilter::ERROR)));
         let others = self.others.iter().map(|(target, level)| (target.clone(), *level));
+        // They are sorted, so a module comes after its parent.
+        let translated = self.others.iter().flat_map(|(target, level)| {
+            released_targets::translate(target).into_iter().map(|target| (target, *level))
+        });
         // If a target appears twice, the later level wins.
         Targets::new()
             .with_default(libraries)
             .with_target(OWN_TARGET, self.ours)
             .with_targets(quiet)
+            .with_targets(translated)
             .with_targets(others)
     }
 }
@@ -84,7 +90,7 @@ impl FromStr for LogFilter {
                 None => filter.ours = level(part)?,
                 Some((OWN_TARGET, name)) => filter.ours = level(name)?,
                 Some((target, name)) => {
-                    drop(filter.others.insert(checked_target(target)?, level(name)?))
+                    filter.others.insert(checked_target(target)?, level(name)?);
                 }
             }
         }
@@ -135,8 +141,8 @@ mod tests {
     fn level_applies_to_stampede_and_only_to_named_libraries() {
         use tracing::Level;
         let table = [
-            ("debug", "stampede::consensus", Level::DEBUG, true),
-            ("debug", "stampede::consensus", Level::TRACE, false),
+            ("debug", "stampede_consensus", Level::DEBUG, true),
+            ("debug", "stampede_consensus", Level::TRACE, false),
             ("debug", "hyper::proto", Level::INFO, false),
             ("debug", "hyper::proto", Level::WARN, true),
             ("error", "hyper::proto", Level::WARN, false),
@@ -154,6 +160,31 @@ mod tests {
                 is_enabled(filter, target, level),
                 expected,
                 "{filter}: {target} at {level}"
+            );
+        }
+    }
+
+    #[test]
+    fn released_targets_select_the_same_modules() {
+        let all_but_refunds =
+            "stampede::transport=debug,stampede::transport::gateways::refunds=info";
+        let table = [
+            ("stampede::consensus=debug", "stampede_consensus::node", true),
+            ("stampede::consensus=debug", "stampede_storage::log", false),
+            ("stampede::consensus::raft=debug", "stampede_consensus::raft::network", true),
+            ("stampede::consensus::raft=debug", "stampede_consensus::node", false),
+            ("stampede::operations=debug", "stampede_backup::schedule", true),
+            ("stampede::operations::backup::leases=debug", "stampede_backup::leases::task", true),
+            ("stampede::operations::telemetry=debug", module_path!(), true),
+            ("stampede_refunds=debug", "stampede_refunds::leader", true),
+            (all_but_refunds, "stampede_gateways::http", true),
+            (all_but_refunds, "stampede_refunds::leader", false),
+        ];
+        for (filter, target, expected) in table {
+            assert_eq!(
+                is_enabled(filter, target, tracing::Level::DEBUG),
+                expected,
+                "{filter}: {target}"
             );
         }
     }

@@ -20,12 +20,14 @@ mod filter;
 mod notable;
 mod queue;
 mod recent;
+mod released_targets;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 use std::{fmt, io};
 
+use stampede_base::clock;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
@@ -34,14 +36,13 @@ use tracing_subscriber::reload;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 pub use self::control::{LogControl, LogState};
-pub(crate) use self::escape::{escape, escape_lines};
+pub use self::escape::{escape, escape_lines};
 pub use self::filter::LogFilter;
 use self::notable::NotableEvents;
 pub(crate) use self::notable::notable_events;
 use self::queue::LineQueue;
 pub use self::recent::RecentLines;
 use super::config::{Log, LogFormat};
-use crate::clock;
 use crate::limits::LOG_FLUSH_TIMEOUT;
 
 /// A process has one standard error, so it has one queue.
@@ -87,7 +88,7 @@ fn write_queued_lines() {
 }
 
 /// Sends text to standard error, behind the lines logged so far.
-pub(crate) fn write(text: &[u8]) {
+pub fn write(text: &[u8]) {
     if HAS_WRITER.get() == Some(&true) {
         QUEUE.push(text);
     } else {
@@ -97,7 +98,7 @@ pub(crate) fn write(text: &[u8]) {
 }
 
 /// Gives the queued lines a bounded time to be written. Call it before the process exits.
-pub(crate) fn flush() {
+pub fn flush() {
     QUEUE.flush(LOG_FLUSH_TIMEOUT);
 }
 
@@ -108,7 +109,7 @@ pub(super) fn dropped_lines() -> u64 {
 
 /// Sends panic messages through the queue. The default hook would block on an unread log, and a
 /// thread that never finishes panicking hides the failure.
-pub(crate) fn queue_panics() {
+pub fn queue_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let thread = std::thread::current();
         let backtrace = Backtrace::capture();
@@ -135,7 +136,7 @@ impl<'a> MakeWriter<'a> for Lines {
     }
 
     fn make_writer_for(&'a self, line: &tracing::Metadata<'_>) -> LineWriter<'a> {
-        LineWriter((line.target() != crate::transport::REQUEST_LOG_TARGET).then_some(&self.0))
+        LineWriter((line.target() != stampede_transport::REQUEST_LOG_TARGET).then_some(&self.0))
     }
 }
 

@@ -7,14 +7,13 @@ use std::collections::VecDeque;
 use std::fmt;
 
 use parking_lot::Mutex;
+use stampede_admin::limits::{CONSOLE_EVENT_FIELD_CHARS_MAX, CONSOLE_EVENTS_MAX};
+use stampede_base::clock;
+use stampede_proto::admin::NodeEvent;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
-
-use crate::clock;
-use crate::limits::{CONSOLE_EVENT_FIELD_CHARS_MAX, CONSOLE_EVENTS_MAX};
-use crate::proto::admin::NodeEvent;
 
 /// Events at level info that are kept. All warnings and errors are.
 const NOTABLE: [&str; 20] = [

@@ -8,18 +8,18 @@ use rcgen::{
     ExtendedKeyUsagePurpose as Purpose, IsCa, Issuer, KeyPair, KeyUsagePurpose as Usage,
     PublicKeyData as _, SanType,
 };
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_transport::security::{Certificate, Holder, Identity, read_certificates};
 
 use super::files::{PRIVATE, PUBLIC, exists, write_file};
-use crate::clock;
 use crate::limits::CERTIFICATE_BACKDATE;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::tls_dir::{self, AUTHORITIES, CERTIFICATE, KEY};
-use crate::transport::security::{Certificate, Holder, Identity, read_certificates};
+use crate::tls_dir::{self, AUTHORITIES, CERTIFICATE, KEY};
 
 const AUTHORITY_KEY: &str = "ca.key";
 const SCHEME: &str = "spiffe://";
 
-pub(crate) struct Authority {
+pub struct Authority {
     issuer: Issuer<'static, KeyPair>,
     cluster: String,
     not_after: u64,
@@ -83,11 +83,7 @@ pub(super) fn open_issuer(
 
 impl Authority {
     /// Returns the path of its certificate. An existing CA is never replaced.
-    pub(crate) fn create(
-        folder: &Path,
-        cluster: &str,
-        valid_for: Duration,
-    ) -> Result<PathBuf, Failure> {
+    pub fn create(folder: &Path, cluster: &str, valid_for: Duration) -> Result<PathBuf, Failure> {
         let [certificate_file, key_file] =
             [AUTHORITIES, AUTHORITY_KEY].map(|name| folder.join(name));
         if let Some(existing) =
@@ -108,7 +104,7 @@ impl Authority {
         Ok(certificate_file)
     }
 
-    pub(crate) fn open(folder: &Path) -> Result<Self, Failure> {
+    pub fn open(folder: &Path) -> Result<Self, Failure> {
         let open = || {
             let (issuer, own) = open_issuer(folder, AUTHORITIES, AUTHORITY_KEY)?;
             let cluster = own.uris.iter().find_map(|uri| uri.strip_prefix(SCHEME));
@@ -134,7 +130,7 @@ impl Authority {
 
     /// Writes a folder with a new key and its certificate, which does not outlive the CA. Returns
     /// the path of a copy of the certificate that it replaces, if any.
-    pub(crate) fn issue(
+    pub fn issue(
         &self,
         folder: &Path,
         holder: Holder,
@@ -170,7 +166,7 @@ impl Authority {
     }
 
     /// Returns the unexpired CAs that `folder` trusts, and would not after [`Self::issue`].
-    pub(crate) fn would_distrust(&self, folder: &Path) -> Vec<Certificate> {
+    pub fn would_distrust(&self, folder: &Path) -> Vec<Certificate> {
         let kept = read_certificates(&self.trusted).unwrap_or_default();
         let trusted = tls_dir::certificates(&folder.join(AUTHORITIES)).unwrap_or_default();
         let lost = trusted
@@ -182,7 +178,7 @@ impl Authority {
 }
 
 /// Returns the DNS names and IP addresses of the certificate in `folder`, for its renewal to keep.
-pub(crate) fn hosts_of(folder: &Path) -> Result<Vec<String>, Failure> {
+pub fn hosts_of(folder: &Path) -> Result<Vec<String>, Failure> {
     let file = folder.join(CERTIFICATE);
     if !file.exists() {
         return Ok(Vec::new());

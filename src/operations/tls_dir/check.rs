@@ -4,30 +4,28 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use crate::input::pem;
-use crate::operations::tls_dir::{self, AUTHORITIES, CERTIFICATE, KEY, client};
-use crate::transport::security::{Findings, KeyPair, NodeCertificates};
+use stampede_input::pem;
+use stampede_transport::security::{Findings, KeyPair, NodeCertificates};
+
+use crate::tls_dir::{self, AUTHORITIES, CERTIFICATE, KEY, client};
 
 /// Only this permission counts as a leak, because Kubernetes shares a secret through its group.
 const READ_BY_OTHERS: u32 = 0o004;
 
 /// `hosts` are those at which clients are known to call the node.
-pub(crate) fn node(
-    folder: &Path,
-    hosts: &[String],
-) -> Result<(NodeCertificates, Findings), String> {
+pub fn node(folder: &Path, hosts: &[String]) -> Result<(NodeCertificates, Findings), String> {
     let certificates = tls_dir::of_node(folder)?;
     let findings = complete(folder, Ok(certificates.findings(hosts)))?;
     Ok((certificates, findings))
 }
 
-pub(crate) fn https(folder: &Path) -> Result<(KeyPair, Findings), String> {
+pub fn https(folder: &Path) -> Result<(KeyPair, Findings), String> {
     let pair = tls_dir::key_pair(folder)?;
     let findings = complete(folder, Findings::of_https(&pair))?;
     Ok((pair, findings))
 }
 
-pub(crate) fn client(folder: &Path) -> Result<Findings, String> {
+pub fn client(folder: &Path) -> Result<Findings, String> {
     let pair = client::read_pair(folder)?;
     let authorities = tls_dir::certificates(&folder.join(AUTHORITIES))?;
     complete(folder, Findings::of_client(pair.as_ref(), &authorities))

@@ -3,35 +3,36 @@
 use std::net::IpAddr;
 use std::path::Path;
 
-use crate::operations::tls_dir::{self, AUTHORITIES, CERTIFICATE, KEY};
-use crate::transport::security::api_key::{self, SecretKey};
-use crate::transport::security::{Dialer, KeyPair};
+use stampede_transport::security::api_key::{self, SecretKey};
+use stampede_transport::security::{Dialer, KeyPair};
+
+use crate::tls_dir::{self, AUTHORITIES, CERTIFICATE, KEY};
 
 /// Whether traffic to this host stays on the machine, so that a key may be sent in plaintext.
-pub(crate) fn is_loopback(host: &str) -> bool {
+pub fn is_loopback(host: &str) -> bool {
     let host = host.trim_matches(['[', ']']);
     host.eq_ignore_ascii_case("localhost")
         || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
 /// Returns a dialer that presents the folder's certificate, if it has one.
-pub(crate) fn read_dialer(folder: &Path) -> Result<Dialer, String> {
+pub fn read_dialer(folder: &Path) -> Result<Dialer, String> {
     dialer(folder, read_pair(folder)?.as_ref())
 }
 
-pub(crate) fn read_pair(folder: &Path) -> Result<Option<KeyPair>, String> {
+pub fn read_pair(folder: &Path) -> Result<Option<KeyPair>, String> {
     let has_pair = [CERTIFICATE, KEY].iter().any(|name| folder.join(name).exists());
     has_pair.then(|| tls_dir::key_pair(folder)).transpose()
 }
 
 /// Returns a dialer that trusts the folder's CAs, and presents `pair`.
-pub(crate) fn dialer(folder: &Path, pair: Option<&KeyPair>) -> Result<Dialer, String> {
+pub fn dialer(folder: &Path, pair: Option<&KeyPair>) -> Result<Dialer, String> {
     let authorities = tls_dir::certificates(&folder.join(AUTHORITIES))?;
     Dialer::of_client(&authorities, pair).map_err(|problem| tls_dir::within(folder, &problem))
 }
 
 /// Finds the key among other text, so the saved output of `key create` works in any format.
-pub(crate) fn read_key(file: &Path) -> Result<SecretKey, String> {
+pub fn read_key(file: &Path) -> Result<SecretKey, String> {
     let text = tls_dir::read_pem(file)?;
     let words = text
         .lines()

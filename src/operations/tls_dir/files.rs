@@ -4,18 +4,13 @@ use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use crate::operations::exit::{Code, Failure};
+use stampede_base::exit::{Code, Failure};
 
-pub(crate) const PRIVATE: u32 = 0o600;
+pub const PRIVATE: u32 = 0o600;
 pub(crate) const PUBLIC: u32 = 0o644;
 
 /// Writes a file atomically, so that a node never reloads a part of it.
-pub(crate) fn write_file(
-    path: &Path,
-    text: &str,
-    mode: u32,
-    may_replace: bool,
-) -> Result<(), Failure> {
+pub fn write_file(path: &Path, text: &str, mode: u32, may_replace: bool) -> Result<(), Failure> {
     let folder =
         path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let write = || {
@@ -41,6 +36,6 @@ pub(crate) fn write_file(
     })
 }
 
-pub(crate) fn exists(path: &Path, next: &str) -> Failure {
+pub fn exists(path: &Path, next: &str) -> Failure {
     Failure::new(Code::RefusedForSafety, format!("{} already exists", path.display()), next)
 }

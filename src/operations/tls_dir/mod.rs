@@ -1,20 +1,21 @@
 //! Folder of TLS files, with the names that Kubernetes and cert-manager use.
 
-pub(crate) mod authority;
-pub(crate) mod check;
-pub(crate) mod client;
-pub(crate) mod files;
-pub(crate) mod signing;
+pub mod authority;
+pub mod check;
+pub mod client;
+pub mod files;
+pub mod signing;
 
 use std::path::Path;
 
 use rustls::pki_types::CertificateDer;
-
-use crate::input::{self, pem};
-use crate::limits::PEM_FILE_BYTES_MAX;
-use crate::transport::security::{
+use stampede_input as input;
+use stampede_input::pem;
+use stampede_transport::security::{
     Certificate, KeyPair, NodeCertificates, order_chain, read_certificates,
 };
+
+use crate::limits::PEM_FILE_BYTES_MAX;
 
 /// The trusted CAs. There are two while one replaces the other.
 pub const AUTHORITIES: &str = "ca.crt";

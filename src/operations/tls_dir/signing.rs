@@ -9,22 +9,22 @@ use std::time::Duration;
 use rcgen::{
     BasicConstraints, DnType, IsCa, KeyPair, KeyUsagePurpose as Usage, PublicKeyData as _,
 };
+use stampede_base::exit::{Code, Failure};
 
 use super::authority::{failed, now, open_issuer, params};
 use super::files::{PRIVATE, PUBLIC, exists, write_file};
 use crate::limits::SIGNING_ROOT_LIFETIME;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::tls_dir;
+use crate::tls_dir;
 
 pub(crate) const ROOT: &str = "root.crt";
 const ROOT_KEY: &str = "root.key";
 /// The signing certificate, followed by the root.
-pub(crate) const CERTIFICATE: &str = "signing.crt";
-pub(crate) const KEY: &str = "signing.key";
+pub const CERTIFICATE: &str = "signing.crt";
+pub const KEY: &str = "signing.key";
 
 /// Writes a new key and its certificate, which does not outlive the root. An existing root in
 /// `root_folder` is used and never replaced.
-pub(crate) fn create(
+pub fn create(
     folder: &Path,
     root_folder: &Path,
     name: &str,

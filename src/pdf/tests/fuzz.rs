@@ -1,10 +1,10 @@
 //! Fuzz target of documents.
 
 use super::{ADDITIONAL, Sample, seal, stamp};
+use crate::file::File;
 use crate::limits::{PLAN_BYTES_MAX, STAMPS_PER_FILE_MAX};
-use crate::pdf::file::File;
-use crate::pdf::page::Page;
-use crate::pdf::{RejectionKind, Request, find_stamps, plan};
+use crate::page::Page;
+use crate::{RejectionKind, Request, find_stamps, plan};
 
 /// A word of the seeds that no message may quote.
 const PRIVATE: &str = "Rahasia";
@@ -29,7 +29,9 @@ fn check_file(original: &[u8]) {
     assert!(serde_json::to_vec(&planned).unwrap().len() <= PLAN_BYTES_MAX);
     let planned = match planned {
         Ok(planned) => planned,
-        Err(rejection) => return crate::fuzz::assert_discreet(&rejection.message, &[PRIVATE]),
+        Err(rejection) => {
+            return stampede_testkit::fuzz::assert_discreet(&rejection.message, &[PRIVATE]);
+        }
     };
     let sealed = seal(original, &ADDITIONAL).unwrap();
     let preview = [original, &planned.preview()].concat();
@@ -63,7 +65,7 @@ fn fuzz_documents() {
         .zip(objects)
         .fold(Sample::new(), |sample, (number, text)| sample.object(number, text));
     let stamped = stamp(&sample);
-    crate::fuzz::run(
+    stampede_testkit::fuzz::run(
         &[objects.join("|").into_bytes(), sample.table(), sample.packed(), stamped],
         check,
     );

@@ -1,7 +1,7 @@
 //! The label's rectangle in the page's own coordinates.
 
 use super::{ADDITIONAL, Reread, Sample, seal};
-use crate::pdf::{Placement, RejectionKind, Request};
+use crate::{Placement, RejectionKind, Request};
 
 /// Reads choices such as `x=10mm page=2`.
 fn request(choices: &str) -> Request {

@@ -2,15 +2,15 @@
 
 use super::sample::{Sample, edit};
 use super::{ADDITIONAL, seal, stamp};
+use crate::RejectionKind::{
+    AlreadyStamped, Certified, Damaged, EarlierStampBroken, Encrypted, FormNotDrawn, IsPreview,
+    NotAPdf, TooComplex, TooManyStamps,
+};
 use crate::limits::{
     COPIED_BYTES_MAX, PDF_NESTING_MAX, PDF_PADDING_BYTES_MAX, PDF_STREAM_BYTES_MAX,
     PDF_STREAMS_BYTES_MAX, STAMPS_PER_FILE_MAX,
 };
-use crate::pdf::RejectionKind::{
-    AlreadyStamped, Certified, Damaged, EarlierStampBroken, Encrypted, FormNotDrawn, IsPreview,
-    NotAPdf, TooComplex, TooManyStamps,
-};
-use crate::pdf::{RejectionKind, Request, is_preview, plan};
+use crate::{RejectionKind, Request, is_preview, plan};
 
 #[track_caller]
 fn assert_refused(file: &[u8], request: &Request, kind: RejectionKind, cause: &str) {
@@ -260,7 +260,7 @@ fn preview_is_not_stamped_even_if_it_was_saved_again() {
     assert!(
         is_preview(&preview)
             && !is_preview(&stamp(&Sample::new()))
-            && crate::pdf::find_stamps(&preview).is_empty()
+            && crate::find_stamps(&preview).is_empty()
     );
     assert_refused(&preview, &ADDITIONAL, IsPreview, "preview");
     assert_sample_refused(

@@ -5,8 +5,8 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose, date_time_ymd,
 };
 
+use crate::Signer;
 use crate::limits::SIGNATURE_BYTES_MAX;
-use crate::pdf::Signer;
 
 /// A certificate that is valid from 2020, with its key.
 pub(super) struct Issued {

@@ -11,7 +11,7 @@ use crate::limits::{
     COPIED_BYTES_MAX, COPIED_BYTES_USUAL, LABEL_BYTES_MAX, PLAN_BYTES_MAX, PUBLIC_URL_CHARS_MAX,
     SIGNATURE_BYTES_MAX, UPDATE_BYTES_MAX,
 };
-use crate::pdf::{Label, Original, Plan, Rejection, Request, plan};
+use crate::{Label, Original, Plan, Rejection, Request, plan};
 
 const ALPHABET: &str = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 

@@ -13,15 +13,16 @@ use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 use std::path::Path;
 
-pub(crate) use self::status::Status;
+use stampede_domain::refund::key::link_of_key;
+use stampede_domain::{Gateway, PaymentId};
+use stampede_input::table::{self, Column, Layout, Location, Mapping, Notify, Table};
+use stampede_input::typed::time::Zone;
+use stampede_input::typed::{self, Sign};
+
+pub use self::status::Status;
 use self::status::{Doubts, STATUS};
-pub(crate) use self::step::Step;
+pub use self::step::Step;
 use super::statement::{TIME, time_of};
-use crate::domain::payment::key::link_of_key;
-use crate::domain::{Gateway, PaymentId};
-use crate::input::table::{self, Column, Layout, Location, Mapping, Notify, Table};
-use crate::input::typed::time::Zone;
-use crate::input::typed::{self, Sign};
 use crate::limits::PAYOUTS_MAX;
 
 const PAYMENT: Column =
@@ -54,32 +55,32 @@ const LAYOUT: Layout = Layout {
 };
 
 /// Follows the locations of two rows.
-pub(crate) const UNCLEAR: &str =
+pub const UNCLEAR: &str =
     "refund the same payment: find out whether it was paid twice, or came back";
 
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Payout {
-    pub(crate) location: Location,
-    pub(crate) gateway: String,
+pub struct Payout {
+    pub location: Location,
+    pub gateway: String,
     /// Any id of the payment.
-    pub(crate) payment_id: String,
+    pub payment_id: String,
     /// A row that was not paid need not have one.
-    pub(crate) amount_idr: Option<i64>,
+    pub amount_idr: Option<i64>,
     /// In the ledger's form. A row that was not paid need not have one.
-    pub(crate) reference: String,
-    pub(crate) status: Status,
+    pub reference: String,
+    pub status: Status,
     /// The number of the payout link that the row names.
     link: Option<u32>,
     /// It is unbounded if the file has times and this one cannot be read.
     time: Option<Range<i64>>,
     /// The row with the opposite result of the same transfer.
-    pub(crate) counterpart: Option<Location>,
+    pub counterpart: Option<Location>,
     /// Another transfer for its payment succeeded.
     is_replaced: bool,
     /// The number of transfers of this amount that succeeded for its payment, with this one.
     alike: usize,
     /// Rows are recorded in ascending rounds: failures, and then each payment's transfers in turn.
-    pub(crate) round: u32,
+    pub round: u32,
 }
 
 impl Payout {
@@ -100,7 +101,7 @@ impl Payout {
 
 /// Reads a whole file, so that nothing is settled from one that has a doubtful row. Two equal
 /// transfers for one payment are doubtful unless the file `is_history`, which lists all there were.
-pub(crate) fn read(
+pub fn read(
     file: &Path,
     mappings: &[Mapping],
     is_history: bool,
@@ -161,7 +162,7 @@ fn by_payment(payouts: &[Payout]) -> Vec<Vec<usize>> {
 /// # Errors
 /// The indexes of a failure and of a later success, which the bank may have sent again under its
 /// old reference.
-pub(crate) fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
+pub fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
     for rows in by_payment(payouts) {
         let mut results = HashMap::new();
         let has_result = |it: &Payout| it.status != Status::Pending && !it.reference.is_empty();

@@ -1,9 +1,9 @@
 //! Result of a transfer, in the words of banks, of Midtrans Payouts and of Xendit's payouts and
 //! payout links.
 
-use crate::domain::RefundReason;
-use crate::domain::payment::obstacle::Obstacle;
-use crate::input::table::{Cell, Column, Table, word};
+use stampede_domain::RefundReason;
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_input::table::{Cell, Column, Table, word};
 
 pub(super) const STATUS: Column =
     Column::new("status", &["status", "transactionstatus", "result", "hasil"]);
@@ -80,7 +80,7 @@ const PENDING_STARTS: [&str; 5] = ["pending", "waiting", "awaiting", "menunggu",
 const DOUBTS: [&str; 4] = ["not", "tidak", "dikembalikan", "timeout"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Status {
+pub enum Status {
     Paid,
     /// It is not paid yet, but may still be.
     Pending,

@@ -1,15 +1,16 @@
 //! Comparison of one row of a payout file with its payment in the ledger.
 
+use stampede_input::gateway::Source;
+use stampede_proto::v1::Payment;
+
 use super::{Payout, Status};
-use crate::input::gateway::Source;
-use crate::proto::v1::Payment;
-use crate::reconciliation::recorded::{Kind, Recorded, Transfer};
-use crate::reconciliation::returns;
-use crate::reconciliation::statement::key_of;
+use crate::recorded::{Kind, Recorded, Transfer};
+use crate::returns;
+use crate::statement::key_of;
 
 /// What a row asks of the ledger. A reference is spelled as the ledger has it.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub enum Step {
     /// Records a payout, or repeats one.
     Pay(String),
     /// The ledger has it as a reversal, or as the payout of a link.
@@ -28,13 +29,13 @@ pub(crate) enum Step {
 
 impl Payout {
     /// Whether the row can be sent as it is, without reading its payment.
-    pub(crate) const fn is_plain(&self) -> bool {
+    pub const fn is_plain(&self) -> bool {
         self.has_arrived() && self.link.is_none()
     }
 
     /// The same for a failure. A return may have a reference of its own, which only the payment
     /// shows.
-    pub(crate) const fn is_plain_failure(&self) -> bool {
+    pub const fn is_plain_failure(&self) -> bool {
         self.link.is_none()
             && matches!(
                 (self.status, self.counterpart),
@@ -43,7 +44,7 @@ impl Payout {
     }
 
     /// With `is_at_gateway`, the row is a refund whose notification may have had another reference.
-    pub(crate) fn step(&self, payment: &Payment, is_at_gateway: bool) -> Step {
+    pub fn step(&self, payment: &Payment, is_at_gateway: bool) -> Step {
         let recorded = Recorded::of(payment);
         let attempt = payment.refund.as_ref().and_then(|refund| refund.attempt.as_ref());
         let accepted = attempt

@@ -1,12 +1,11 @@
 //! Payout files with invented rows, and what each row asks of the ledger.
 
+use stampede_proto::v1::Payment;
+use stampede_testkit::fuzz;
+use stampede_testkit::tables::{fuzz_seeds, fuzzed_file, resaved, saved, sheet, workbook, xlsx};
+
 use super::*;
-use crate::fuzz;
-use crate::input::table::fixtures::{
-    fuzz_seeds, fuzzed_file, resaved, saved, sheet, workbook, xlsx,
-};
-use crate::proto::v1::Payment;
-use crate::reconciliation::fixtures::paid;
+use crate::fixtures::{PaymentBuilder as _, paid};
 
 fn read_bytes(bytes: &[u8]) -> Result<Vec<Payout>, String> {
     read(saved(bytes).path(), &[], false, |_| {})

@@ -1,13 +1,14 @@
 //! Statements against payments. In a row, `@` is the order's id, and `T1` or `P1` a UUID.
 
-use crate::domain::payment::key::refund_key;
-use crate::domain::{FeatureLevel, Gateway, PaymentId, PaymentName};
-use crate::input::gateway::Source;
-use crate::input::table::fixtures::saved;
-use crate::input::typed::time::Zone;
-use crate::proto::v1::{Payment, ReversalKind};
-use crate::reconciliation::fixtures::{DAY_MS, ORDER, PAID_AT_MS, paid};
-use crate::reconciliation::{Comparison, Intake, Statement};
+use stampede_domain::refund::key::refund_key;
+use stampede_domain::{FeatureLevel, Gateway, PaymentId, PaymentName};
+use stampede_input::gateway::Source;
+use stampede_input::typed::time::Zone;
+use stampede_proto::v1::{Payment, ReversalKind};
+use stampede_testkit::tables::saved;
+
+use crate::fixtures::{DAY_MS, ORDER, PAID_AT_MS, PaymentBuilder as _, paid};
+use crate::{Comparison, Intake, Statement};
 
 const MIDTRANS: &str =
     "Date & time,Order ID,Transaction type,Amount,Transaction status,Transaction ID,Channel";

@@ -2,18 +2,17 @@
 
 use std::ops::Range;
 
-use crate::domain::{OrderId, Rupiah};
-use crate::fuzz;
-use crate::input::gateway::Source;
-use crate::input::table::fixtures::{
-    fuzz_seeds, fuzzed_file, resaved, saved, sheet, workbook, xlsx,
-};
-use crate::input::table::{Location, Mapping};
-use crate::input::typed::dates::DateOrder;
-use crate::input::typed::time::Zone;
-use crate::reconciliation::fixtures::{DAY_MS, ORDER, PAID_AT_MS};
-use crate::reconciliation::movement::Movement;
-use crate::reconciliation::statement::{Entry, Line, Statement};
+use stampede_domain::{OrderId, Rupiah};
+use stampede_input::gateway::Source;
+use stampede_input::table::{Location, Mapping};
+use stampede_input::typed::dates::DateOrder;
+use stampede_input::typed::time::Zone;
+use stampede_testkit::fuzz;
+use stampede_testkit::tables::{fuzz_seeds, fuzzed_file, resaved, saved, sheet, workbook, xlsx};
+
+use crate::fixtures::{DAY_MS, ORDER, PAID_AT_MS};
+use crate::movement::Movement;
+use crate::statement::{Entry, Line, Statement};
 
 fn midtrans() -> String {
     format!(

@@ -6,9 +6,10 @@
 
 use std::collections::BTreeMap;
 
+use stampede_domain::limits::{REVOKED_NAME_MARGIN_MS, REVOKED_NAMES_MAX};
+use stampede_domain::{Caller, LedgerTime};
+
 use super::{AccessRefusal, AccessState, ApiKey, KeyId};
-use crate::domain::{Caller, LedgerTime};
-use crate::limits::{REVOKED_NAME_MARGIN_MS, REVOKED_NAMES_MAX};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LifeCycleChange {
@@ -38,10 +39,10 @@ pub struct RevokedName {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LifeCycles {
-    pub(in crate::storage) expiries: BTreeMap<KeyId, LedgerTime>,
-    pub(in crate::storage) last_uses: BTreeMap<KeyId, LedgerTime>,
+    pub(crate) expiries: BTreeMap<KeyId, LedgerTime>,
+    pub(crate) last_uses: BTreeMap<KeyId, LedgerTime>,
     /// Sorted by role and name.
-    pub(crate) revoked_names: Vec<RevokedName>,
+    pub revoked_names: Vec<RevokedName>,
 }
 
 impl LifeCycles {
@@ -101,16 +102,16 @@ impl AccessState {
     }
 
     /// The key is already invalid at that instant.
-    pub(crate) fn expiry_of(&self, id: &KeyId) -> Option<LedgerTime> {
+    pub fn expiry_of(&self, id: &KeyId) -> Option<LedgerTime> {
         self.life_cycles.expiries.get(id).copied()
     }
 
-    pub(crate) fn last_use_of(&self, id: &KeyId) -> Option<LedgerTime> {
+    pub fn last_use_of(&self, id: &KeyId) -> Option<LedgerTime> {
         self.life_cycles.last_uses.get(id).copied()
     }
 
     /// The keys that are valid at `now` and will expire, with their expiries.
-    pub(crate) fn expiring_keys(
+    pub fn expiring_keys(
         &self,
         now: LedgerTime,
     ) -> impl Iterator<Item = (&KeyId, &ApiKey, LedgerTime)> {
@@ -119,7 +120,7 @@ impl AccessState {
     }
 
     /// Returns [`RevokedName::valid_from_until`], if the holder's role and name were revoked.
-    pub(crate) fn name_revoked_until(&self, holder: &Caller) -> Option<LedgerTime> {
+    pub fn name_revoked_until(&self, holder: &Caller) -> Option<LedgerTime> {
         self.life_cycles
             .find(holder)
             .ok()
@@ -129,10 +130,11 @@ impl AccessState {
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::limits::API_KEYS_MAX;
+    use stampede_domain::{Credential, Role};
+
     use super::*;
-    use crate::domain::{Credential, Role};
-    use crate::limits::API_KEYS_MAX;
-    use crate::storage::access::AccessChange;
+    use crate::access::AccessChange;
 
     fn holder(role: Role, name: &str) -> Caller {
         Caller::new(role, name, Credential::ApiKey).unwrap()

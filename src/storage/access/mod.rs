@@ -2,15 +2,16 @@
 //!
 //! A key's secret has 256 random bits, so its plain hash is safe to store and to export.
 
-pub(crate) mod life_cycle;
-pub(crate) mod node_keys;
+pub mod life_cycle;
+pub mod node_keys;
 
 use std::collections::BTreeMap;
 
+use stampede_domain::limits::{API_KEYS_MAX, REVOKED_NAMES_MAX};
+use stampede_domain::{Caller, FeatureLevel, LedgerTime};
+
 use self::life_cycle::{LifeCycleChange, LifeCycles};
 use self::node_keys::{NodeKeyChange, NodeKeys};
-use crate::domain::{Caller, FeatureLevel, LedgerTime};
-use crate::limits::{API_KEYS_MAX, REVOKED_NAMES_MAX};
 
 /// Chosen by the caller that creates the key. It is not secret.
 pub type KeyId = [u8; 8];
@@ -44,7 +45,7 @@ impl From<LifeCycleChange> for AccessChange {
 
 impl AccessChange {
     /// The lowest feature level whose log can hold the change.
-    pub(crate) const fn level(&self) -> FeatureLevel {
+    pub const fn level(&self) -> FeatureLevel {
         match self {
             Self::CreateKey { holder, .. } => holder.level(),
             Self::RevokeCertificate { revoked, .. } => revoked.holder.level(),
@@ -53,7 +54,7 @@ impl AccessChange {
         }
     }
 
-    pub(crate) const fn is_revocation(&self) -> bool {
+    pub const fn is_revocation(&self) -> bool {
         match self {
             Self::RevokeKey { .. } | Self::RevokeCertificate { .. } => true,
             Self::LifeCycle(change) => matches!(change, LifeCycleChange::RevokeName(_)),
@@ -141,7 +142,7 @@ impl AccessState {
     }
 
     /// Says why a change that was just applied had no effect, if it had none.
-    pub(crate) fn check_applied(&self, change: AccessChange) -> Result<(), AccessRefusal> {
+    pub fn check_applied(&self, change: AccessChange) -> Result<(), AccessRefusal> {
         let took_effect = match change {
             AccessChange::NodeKey(_) => true,
             AccessChange::LifeCycle(LifeCycleChange::RevokeName(revoked)) => {
@@ -185,8 +186,9 @@ impl AccessState {
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::{Credential, Role};
+
     use super::*;
-    use crate::domain::{Credential, Role};
 
     fn create(number: usize, secret: u8) -> AccessChange {
         let holder = Caller::new(Role::Clerk, "refunds", Credential::ApiKey).unwrap();

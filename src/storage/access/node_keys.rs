@@ -10,37 +10,38 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use stampede_domain::LedgerTime;
+use stampede_domain::limits::NODE_KEYS_MAX;
+
 use super::PublicKeyHash;
-use crate::domain::LedgerTime;
-use crate::limits::NODE_KEYS_MAX;
-use crate::proto::storage::MemberNode;
+use crate::proto::MemberNode;
 
 /// Needs feature level 2.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NodeKeyChange {
-    pub(crate) public_key: PublicKeyHash,
-    pub(crate) expires_at: LedgerTime,
+    pub public_key: PublicKeyHash,
+    pub expires_at: LedgerTime,
     /// The member that presents the key from now on, or `None` to revoke the key.
-    pub(crate) presented_by: Option<u64>,
+    pub presented_by: Option<u64>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct NodeKey {
+pub struct NodeKey {
     /// The latest expiry of a certificate with this key.
-    pub(crate) expires_at: LedgerTime,
+    pub expires_at: LedgerTime,
     /// The members that have presented it, including removed ones.
-    pub(crate) holders: BTreeSet<u64>,
+    pub holders: BTreeSet<u64>,
     /// The members that present it now.
-    pub(crate) users: BTreeSet<u64>,
-    pub(crate) is_refused: bool,
+    pub users: BTreeSet<u64>,
+    pub is_refused: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct NodeKeys(pub(crate) BTreeMap<PublicKeyHash, NodeKey>);
+pub struct NodeKeys(pub BTreeMap<PublicKeyHash, NodeKey>);
 
 /// What a member's removal means for its certificates.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Removal {
+pub enum Removal {
     Refused,
     /// These members use one of them. The others then stay accepted too: nodes that share a
     /// certificate also share its renewal, which reaches them at different times.
@@ -51,16 +52,16 @@ pub(crate) enum Removal {
 }
 
 impl NodeKeys {
-    pub(crate) fn is_refused(&self, public_key: &PublicKeyHash) -> bool {
+    pub fn is_refused(&self, public_key: &PublicKeyHash) -> bool {
         self.0.get(public_key).is_some_and(|key| key.is_refused)
     }
 
-    pub(crate) fn key_of(&self, node_id: u64) -> Option<&NodeKey> {
+    pub fn key_of(&self, node_id: u64) -> Option<&NodeKey> {
         self.0.values().find(|key| key.users.contains(&node_id))
     }
 
     /// Whether [`Self::apply`] would add nothing.
-    pub(crate) fn has(&self, change: &NodeKeyChange) -> bool {
+    pub fn has(&self, change: &NodeKeyChange) -> bool {
         let is_noted = |key: &NodeKey| {
             change.presented_by.map_or(key.is_refused, |node_id| key.users.contains(&node_id))
         };
@@ -70,7 +71,7 @@ impl NodeKeys {
     }
 
     /// Idempotent. [`Self::settle`] must follow.
-    pub(crate) fn apply(&mut self, change: NodeKeyChange, now: LedgerTime) {
+    pub fn apply(&mut self, change: NodeKeyChange, now: LedgerTime) {
         self.0.retain(|_, key| {
             key.users.retain(|node_id| Some(*node_id) != change.presented_by);
             key.is_refused || !key.users.is_empty() || key.expires_at >= now
@@ -91,7 +92,7 @@ impl NodeKeys {
     }
 
     /// Refuses the keys of removed members where that locks none of `members` out.
-    pub(crate) fn settle(&mut self, members: &[MemberNode]) {
+    pub fn settle(&mut self, members: &[MemberNode]) {
         let is_member = |node_id: &u64| members.iter().any(|member| member.node_id == *node_id);
         self.0.values_mut().for_each(|key| key.users.retain(is_member));
         let holders = self.0.values().filter(|key| !key.is_refused).flat_map(|key| &key.holders);
@@ -105,7 +106,7 @@ impl NodeKeys {
     }
 
     /// `members` are those that remain.
-    pub(crate) fn removal(&self, node_id: u64, members: &[MemberNode]) -> Removal {
+    pub fn removal(&self, node_id: u64, members: &[MemberNode]) -> Removal {
         let held = || self.0.values().filter(|key| key.holders.contains(&node_id));
         let ids = || members.iter().map(|member| member.node_id);
         let sharing: Vec<u64> =
@@ -123,7 +124,7 @@ impl NodeKeys {
     }
 
     /// For a restore, whose cluster may give the same ids and certificates to other machines.
-    pub(crate) fn forget_members(&mut self) {
+    pub fn forget_members(&mut self) {
         self.0.retain(|_, key| {
             (key.holders, key.users) = Default::default();
             key.is_refused

@@ -13,15 +13,12 @@
 
 mod replay;
 
-pub use super::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 pub(super) use replay::difference;
 pub use replay::{Replay, ReplayError};
 
+pub use super::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 use super::codec::{corrupt, decode_audit_link, decode_audit_record};
 use super::{LogPosition, StorageError};
-
-#[doc(hidden)]
-pub use crate::aliases::storage_audit::*;
 
 /// Verifies the hash chain record by record, and stops at the first record that breaks it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -117,9 +114,10 @@ impl Chain {
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::LedgerTime;
+
     use super::*;
-    use crate::domain::LedgerTime;
-    use crate::storage::codec::encode_audit_record;
+    use crate::codec::encode_audit_record;
 
     fn blank(index: u64, previous: AuditHash) -> Vec<u8> {
         encode_audit_record(&AuditRecord {

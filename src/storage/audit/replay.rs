@@ -4,10 +4,11 @@
 
 use std::convert::Infallible;
 
+use stampede_domain::invariants::{self, Violation};
+use stampede_domain::{FeatureLevel, MemoryLedger, Overlay, Place};
+
 use super::{AuditRecord, AuditedCommand, Chain};
-use crate::domain::invariants::{self, Violation};
-use crate::domain::{FeatureLevel, MemoryLedger, Overlay, Place};
-use crate::storage::{LedgerMeta, StorageError, apply_entry};
+use crate::{LedgerMeta, StorageError, apply_entry};
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum ReplayError {
@@ -89,9 +90,9 @@ impl Replay {
 }
 
 /// Describes how the record that a replay produced differs from the recorded one.
-pub(in crate::storage) fn difference(recorded: &AuditRecord, applied: &[u8]) -> ReplayError {
+pub(crate) fn difference(recorded: &AuditRecord, applied: &[u8]) -> ReplayError {
     let index = recorded.position.index;
-    let ruled = match crate::storage::codec::decode_audit_record(applied) {
+    let ruled = match crate::codec::decode_audit_record(applied) {
         Ok(ruled) => ruled,
         Err(error) => return error.into(),
     };

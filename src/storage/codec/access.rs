@@ -1,13 +1,12 @@
 //! Encoding of callers, API keys, and revoked certificates and names.
 
 use bytes::Bytes;
+use stampede_domain::{Caller, Credential, LedgerTime, Role};
 
 use super::{checked, corrupt, fixed_bytes, node_keys, required};
-use crate::domain::{Caller, Credential, LedgerTime, Role};
-use crate::proto::storage as proto;
-use crate::storage::StorageError;
-use crate::storage::access::life_cycle::{LifeCycles, RevokedName};
-use crate::storage::access::{AccessState, ApiKey, KeyId, PublicKeyHash, RevokedCertificate};
+use crate::access::life_cycle::{LifeCycles, RevokedName};
+use crate::access::{AccessState, ApiKey, KeyId, PublicKeyHash, RevokedCertificate};
+use crate::{StorageError, proto};
 
 const CALLER: &str = "caller";
 const KEY: &str = "API key";

@@ -1,21 +1,20 @@
 //! Encoding of audit records. The hash chain is computed over these bytes.
 
+use stampede_domain::{LedgerTime, OrderId, Reply};
+
 use super::cluster::{outcome_from_proto, outcome_to_proto};
 use super::fields::Fields;
 use super::reply::write_reply;
 use super::{corrupt, fixed_bytes, message, order_id, order_id_bytes, reply_from_proto, required};
-use crate::domain::{LedgerTime, OrderId, Reply};
-use crate::limits;
-use crate::proto::storage as proto;
-use crate::proto::storage::audit_record::Body;
-use crate::storage::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
-use crate::storage::cluster::ClusterOutcome;
-use crate::storage::{CommandBatch, LogPosition, StorageError};
+use crate::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
+use crate::cluster::ClusterOutcome;
+use crate::proto::audit_record::Body;
+use crate::{CommandBatch, LogPosition, StorageError, limits, proto};
 
 const WHAT: &str = "audit record";
 
 /// A borrowed form of [`AuditBody`], for encoding without copies.
-pub(in crate::storage) enum AuditBodyRef<'a> {
+pub(crate) enum AuditBodyRef<'a> {
     Blank,
     /// The batch's bytes are stored unchanged. `expired` has the offset of each `ExpireOrders` and
     /// the orders that it expired.
@@ -28,7 +27,7 @@ pub(in crate::storage) enum AuditBodyRef<'a> {
     Membership(&'a proto::Membership),
 }
 
-pub(in crate::storage) fn encode_audit_parts(
+pub(crate) fn encode_audit_parts(
     position: LogPosition,
     previous: AuditHash,
     ledger_time: LedgerTime,

@@ -1,19 +1,18 @@
 //! Encoding of cluster commands, their outcomes and the cluster state.
 
+use stampede_domain::caller::ShortText;
+use stampede_domain::{FeatureLevel, LedgerTime, limits};
+
 use super::access::{self, caller_from_proto, caller_to_proto};
 use super::{checked, corrupt, fixed_bytes, node_keys, required};
-use crate::domain::caller::ShortText;
-use crate::domain::{FeatureLevel, LedgerTime};
-use crate::limits;
-use crate::proto::storage as proto;
-use crate::proto::storage::cluster_command::Command as Kind;
-use crate::proto::storage::cluster_outcome::Outcome as OutcomeKind;
-use crate::storage::StorageError;
-use crate::storage::access::AccessChange;
-use crate::storage::access::life_cycle::LifeCycleChange;
-use crate::storage::cluster::{
+use crate::access::AccessChange;
+use crate::access::life_cycle::LifeCycleChange;
+use crate::cluster::{
     AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token,
 };
+use crate::proto::cluster_command::Command as Kind;
+use crate::proto::cluster_outcome::Outcome as OutcomeKind;
+use crate::{StorageError, proto};
 
 const COMMAND: &str = "cluster command";
 const OUTCOME: &str = "cluster outcome";
@@ -23,7 +22,7 @@ fn copied(bytes: &[u8]) -> bytes::Bytes {
     bytes::Bytes::copy_from_slice(bytes)
 }
 
-pub(crate) fn command_to_proto(command: &ClusterCommand) -> proto::ClusterCommand {
+pub fn command_to_proto(command: &ClusterCommand) -> proto::ClusterCommand {
     let kind = match command {
         ClusterCommand::IssueToken { token, secret, valid_for_ms } => {
             Kind::IssueToken(proto::IssueToken {
@@ -72,9 +71,7 @@ pub(crate) fn command_to_proto(command: &ClusterCommand) -> proto::ClusterComman
     proto::ClusterCommand { command: Some(kind), caller: command.caller().map(caller_to_proto) }
 }
 
-pub(crate) fn command_from_proto(
-    command: proto::ClusterCommand,
-) -> Result<ClusterCommand, StorageError> {
+pub fn command_from_proto(command: proto::ClusterCommand) -> Result<ClusterCommand, StorageError> {
     let caller = command.caller.as_ref().map(caller_from_proto).transpose()?;
     let change_access = |change| ClusterCommand::ChangeAccess { change, caller };
     Ok(match required(COMMAND, "command", command.command)? {

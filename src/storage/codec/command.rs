@@ -1,5 +1,13 @@
 //! Encoding of commands, for log entries and for proposals forwarded between peers.
 
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::stamping::DocumentCommand;
+use stampede_domain::{
+    AccountId, Command, DrillId, OrderId, PaymentDetails, PaymentId, PaymentName, PolicyTerms,
+    Quantity, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    limits,
+};
+
 use super::access::{caller_from_proto, caller_to_proto};
 use super::correction::{request_from_proto, request_to_proto};
 use super::payment::{method, method_name, payment_ids, reversal_kind};
@@ -7,17 +15,9 @@ use super::{
     checked, corrupt, document, document_bytes, fixed_bytes, order_id, order_id_bytes,
     payment_name, required,
 };
-use crate::domain::series::SeriesTerms;
-use crate::domain::stamping::DocumentCommand;
-use crate::domain::{
-    AccountId, Command, DrillId, OrderId, PaymentDetails, PaymentId, PaymentName, PolicyTerms,
-    Quantity, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
-};
-use crate::limits;
-use crate::proto::storage as proto;
-use crate::proto::storage::command::Command as Kind;
-use crate::proto::storage::reverse_payment::Amount;
-use crate::storage::StorageError;
+use crate::proto::command::Command as Kind;
+use crate::proto::reverse_payment::Amount;
+use crate::{StorageError, proto};
 
 #[must_use]
 pub fn command_to_proto(command: &Command) -> proto::Command {

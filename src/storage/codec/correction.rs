@@ -1,15 +1,16 @@
 //! Encoding of corrections.
 
 use prost::Message;
+use stampede_domain::{
+    Correction, CorrectionReason, LedgerTime, PaymentName, Place, Rupiah, Undone,
+};
 
 use super::command::paid_amount;
 use super::reply::{recorded_from_proto, recorded_to_proto};
 use super::{
     checked, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required,
 };
-use crate::domain::{Correction, CorrectionReason, LedgerTime, PaymentName, Place, Rupiah, Undone};
-use crate::proto::storage as proto;
-use crate::storage::StorageError;
+use crate::{StorageError, proto};
 
 const WHAT: &str = "correction";
 

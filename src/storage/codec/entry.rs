@@ -3,20 +3,18 @@
 
 use bytes::Bytes;
 use prost::Message;
+use stampede_domain::{Command, LedgerTime, limits};
 
 use super::cluster::{
     command_from_proto as command_from_cluster_proto, command_to_proto as command_to_cluster_proto,
 };
 use super::{command_from_proto, command_to_proto, corrupt, message, required};
-use crate::domain::{Command, LedgerTime};
-use crate::limits;
-use crate::proto::storage as proto;
-use crate::proto::storage::log_entry::Payload;
-use crate::storage::cluster::ClusterCommand;
-use crate::storage::{CommandBatch, CommittedEntry, EntryBody, LogPosition, StorageError};
+use crate::cluster::ClusterCommand;
+use crate::proto::log_entry::Payload;
+use crate::{CommandBatch, CommittedEntry, EntryBody, LogPosition, StorageError, proto};
 
 /// Encodes the contents of a [`CommandBatch`].
-pub(in crate::storage) fn encode_commands(
+pub(crate) fn encode_commands(
     proposed_at: LedgerTime,
     commands: &[Command],
     cluster: Option<&ClusterCommand>,
@@ -29,7 +27,7 @@ pub(in crate::storage) fn encode_commands(
 /// # Errors
 /// [`StorageError::Corrupt`] if the bytes are not a batch, a command violates a limit, or the batch
 /// has too many commands.
-pub(in crate::storage) fn decode_commands(
+pub(crate) fn decode_commands(
     bytes: &[u8],
 ) -> Result<(LedgerTime, Vec<Command>, Option<ClusterCommand>), StorageError> {
     let batch: proto::CommandBatch = message("command batch", bytes)?;

@@ -4,8 +4,7 @@
 //! those that prost would write: fields in the order of their numbers, and no default values.
 
 use prost::Message;
-
-use crate::domain::Place;
+use stampede_domain::Place;
 
 /// Appends the fields of one message. Their numbers are below 16, so a key is one byte.
 pub(super) struct Fields<'a>(pub(super) &'a mut Vec<u8>);

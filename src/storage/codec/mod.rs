@@ -25,7 +25,7 @@ mod node_keys;
 mod payment;
 mod payout;
 mod portal;
-pub(crate) mod receipt;
+pub mod receipt;
 mod record;
 mod recovery;
 mod refund;
@@ -36,40 +36,40 @@ mod totals;
 
 use std::fmt::Display;
 
-pub(in crate::storage) use audit::{AuditBodyRef, encode_audit_parts};
+pub(crate) use audit::{AuditBodyRef, encode_audit_parts};
 pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
-pub(crate) use cluster::{
+pub use cluster::{
     command_from_proto as cluster_command_from_proto, command_to_proto as cluster_command_to_proto,
 };
 pub use command::{command_from_proto, command_to_proto};
 pub use correction::{decode_correction, encode_correction};
-pub(in crate::storage) use entry::{decode_commands, encode_commands};
+pub(crate) use entry::{decode_commands, encode_commands};
 pub use entry::{decode_entry, encode_entry, entry_from_proto, entry_to_proto};
-pub(in crate::storage) use payment::write_payment;
+pub(crate) use payment::write_payment;
 pub use payment::{decode_payment, encode_payment};
 pub(crate) use payout::{decode_approval, encode_approval};
 pub(crate) use portal::{decode_endpoint, decode_quota, encode_endpoint, encode_quota};
-pub(in crate::storage) use record::write_order;
+pub(crate) use record::write_order;
 pub use record::{
     decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series,
     meta_from_proto, meta_to_proto,
 };
 pub use refund::{decode_policy, decode_refund, encode_policy, encode_refund};
 pub use reply::{reply_from_proto, reply_to_proto};
+use stampede_domain::names::InvalidValue;
+use stampede_domain::{
+    DocumentDigest, Gateway, OrderId, PaymentId, PaymentName, Quantity, SerialRange, SeriesCode,
+    StampNumber,
+};
 pub(crate) use stamping::{decode_seals, encode_seals};
 pub use stamping::{decode_stamping, encode_stamping};
 pub use totals::{decode_totals, encode_totals};
 
 use super::StorageError;
-use crate::domain::names::InvalidValue;
-use crate::domain::{
-    DocumentDigest, Gateway, OrderId, PaymentId, PaymentName, Quantity, SerialRange, SeriesCode,
-    StampNumber,
-};
-use crate::proto::storage as proto;
+use crate::proto;
 
 /// Builds a [`StorageError::Corrupt`] for the record or file `what`.
-pub(crate) fn corrupt(what: &str, cause: impl Display) -> StorageError {
+pub fn corrupt(what: &str, cause: impl Display) -> StorageError {
     StorageError::Corrupt { what: what.to_owned(), cause: cause.to_string() }
 }
 
@@ -132,7 +132,7 @@ fn payment_name(what: &str, gateway: &str, payment_id: &str) -> Result<PaymentNa
     })
 }
 
-fn place_to_proto(place: crate::domain::Place) -> proto::Place {
+fn place_to_proto(place: stampede_domain::Place) -> proto::Place {
     proto::Place { log_index: place.log_index, offset: place.offset }
 }
 
@@ -140,7 +140,7 @@ fn place(
     what: &str,
     field: &str,
     place: Option<proto::Place>,
-) -> Result<crate::domain::Place, StorageError> {
+) -> Result<stampede_domain::Place, StorageError> {
     let place = required(what, field, place)?;
-    Ok(crate::domain::Place { log_index: place.log_index, offset: place.offset })
+    Ok(stampede_domain::Place { log_index: place.log_index, offset: place.offset })
 }

@@ -1,12 +1,11 @@
 //! Encoding of the keys of the members' certificates.
 
 use bytes::Bytes;
+use stampede_domain::LedgerTime;
 
 use super::fixed_bytes;
-use crate::domain::LedgerTime;
-use crate::proto::storage as proto;
-use crate::storage::StorageError;
-use crate::storage::access::node_keys::{NodeKey, NodeKeyChange, NodeKeys};
+use crate::access::node_keys::{NodeKey, NodeKeyChange, NodeKeys};
+use crate::{StorageError, proto};
 
 const KEY: &str = "node key";
 

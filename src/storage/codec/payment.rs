@@ -1,6 +1,12 @@
 //! Encoding of payments and their reversals and failed transfers.
 
 use prost::Message as _;
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::refund::failure::FailedTransfer;
+use stampede_domain::{
+    LedgerTime, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah,
+    SettlementReference,
+};
 
 use super::command::paid_amount;
 use super::fields::Fields;
@@ -9,15 +15,7 @@ use super::{
     checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto,
     required,
 };
-use crate::domain::payment::failure::FailedTransfer;
-use crate::domain::payment::method::PaymentMethod;
-use crate::domain::{
-    LedgerTime, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah,
-    SettlementReference,
-};
-use crate::limits;
-use crate::proto::storage as proto;
-use crate::storage::StorageError;
+use crate::{StorageError, limits, proto};
 
 #[must_use]
 pub fn encode_payment(payment: &Payment) -> Vec<u8> {
@@ -27,7 +25,7 @@ pub fn encode_payment(payment: &Payment) -> Vec<u8> {
 }
 
 /// Appends a `PaymentRecord`.
-pub(in crate::storage) fn write_payment(bytes: &mut Vec<u8>, payment: &Payment) {
+pub(crate) fn write_payment(bytes: &mut Vec<u8>, payment: &Payment) {
     let mut record = Fields(bytes);
     record.bytes(1, payment.name.gateway.as_str());
     record.bytes(2, payment.name.payment_id.as_str());

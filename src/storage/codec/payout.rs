@@ -2,6 +2,14 @@
 //! clerks' approvals.
 
 use prost::Message;
+use stampede_domain::refund::approval::{Approval, ManualEntry};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::{Attempt, AttemptState, Channel, Claim, PaidPart, Payout};
+use stampede_domain::refund::policy::{Payouts, RefundPolicy};
+use stampede_domain::refund::waits::Waits;
+use stampede_domain::{
+    LedgerTime, ReversalKind, ReversedAmount, Rupiah, Settlement, SettlementReference,
+};
 
 use super::access::{caller_from_proto, caller_to_proto};
 use super::command::paid_amount;
@@ -10,18 +18,9 @@ use super::{
     checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto,
     required,
 };
-use crate::domain::payment::approval::{Approval, ManualEntry};
-use crate::domain::payment::obstacle::Obstacle;
-use crate::domain::payment::payout::{Attempt, AttemptState, Channel, Claim, PaidPart, Payout};
-use crate::domain::payment::refund_policy::{Payouts, RefundPolicy};
-use crate::domain::payment::waits::Waits;
-use crate::domain::{
-    LedgerTime, ReversalKind, ReversedAmount, Rupiah, Settlement, SettlementReference,
-};
-use crate::proto::storage as proto;
-use crate::proto::storage::manual_entry::{self, Entry};
-use crate::proto::storage::stated_amount::Amount;
-use crate::storage::StorageError;
+use crate::proto::manual_entry::{self, Entry};
+use crate::proto::stated_amount::Amount;
+use crate::{StorageError, proto};
 
 pub(super) fn reference(what: &str, text: &str) -> Result<SettlementReference, StorageError> {
     checked(what, "reference", SettlementReference::new(text))

@@ -16,18 +16,17 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-
-use crate::domain::names::{
+use stampede_domain::names::{
     AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity,
     Rupiah, SeriesCode, StampNumber,
 };
-use crate::domain::order::Order;
-use crate::domain::payment::{Payment, PaymentDetails};
-use crate::domain::recovery::{LostSale, LostStamping};
-use crate::domain::serial_code::{RECEIPT_TAG_BYTES, SerialKey, same_in_constant_time};
-use crate::domain::serial_keys::KeyRing;
-use crate::domain::series::{KeyCheck, SerialRange};
-use crate::domain::stamping::{DocumentRef, SealedFile};
+use stampede_domain::payment::PaymentDetails;
+use stampede_domain::recovery::{LostSale, LostStamping};
+use stampede_domain::serial_code::{RECEIPT_TAG_BYTES, SerialKey, same_in_constant_time};
+use stampede_domain::serial_keys::KeyRing;
+use stampede_domain::series::{KeyCheck, SerialRange};
+use stampede_domain::stamping::{DocumentRef, SealedFile};
+
 use crate::limits;
 
 const PREFIX: &str = "sr1.";
@@ -37,17 +36,17 @@ const HAS_SEAL: u8 = 4;
 
 /// What a genuine receipt states.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Receipt {
-    pub(crate) sale: LostSale,
-    pub(crate) stamping: Option<LostStamping>,
+pub struct Receipt {
+    pub sale: LostSale,
+    pub stamping: Option<LostStamping>,
     /// A file that a sealer made from the stamping's document.
-    pub(crate) seal: Option<SealedFile>,
+    pub seal: Option<SealedFile>,
     /// Each part's series, and the key that made its tag. That must be the key of the series.
-    pub(crate) keys: Vec<(SeriesCode, KeyCheck)>,
+    pub keys: Vec<(SeriesCode, KeyCheck)>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum InvalidReceipt {
+pub enum InvalidReceipt {
     #[error(
         "is not a whole recovery receipt: give the text of a response unchanged, from `sr1.` on"
     )]
@@ -56,26 +55,8 @@ pub(crate) enum InvalidReceipt {
     NotOurs,
 }
 
-impl LostSale {
-    /// The sale of an issued order. `payment` is the one that issued it, unless that was corrected.
-    pub(crate) fn of(order: &Order, payment: Option<&Payment>) -> Option<Self> {
-        Some(Self {
-            order: order.id,
-            account: Some(order.account.clone()),
-            serials: order.serials()?,
-            payment: order.issue()?.paid_by.clone(),
-            amount: payment.map_or(order.amount, |payment| payment.amount),
-            // A receipt has no method. The gateway names it again when a refund is due.
-            details: PaymentDetails {
-                method: None,
-                ..payment.map(Payment::details).unwrap_or_default()
-            },
-        })
-    }
-}
-
 /// Returns the receipt of a sale, or of a stamping. Each comes with the key of its series.
-pub(crate) fn encode(
+pub fn encode(
     sale: (&LostSale, &SerialKey),
     stamping: Option<(&LostStamping, &SerialKey)>,
 ) -> String {
@@ -83,7 +64,7 @@ pub(crate) fn encode(
 }
 
 /// Like [`encode`]. `sealed` is the digest of a file that the ledger has as a seal of the stamping.
-pub(crate) fn encode_with_seal(
+pub fn encode_with_seal(
     (sale, key): (&LostSale, &SerialKey),
     stamping: Option<(&LostStamping, &SerialKey)>,
     sealed: Option<DocumentDigest>,
@@ -129,7 +110,7 @@ pub(crate) fn encode_with_seal(
 }
 
 /// Reads a receipt, which may have been wrapped or indented, and checks its tags.
-pub(crate) fn decode(text: &str, keys: &KeyRing) -> Result<Receipt, InvalidReceipt> {
+pub fn decode(text: &str, keys: &KeyRing) -> Result<Receipt, InvalidReceipt> {
     let text: String = text.split_whitespace().collect();
     let bytes = text
         .strip_prefix(PREFIX)

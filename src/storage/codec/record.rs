@@ -1,6 +1,11 @@
 //! Encoding of series, orders and the ledger's metadata.
 
 use prost::Message;
+use stampede_domain::series::SeriesRecovery;
+use stampede_domain::{
+    AccountId, Issue, LedgerTime, Order, OrderState, Quantity, Revoked, SerialGap, Series,
+    SeriesCode,
+};
 
 use super::command::{paid_amount, series_terms};
 use super::fields::Fields;
@@ -9,16 +14,9 @@ use super::{
     checked, corrupt, fixed_bytes, message, order_id, payment_name, place, place_to_proto,
     required, serial_range,
 };
-use crate::domain::series::SeriesRecovery;
-use crate::domain::{
-    AccountId, Issue, LedgerTime, Order, OrderState, Quantity, Revoked, SerialGap, Series,
-    SeriesCode,
-};
-use crate::limits;
-use crate::proto::storage as proto;
-use crate::proto::storage::order_record::State;
-use crate::storage::audit_record::AuditHash;
-use crate::storage::{LedgerMeta, StateDigest, StorageError};
+use crate::audit_record::AuditHash;
+use crate::proto::order_record::State;
+use crate::{LedgerMeta, StateDigest, StorageError, limits, proto};
 
 #[must_use]
 pub fn encode_series(series: &Series) -> Vec<u8> {
@@ -98,7 +96,7 @@ pub fn encode_order(order: &Order) -> Vec<u8> {
 }
 
 /// Appends an `OrderRecord`.
-pub(in crate::storage) fn write_order(bytes: &mut Vec<u8>, order: &Order) {
+pub(crate) fn write_order(bytes: &mut Vec<u8>, order: &Order) {
     let mut record = Fields(bytes);
     record.bytes(1, order.id.as_bytes());
     record.bytes(2, order.account.as_str());
@@ -172,7 +170,8 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
     };
     // Every payment window has at least the minimum length. Ledger time may be 0 or `u64::MAX`, so
     // the sum saturates. Only an order that a receipt has put back never awaited its payment.
-    let expires_at_ms_min = record.placed_at_ms.saturating_add(limits::PAYMENT_WINDOW_MS_MIN);
+    let expires_at_ms_min =
+        record.placed_at_ms.saturating_add(stampede_domain::limits::PAYMENT_WINDOW_MS_MIN);
     let is_put_back = record.expires_at_ms == record.placed_at_ms
         && !matches!(state, OrderState::AwaitingPayment);
     if record.expires_at_ms < expires_at_ms_min && !is_put_back {

@@ -1,5 +1,15 @@
 //! Encoding of the commands and outcomes of a recovery, and of its state in other records.
 
+use stampede_domain::recovery::{
+    LeaseChange, LostSale, LostStamping, OpenRecovery, Recovery, RecoveryCommand, RecoveryCounts,
+    RecoveryOutcome, RecoveryTerms, SaleEffects, SerialLeases,
+};
+use stampede_domain::stamping::DocumentRef;
+use stampede_domain::{
+    AccountId, LedgerTime, PaymentDetails, Quantity, Rupiah, SeriesCode, SettlementReference,
+    StampNumber,
+};
+
 use super::command::{paid_amount, record_from_proto, record_to_proto};
 use super::correction::{correction_from_proto, correction_to_proto};
 use super::reply::{recorded_from_proto, recorded_to_proto};
@@ -8,19 +18,9 @@ use super::{
     checked, corrupt, document, document_bytes, order_id, order_id_bytes, payment_name, required,
     serial_range,
 };
-use crate::domain::recovery::{
-    LeaseChange, LostSale, LostStamping, OpenRecovery, Recovery, RecoveryCommand, RecoveryCounts,
-    RecoveryOutcome, RecoveryTerms, SaleEffects, SerialLeases,
-};
-use crate::domain::stamping::DocumentRef;
-use crate::domain::{
-    AccountId, LedgerTime, PaymentDetails, Quantity, Rupiah, SeriesCode, SettlementReference,
-    StampNumber,
-};
-use crate::proto::storage as proto;
-use crate::proto::storage::recovery_command::Command as Kind;
-use crate::proto::storage::recovery_outcome::Outcome as OutcomeKind;
-use crate::storage::StorageError;
+use crate::proto::recovery_command::Command as Kind;
+use crate::proto::recovery_outcome::Outcome as OutcomeKind;
+use crate::{StorageError, proto};
 
 const COMMAND: &str = "recovery command";
 const OUTCOME: &str = "recovery outcome";

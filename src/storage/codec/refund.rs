@@ -1,15 +1,14 @@
 //! Encoding of refunds and void policies.
 
 use prost::Message;
+use stampede_domain::{LedgerTime, Policy, Refund, RefundReason, Rupiah};
 
 use super::command::{paid_amount, policy_terms};
 use super::payout::{
     payout_from_proto, payout_to_proto, settlement_from_proto, settlement_to_proto,
 };
 use super::{corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto};
-use crate::domain::{LedgerTime, Policy, Refund, RefundReason, Rupiah};
-use crate::proto::storage as proto;
-use crate::storage::StorageError;
+use crate::{StorageError, proto};
 
 #[must_use]
 pub fn encode_refund(refund: &Refund) -> Vec<u8> {

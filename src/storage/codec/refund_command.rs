@@ -1,5 +1,10 @@
 //! Encoding of the commands that pay refunds, and of their outcomes.
 
+use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::refund::failure::FailedTransferOf;
+use stampede_domain::refund::payout::Channel;
+use stampede_domain::{ReversedAmount, Rupiah};
+
 use super::command::paid_amount;
 use super::payment::{failure_from_proto, failure_to_proto};
 use super::payout::{
@@ -7,13 +12,9 @@ use super::payout::{
     policy_to_proto, reference, stated_from_proto, stated_to_proto,
 };
 use super::{corrupt, order_id, order_id_bytes, payment_name, required};
-use crate::domain::payment::failure::FailedTransferOf;
-use crate::domain::payment::payout::Channel;
-use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
-use crate::domain::{ReversedAmount, Rupiah};
-use crate::proto::storage as proto;
-use crate::proto::storage::refund_command::{self as step, Command as Kind};
-use crate::storage::StorageError;
+use crate::proto::refund_command as step;
+use crate::proto::refund_command::Command as Kind;
+use crate::{StorageError, proto};
 
 const WHAT: &str = "refund command";
 

@@ -1,18 +1,18 @@
 //! Encoding of the ledger's replies, for audit records and for responses between peers.
 
+use stampede_domain::{
+    LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialGap, SerialRange,
+    SeriesCode, StampNumber,
+};
+
 use super::correction::{correction_from_proto, correction_to_proto};
 use super::fields::Fields;
 use super::payment::{reversed_from_proto, reversed_to_proto};
 use super::{
     checked, corrupt, order_id, order_id_bytes, place, place_to_proto, required, serial_range,
 };
-use crate::domain::{
-    LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialGap, SerialRange,
-    SeriesCode, StampNumber,
-};
-use crate::proto::storage as proto;
-use crate::proto::storage::reply::Outcome as Kind;
-use crate::storage::StorageError;
+use crate::proto::reply::Outcome as Kind;
+use crate::{StorageError, proto};
 
 const WHAT: &str = "reply";
 
@@ -277,8 +277,9 @@ fn refusal(refused: &proto::Refused) -> Result<Refusal, StorageError> {
 mod tests {
     use std::iter::successors;
 
+    use stampede_domain::Place;
+
     use super::*;
-    use crate::domain::Place;
 
     // Each function maps a variant to the next one, so a new variant does not compile until it is
     // covered here.
@@ -316,7 +317,7 @@ mod tests {
                 number: StampNumber::new(7).expect("in range"),
             },
             Some(&Outcome::DocumentStamped { series, number }) => Outcome::StampedFromAccount {
-                order: crate::domain::OrderId::from_bytes([3; 16]),
+                order: stampede_domain::OrderId::from_bytes([3; 16]),
                 series,
                 number,
             },

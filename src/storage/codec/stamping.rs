@@ -2,19 +2,18 @@
 //! that have references or seals.
 
 use prost::Message;
+use stampede_domain::stamping::{
+    DocumentCommand, DocumentRef, Origin, Seal, SealedFile, Seals, StampSource, StampingRecovery,
+};
+use stampede_domain::{AccountId, LedgerTime, SeriesCode, StampNumber, Stamping};
 
 use super::{
     checked, corrupt, document, document_bytes, message, order_id, order_id_bytes, place,
     place_to_proto, required,
 };
-use crate::domain::stamping::{
-    DocumentCommand, DocumentRef, Origin, Seal, SealedFile, Seals, StampSource, StampingRecovery,
-};
-use crate::domain::{AccountId, LedgerTime, SeriesCode, StampNumber, Stamping};
-use crate::proto::storage as proto;
-use crate::proto::storage::command::Command as Kind;
-use crate::proto::storage::stamp_with_reference::Source;
-use crate::storage::StorageError;
+use crate::proto::command::Command as Kind;
+use crate::proto::stamp_with_reference::Source;
+use crate::{StorageError, proto};
 
 #[must_use]
 pub fn encode_stamping(stamping: &Stamping) -> Vec<u8> {

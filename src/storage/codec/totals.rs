@@ -1,12 +1,11 @@
 //! Encoding of the ledger's running totals.
 
 use prost::Message;
+use stampede_domain::serial_keys::KeyRotation;
+use stampede_domain::{LedgerTime, PaymentCounts, Rupiah, Totals};
 
 use super::{corrupt, fixed_bytes, message, place, place_to_proto};
-use crate::domain::serial_keys::KeyRotation;
-use crate::domain::{LedgerTime, PaymentCounts, Rupiah, Totals};
-use crate::proto::storage as proto;
-use crate::storage::StorageError;
+use crate::{StorageError, proto};
 
 #[must_use]
 pub fn encode_totals(totals: &Totals) -> Vec<u8> {

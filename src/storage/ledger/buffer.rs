@@ -14,8 +14,8 @@ use hashbrown::hash_table::Entry;
 use hashbrown::{DefaultHashBuilder, HashTable};
 use parking_lot::{Mutex, RwLock};
 
+use crate::keys::{self, TABLE_COUNT};
 use crate::limits;
-use crate::storage::keys::{self, TABLE_COUNT};
 
 /// The memory that a write takes besides its key and value, in all the lists that refer to it.
 const WRITE_OVERHEAD_BYTES: usize = size_of::<Write>() + 16;

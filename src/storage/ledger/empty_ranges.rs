@@ -7,10 +7,9 @@
 use std::ops::Range;
 
 use super::source::{ReadSource, range_options};
-use crate::limits;
-use crate::storage::StorageError;
-use crate::storage::files::rocks;
-use crate::storage::keys::{self, TABLE_COUNT, Table};
+use crate::files::rocks;
+use crate::keys::{self, TABLE_COUNT, Table};
+use crate::{StorageError, limits};
 
 /// Valid for one state of the database.
 #[derive(Default)]

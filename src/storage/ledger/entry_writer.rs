@@ -1,15 +1,16 @@
 //! The writes of one entry: its records, the index entries that derive from them, and its audit
 //! record.
 
+use stampede_domain::ledger::Edit;
+use stampede_domain::{Change, LedgerView, Overlay};
+
 use super::RefundsDue;
 use super::buffer::WriteBuffer;
 use super::indexes::IndexWriter;
 use super::source::ReadSource;
 use super::write_behind::WriteBehind;
-use crate::domain::ledger::Edit;
-use crate::domain::{Change, LedgerView, Overlay};
-use crate::storage::digest::EncodedRecord;
-use crate::storage::{StateDigest, StorageError, crash_point, keys};
+use crate::digest::EncodedRecord;
+use crate::{StateDigest, StorageError, crash_point, keys};
 
 /// Moves the overlay's edits to the write buffer, and updates the sums over them. After an error
 /// the buffer must not be flushed.

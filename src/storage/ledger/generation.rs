@@ -11,13 +11,12 @@ use rocksdb::{
 };
 
 use super::recovery;
-use crate::limits;
-use crate::storage::codec::corrupt;
-use crate::storage::files::{
+use crate::codec::corrupt;
+use crate::files::{
     create_dir, io, list_dir, read_file, remove_dir, replace_file, rocks, spawn_blocking_or_run,
     sync_dir,
 };
-use crate::storage::{MemoryBudget, StorageError, crash_point};
+use crate::{MemoryBudget, StorageError, crash_point, limits};
 
 const CURRENT: &str = "CURRENT";
 
@@ -31,7 +30,7 @@ const ONE_TABLE_PER_FILE: &str =
 /// The generation number of a new ledger.
 const FIRST: u64 = 1;
 
-pub(in crate::storage) struct Generation {
+pub(crate) struct Generation {
     pub(super) number: u64,
     pub(super) memory: MemoryBudget,
     dir: PathBuf,
@@ -213,7 +212,7 @@ pub(super) fn adopt(checkpoint: &Path, ledger_dir: &Path) -> Result<(), StorageE
 /// Rejects a database directory that has data files but no `CURRENT`. A new database writes
 /// `CURRENT` before any table or write-ahead log, so such files remain from an old database, which
 /// RocksDB would overwrite.
-pub(in crate::storage) fn reject_leftover_files(database: &Path) -> Result<(), StorageError> {
+pub(crate) fn reject_leftover_files(database: &Path) -> Result<(), StorageError> {
     let is_data = |name: &String| {
         Path::new(name).extension().is_some_and(|kind| kind == "sst" || kind == "log")
     };
@@ -309,7 +308,7 @@ pub(super) fn file_options(has_filter: bool) -> &'static Options {
 /// Indexes are partitioned, so that a cache miss reads one small block of them.
 fn table_options(has_filter: bool) -> BlockBasedOptions {
     let mut table = BlockBasedOptions::default();
-    table.set_format_version(crate::storage::format::TABLE_FORMAT_VERSION);
+    table.set_format_version(crate::format::TABLE_FORMAT_VERSION);
     table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     if has_filter {
         table.set_bloom_filter(limits::LEDGER_BLOOM_BITS_PER_KEY, false);

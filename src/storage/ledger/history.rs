@@ -4,16 +4,15 @@
 use std::path::Path;
 
 use rocksdb::DB;
+use stampede_domain::LedgerTime;
 
 use super::RocksView;
 use super::source::{ReadSource, Records};
-use crate::domain::LedgerTime;
-use crate::limits;
-use crate::storage::StorageError;
-use crate::storage::audit_record::AuditRecord;
-use crate::storage::codec::{corrupt, decode_audit_record};
-use crate::storage::files::rocks;
-use crate::storage::keys::{self, Table};
+use crate::audit_record::AuditRecord;
+use crate::codec::{corrupt, decode_audit_record};
+use crate::files::rocks;
+use crate::keys::{self, Table};
+use crate::{StorageError, limits};
 
 impl RocksView {
     /// Returns consecutive audit records, starting at log index `from`. The last page ends at
@@ -44,7 +43,7 @@ impl RocksView {
 
     /// Returns the first index whose ledger time is `time` or later, or else the next index. It is
     /// a binary search, because that time never falls.
-    pub(crate) fn audit_index_at(&self, time: LedgerTime) -> Result<u64, StorageError> {
+    pub fn audit_index_at(&self, time: LedgerTime) -> Result<u64, StorageError> {
         let Some(applied) = self.index() else { return Ok(0) };
         if self.ledger_time_at(applied)? < time {
             return Ok(applied + 1);
@@ -63,7 +62,7 @@ impl RocksView {
     }
 
     /// Returns the records at or before index `from`, newest first.
-    pub(crate) fn audit_records_back_from(
+    pub fn audit_records_back_from(
         &self,
         from: u64,
     ) -> impl Iterator<Item = Result<AuditRecord, StorageError>> {
@@ -80,7 +79,7 @@ impl RocksView {
     }
 
     /// Returns one record, or `None` if its entry is not applied yet.
-    pub(crate) fn audit_record(&self, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+    pub fn audit_record(&self, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
         if self.index() < Some(index) {
             return Ok(None);
         }

@@ -3,20 +3,20 @@
 
 use std::collections::BTreeMap;
 
-use super::RocksView;
-use crate::domain::payment::Undone;
-use crate::domain::portal::{Endpoint, Quota, QuotaHolder};
-use crate::domain::{
+use stampede_domain::payment::Undone;
+use stampede_domain::portal::{Endpoint, Quota, QuotaHolder};
+use stampede_domain::{
     AccountId, Correction, Gateway, LedgerView, Order, OrderId, Payment, Place, Refund,
 };
-use crate::limits;
-use crate::storage::StorageError;
-use crate::storage::codec::{
+
+use super::RocksView;
+use crate::codec::{
     corrupt, decode_correction, decode_endpoint, decode_order, decode_payment, decode_quota,
     decode_refund,
 };
-use crate::storage::files::rocks;
-use crate::storage::keys::{self, Table};
+use crate::files::rocks;
+use crate::keys::{self, Table};
+use crate::{StorageError, limits};
 
 /// One page of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -167,20 +167,20 @@ impl RocksView {
     }
 
     /// Returns the first `limit` portals that have unpaid stamps or limits of their own, by name.
-    pub(crate) fn portal_quotas(&self, limit: usize) -> Result<Vec<Quota>, StorageError> {
+    pub fn portal_quotas(&self, limit: usize) -> Result<Vec<Quota>, StorageError> {
         let portals =
             (keys::successor(&keys::quota(&QuotaHolder::Default)), Table::Quotas.end().to_vec());
         Ok(self.page(portals, &[], limit, |_, value| decode_quota(value).map(Some))?.records)
     }
 
     /// Returns the first `limit` refunds, due or paid, by the name of their payment.
-    pub(crate) fn first_refunds(&self, limit: usize) -> Result<Vec<Refund>, StorageError> {
+    pub fn first_refunds(&self, limit: usize) -> Result<Vec<Refund>, StorageError> {
         let all = (Table::Refunds.start().to_vec(), Table::Refunds.end().to_vec());
         Ok(self.page(all, &[], limit, |_, value| decode_refund(value).map(Some))?.records)
     }
 
     /// Returns up to `limit` accounts whose id starts with `prefix`. Each costs one seek.
-    pub(crate) fn accounts_starting_with(
+    pub fn accounts_starting_with(
         &self,
         prefix: &AccountId,
         limit: usize,
@@ -204,17 +204,14 @@ impl RocksView {
     }
 
     /// Returns the webhook endpoints that are not removed, by portal.
-    pub(crate) fn endpoints(&self) -> Result<Vec<Endpoint>, StorageError> {
+    pub fn endpoints(&self) -> Result<Vec<Endpoint>, StorageError> {
         let all = (Table::Endpoints.start().to_vec(), Table::Endpoints.end().to_vec());
         self.every_page(&all, |value| Ok(Some(decode_endpoint(value)?).filter(Endpoint::exists)))
     }
 
     /// Returns the corrections of the payments that existed at `place` and no longer do, oldest
     /// payment first. It reads every correction of an earlier entry.
-    pub(crate) fn payments_removed_since(
-        &self,
-        place: Place,
-    ) -> Result<Vec<Correction>, StorageError> {
+    pub fn payments_removed_since(&self, place: Place) -> Result<Vec<Correction>, StorageError> {
         let is_later_removal =
             |it: &Correction| it.place > place && matches!(it.undone, Undone::Payment(_));
         let earlier = (Table::Corrections.start().to_vec(), keys::correction(place));

@@ -50,15 +50,22 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread::JoinHandle;
 
 use arc_swap::ArcSwap;
-use parking_lot::Mutex;
-use tokio::sync::oneshot;
-
-pub use indexes::{BalancePage, OrderPayments};
-pub(crate) use indexes::{StampCursor, StampQuery, UsedStamp};
+pub(super) use generation::{Generation, reject_leftover_files};
+pub(crate) use indexes::check::IndexFault;
+pub(super) use indexes::check::index_faults_of_checkpoint;
+pub(super) use indexes::repair::{examine_indexes, rebuild_indexes};
+pub use indexes::{BalancePage, OrderPayments, StampCursor, StampQuery, UsedStamp};
 pub use list::Page;
+use parking_lot::Mutex;
 pub use refunds_due::{DueTotal, RefundsDue};
 pub use scan::LedgerScan;
+pub(super) use scan::digest_of_checkpoint;
+use snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
+use stampede_domain::{DrillId, FeatureLevel, LedgerTime, Reply};
+use tokio::sync::oneshot;
+use view::PublishedState;
 pub use view::RocksView;
+use worker::{Job, SharedWorker, Worker};
 
 use super::access::AccessState;
 use super::files::io;
@@ -68,21 +75,8 @@ use super::{
     CommittedEntry, LedgerMeta, LedgerStore, MemoryBudget, StateDigest, StorageError,
     StoreDiagnostics, StoreStats,
 };
-use crate::domain::{DrillId, FeatureLevel, LedgerTime, Reply};
 use crate::limits;
-use crate::proto::storage::SnapshotManifest;
-use snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
-
-pub(super) use generation::{Generation, reject_leftover_files};
-pub(crate) use indexes::check::IndexFault;
-pub(super) use indexes::check::index_faults_of_checkpoint;
-pub(super) use indexes::repair::{examine_indexes, rebuild_indexes};
-pub(super) use scan::digest_of_checkpoint;
-use view::PublishedState;
-use worker::{Job, SharedWorker, Worker};
-
-#[doc(hidden)]
-pub use crate::aliases::storage_ledger::*;
+use crate::proto::SnapshotManifest;
 
 type RecentDigests = Arc<Mutex<VecDeque<(u64, StateDigest)>>>;
 
@@ -173,7 +167,7 @@ impl RocksLedger {
     ///
     /// # Errors
     /// RocksDB returned an error.
-    pub(crate) fn stats(&self) -> Result<StoreStats, StorageError> {
+    pub fn stats(&self) -> Result<StoreStats, StorageError> {
         let state = self.shared.published.load_full();
         // The write buffers take the place of memtables.
         let buffers = &state.layers.buffers;

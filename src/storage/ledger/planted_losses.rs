@@ -1,14 +1,14 @@
 //! Planted bugs 2 and 3: data loss when a ledger is installed or opened.
 
 use rocksdb::{DB, WriteBatch};
+use stampede_base::planted::Bug;
+use stampede_domain::{DrillId, Series};
 
 use super::source::Records;
 use super::{scan, view};
-use crate::domain::{DrillId, Series};
-use crate::planted::Bug;
-use crate::storage::codec::encode_series;
-use crate::storage::files::rocks;
-use crate::storage::{StorageError, keys};
+use crate::codec::encode_series;
+use crate::files::rocks;
+use crate::{StorageError, keys};
 
 /// Planted bug 2: installing a snapshot resets the serial counters.
 pub(super) fn on_install(db: &DB) -> Result<(), StorageError> {

@@ -4,14 +4,14 @@
 //! RocksDB does that much faster for many keys at once. A key that is missing here is only read
 //! later.
 
+use stampede_domain::portal::QuotaHolder;
+use stampede_domain::stamping::{DocumentRef, StampSource};
+use stampede_domain::{AccountId, Command, DrillId};
+
 use super::source::Records;
 use super::view;
 use super::write_behind::WriteBehind;
-use crate::domain::portal::QuotaHolder;
-use crate::domain::stamping::{DocumentRef, StampSource};
-use crate::domain::{AccountId, Command, DrillId};
-use crate::limits;
-use crate::storage::{CommittedEntry, EntryBody, StorageError, keys};
+use crate::{CommittedEntry, EntryBody, StorageError, keys, limits};
 
 fn quota_of(account: AccountId) -> Vec<u8> {
     keys::quota(&QuotaHolder::Account(account))

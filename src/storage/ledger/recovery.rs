@@ -15,11 +15,10 @@ use std::path::Path;
 
 use rocksdb::{DB, Options, WriteBatch, WriteBatchIterator};
 
-use crate::limits;
-use crate::storage::codec::decode_meta;
-use crate::storage::files::rocks;
-use crate::storage::keys::{self, Table};
-use crate::storage::{StorageError, wal};
+use crate::codec::decode_meta;
+use crate::files::rocks;
+use crate::keys::{self, Table};
+use crate::{StorageError, limits, wal};
 
 /// Cuts the WAL of the closed database in `dir` back to an unbroken sequence of applies. After a
 /// crash, the next call finishes the work. `without_wal` is any directory that has no WAL files.

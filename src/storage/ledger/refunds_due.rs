@@ -4,11 +4,11 @@
 //! The totals are neither replicated nor stored. They are computed from the index of refunds due
 //! when a ledger is opened or installed.
 
+use stampede_domain::{Refund, RefundReason};
+
 use super::source::{ReadSource, Records};
 use super::view::{Watermarks, refunds_due};
-use crate::domain::{Refund, RefundReason};
-use crate::limits;
-use crate::storage::StorageError;
+use crate::{StorageError, limits};
 
 /// The refunds due as of one log index.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

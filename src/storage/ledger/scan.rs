@@ -5,18 +5,18 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use rocksdb::DB;
+use stampede_domain::{Change, DrillId, LedgerView, Payment, PaymentName, Totals};
 
 use super::RocksView;
 use super::source::{ReadSource, Records};
-use crate::domain::{Change, DrillId, LedgerView, Payment, PaymentName, Totals};
-use crate::storage::audit::{AuditHash, Chain};
-use crate::storage::codec::{
+use crate::audit::{AuditHash, Chain};
+use crate::codec::{
     corrupt, decode_approval, decode_correction, decode_endpoint, decode_order, decode_payment,
     decode_policy, decode_quota, decode_refund, decode_seals, decode_series, decode_stamping,
 };
-use crate::storage::files::rocks;
-use crate::storage::keys::{self, Table};
-use crate::storage::{LedgerMeta, LogPosition, StateDigest, StorageError};
+use crate::files::rocks;
+use crate::keys::{self, Table};
+use crate::{LedgerMeta, LogPosition, StateDigest, StorageError};
 
 /// A scan of one state. All its passes see the same records.
 pub struct LedgerScan {
@@ -35,7 +35,7 @@ impl LedgerScan {
     }
 
     /// Reads one payment of the scanned state.
-    pub(crate) fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
+    pub fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
         self.view.payment(name)
     }
 
@@ -66,17 +66,17 @@ impl LedgerScan {
         Ok(digest)
     }
 
-    pub(in crate::storage) const fn view(&self) -> &RocksView {
+    pub const fn view(&self) -> &RocksView {
         &self.view
     }
 
     /// Returns the drills that have a ledger.
-    pub(in crate::storage) fn drills(&self) -> Result<Vec<DrillId>, StorageError> {
+    pub(crate) fn drills(&self) -> Result<Vec<DrillId>, StorageError> {
         all_drills(self.view.records().source)
     }
 
     /// Returns what `read` makes of each key and value of a table, in key order.
-    pub(in crate::storage) fn rows<T>(
+    pub(crate) fn rows<T>(
         &self,
         table: Table,
         mut read: impl FnMut(&[u8], &[u8]) -> Result<T, StorageError>,
@@ -138,7 +138,7 @@ pub(super) fn digest_of_database(db: &DB) -> Result<StateDigest, StorageError> {
 }
 
 /// Computes the digest of a checkpoint without modifying `dir`.
-pub(in crate::storage) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest, StorageError> {
+pub(crate) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest, StorageError> {
     digest_of(&open_checkpoint(dir)?)
 }
 

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use rocksdb::{DB, DBRawIterator, ReadOptions, Snapshot};
+use stampede_base::planted::Bug;
+use stampede_domain::DrillId;
 
 use super::buffer::{BufferView, Item};
 use super::generation::Generation;
-use crate::domain::DrillId;
-use crate::planted::Bug;
-use crate::storage::files::rocks;
-use crate::storage::{StorageError, keys};
+use crate::files::rocks;
+use crate::{StorageError, keys};
 
 pub(super) trait ReadSource {
     /// The writes that the database lacks, newest first.
@@ -290,7 +290,7 @@ pub(super) fn range_options(start: impl Into<Vec<u8>>, end: impl Into<Vec<u8>>) 
 mod tests {
     use super::super::buffer::WriteBuffer;
     use super::*;
-    use crate::storage::MemoryBudget;
+    use crate::MemoryBudget;
 
     /// The digits of a key in base 3 say what each layer did with it: nothing, a put or a deletion.
     #[test]

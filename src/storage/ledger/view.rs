@@ -5,27 +5,27 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use rocksdb::DB;
-
-use super::source::{Layers, ReadSource, Records};
-use super::{RefundsDue, indexes};
-use crate::domain::ledger::DrillView;
-use crate::domain::payment::approval::Approval;
-use crate::domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use crate::domain::stamping::Seals;
-use crate::domain::{
+use stampede_base::planted::Bug;
+use stampede_domain::ledger::DrillView;
+use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use stampede_domain::refund::approval::Approval;
+use stampede_domain::stamping::Seals;
+use stampede_domain::{
     AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId,
     Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode, StampNumber,
     Stamping, Totals,
 };
-use crate::planted::Bug;
-use crate::storage::codec::{
+
+use super::source::{Layers, ReadSource, Records};
+use super::{RefundsDue, indexes};
+use crate::codec::{
     corrupt, decode_approval, decode_correction, decode_endpoint, decode_meta, decode_order,
     decode_payment, decode_policy, decode_quota, decode_refund, decode_seals, decode_series,
     decode_stamping, decode_totals,
 };
-use crate::storage::files::rocks;
-use crate::storage::keys::{self, Table};
-use crate::storage::{LedgerMeta, LedgerState, StorageError};
+use crate::files::rocks;
+use crate::keys::{self, Table};
+use crate::{LedgerMeta, LedgerState, StorageError};
 
 /// The state after an apply. New readers see it until the next apply is published.
 pub(super) struct PublishedState {

@@ -14,6 +14,8 @@ use std::time::Instant;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use rocksdb::checkpoint::Checkpoint;
+use stampede_base::planted::Bug;
+use stampede_domain::{Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
 use tokio::sync::oneshot;
 
 use super::entry_writer::write_entry;
@@ -26,15 +28,12 @@ use super::view::{self, PublishedState, RocksView, Watermarks};
 use super::write_behind::WriteBehind;
 use super::writer_view::WriterView;
 use super::{Generation, RecentDigests, RefundsDue};
-use crate::domain::{Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
-use crate::limits;
-use crate::planted::Bug;
-use crate::storage::apply::decide_entry;
-use crate::storage::files::{remove_dir, rocks};
-use crate::storage::keys::Table;
-use crate::storage::ledger::snapshot::{RocksSnapshot, Snapshots};
-use crate::storage::{
-    CommittedEntry, EntryBody, LedgerMeta, StateDigest, StorageError, crash_point, keys,
+use crate::apply::decide_entry;
+use crate::files::{remove_dir, rocks};
+use crate::keys::Table;
+use crate::ledger::snapshot::{RocksSnapshot, Snapshots};
+use crate::{
+    CommittedEntry, EntryBody, LedgerMeta, StateDigest, StorageError, crash_point, keys, limits,
 };
 
 type ResultSender<T> = oneshot::Sender<Result<T, StorageError>>;

@@ -19,10 +19,9 @@ use super::flush::merge::merge_small_files;
 use super::generation::Generation;
 use super::indexes::rebuild;
 use super::source::{Layers, ReadSource};
-use crate::limits;
-use crate::storage::codec::encode_meta;
-use crate::storage::files::io;
-use crate::storage::{LedgerMeta, StorageError, keys};
+use crate::codec::encode_meta;
+use crate::files::io;
+use crate::{LedgerMeta, StorageError, keys, limits};
 
 /// Keys with their values in the database, if they have any.
 type Cache = HashMap<Vec<u8>, Option<Vec<u8>>>;

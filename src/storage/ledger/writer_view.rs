@@ -1,20 +1,21 @@
 //! The writer thread's view of a ledger, which includes the entries that are not yet published.
 
-use super::indexes;
-use super::source::{ReadSource, Records};
-use super::view::{self, Watermarks};
-use super::write_behind::WriteBehind;
-use crate::domain::ledger::DrillView;
-use crate::domain::payment::approval::Approval;
-use crate::domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use crate::domain::stamping::Seals;
-use crate::domain::{
+use stampede_base::planted::{Bug, RepeatBug};
+use stampede_domain::ledger::DrillView;
+use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use stampede_domain::refund::approval::Approval;
+use stampede_domain::stamping::Seals;
+use stampede_domain::{
     AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId,
     Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode, StampNumber,
     Stamping, Totals,
 };
-use crate::planted::{Bug, RepeatBug};
-use crate::storage::{StorageError, keys};
+
+use super::indexes;
+use super::source::{ReadSource, Records};
+use super::view::{self, Watermarks};
+use super::write_behind::WriteBehind;
+use crate::{StorageError, keys};
 
 pub(super) struct WriterView<'a> {
     pub(super) records: Records<'a, WriteBehind>,

@@ -28,7 +28,7 @@ fn checksum(length: [u8; 4], body: &[u8]) -> [u8; 4] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::storage::LogMark;
+    use crate::proto::LogMark;
 
     #[test]
     fn no_damage_decodes() {

@@ -6,16 +6,15 @@
 use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
+use stampede_domain::FeatureLevel;
 
 use super::framing;
-use crate::domain::FeatureLevel;
-use crate::limits;
-use crate::proto::storage::{Integrity, LogMark, Repair, RepairCause, VoterSet};
-use crate::storage::codec::corrupt;
-use crate::storage::files::{read_file, replace_file};
-use crate::storage::{LogPosition, StorageError};
+use crate::codec::corrupt;
+use crate::files::{read_file, replace_file};
+use crate::proto::{HaltCause, Integrity, LogMark, Repair, RepairCause, VoterSet};
+use crate::{LogPosition, StorageError, limits};
 
-pub(in crate::storage) const INTEGRITY: &str = "INTEGRITY";
+pub(crate) const INTEGRITY: &str = "INTEGRITY";
 
 /// The section `repair` of the configuration. The default repairs nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -27,7 +26,7 @@ pub struct RepairPolicy {
 
 /// The reason why a node does not repair itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum NoRepair {
+pub enum NoRepair {
     #[error("its cluster's history has forked")]
     Forked,
     #[error("that needs feature level 2")]
@@ -45,7 +44,7 @@ pub(crate) enum NoRepair {
 impl RepairPolicy {
     /// Checks that node `node_id`, whose directory is of `level`, may carry out the last repair in
     /// `record`.
-    pub(crate) fn check(
+    pub fn check(
         &self,
         record: &Integrity,
         node_id: u64,
@@ -86,36 +85,60 @@ impl RepairPolicy {
     }
 }
 
+impl HaltCause {
+    /// The name in logs and metrics.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Nodes => "nodes",
+            Self::TargetHistory => "target_history",
+            Self::RestoredElsewhere => "restored_elsewhere",
+        }
+    }
+}
+
 impl RepairCause {
-    pub(crate) const fn discards_stores(self) -> bool {
+    /// The name in the admin API, the log and the metrics.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Unspecified => "unknown",
+            Self::TornWrite => "torn_write",
+            Self::LostWrites => "lost_writes",
+            Self::OldCopy => "old_copy",
+            Self::Corruption => "corruption",
+            Self::Divergence => "divergence",
+            Self::Restart => "restart",
+        }
+    }
+
+    pub const fn discards_stores(self) -> bool {
         matches!(self, Self::Corruption | Self::Divergence)
     }
 }
 
 impl Repair {
-    pub(crate) fn new(cause: RepairCause, detail: String, started_at_ms: u64) -> Self {
+    pub fn new(cause: RepairCause, detail: String, started_at_ms: u64) -> Self {
         let must_set_aside = cause.discards_stores();
         Self { cause: cause.into(), detail, started_at_ms, must_set_aside, ..Self::default() }
     }
 
     /// Adds to what the node is known to have synced.
-    pub(in crate::storage) fn had_synced(&mut self, term: u64, synced: Option<LogPosition>) {
+    pub(crate) fn had_synced(&mut self, term: u64, synced: Option<LogPosition>) {
         self.term = self.term.max(term);
         self.synced = [self.synced, synced].into_iter().flatten().max_by_key(|at| at.rank());
     }
 
-    pub(in crate::storage) fn with_mark(mut self, mark: &LogMark) -> Self {
+    pub(crate) fn with_mark(mut self, mark: &LogMark) -> Self {
         self.had_synced(mark.term, mark.synced);
         self
     }
 }
 
 impl Integrity {
-    pub(crate) fn unfinished(&self) -> Option<&Repair> {
+    pub fn unfinished(&self) -> Option<&Repair> {
         self.repairs.last().filter(|repair| repair.finished_at_ms.is_none())
     }
 
-    pub(crate) fn add_start(&mut self, now_ms: u64) {
+    pub fn add_start(&mut self, now_ms: u64) {
         if self.starts.is_empty() {
             self.starts.push(0);
         }
@@ -124,7 +147,7 @@ impl Integrity {
     }
 
     /// Ends `repair`, unless a later one has taken over. A repair that is not listed yet is added.
-    pub(crate) fn finish(&mut self, repair: Repair, now_ms: u64) {
+    pub fn finish(&mut self, repair: Repair, now_ms: u64) {
         let mut number = repair.number;
         if number == 0 && self.unfinished().is_none() {
             self.begin(repair);
@@ -137,12 +160,12 @@ impl Integrity {
 
     /// After a repair, the starts that the directory had forgotten no longer matter. `known_start`
     /// is the latest that a peer knows.
-    pub(crate) fn forget_earlier_starts(&mut self, known_start: u64) {
+    pub fn forget_earlier_starts(&mut self, known_start: u64) {
         self.starts = vec![self.starts.last().map_or(known_start, |last| known_start.max(*last))];
     }
 
     /// Adds a repair. It takes over what is left of an unfinished one.
-    pub(crate) fn begin(&mut self, mut repair: Repair) {
+    pub fn begin(&mut self, mut repair: Repair) {
         repair.number = self.repairs.last().map_or(1, |last| last.number + 1);
         if let Some(earlier) =
             self.repairs.last_mut().filter(|earlier| earlier.finished_at_ms.is_none())
@@ -160,7 +183,7 @@ impl Integrity {
 ///
 /// # Errors
 /// The file is unreadable or corrupt.
-pub(crate) fn read(dir: &Path) -> Result<Integrity, StorageError> {
+pub fn read(dir: &Path) -> Result<Integrity, StorageError> {
     let path = dir.join(INTEGRITY);
     let Some(bytes) = read_file(&path)? else { return Ok(Integrity::default()) };
     framing::decode(&bytes)
@@ -168,7 +191,7 @@ pub(crate) fn read(dir: &Path) -> Result<Integrity, StorageError> {
 }
 
 #[derive(Debug)]
-pub(in crate::storage) struct IntegrityFile {
+pub(crate) struct IntegrityFile {
     dir: PathBuf,
     /// The contents on disk. Never locked during a write.
     durable: Mutex<Integrity>,
@@ -177,19 +200,16 @@ pub(in crate::storage) struct IntegrityFile {
 }
 
 impl IntegrityFile {
-    pub(in crate::storage) fn open(dir: &Path) -> Result<Self, StorageError> {
+    pub(crate) fn open(dir: &Path) -> Result<Self, StorageError> {
         Ok(Self { dir: dir.to_owned(), durable: Mutex::new(read(dir)?), writing: Mutex::new(()) })
     }
 
-    pub(in crate::storage) fn get(&self) -> Integrity {
+    pub(crate) fn get(&self) -> Integrity {
         self.durable.lock().clone()
     }
 
     /// Durably applies `change`. Blocks.
-    pub(in crate::storage) fn update(
-        &self,
-        change: impl FnOnce(&mut Integrity),
-    ) -> Result<(), StorageError> {
+    pub(crate) fn update(&self, change: impl FnOnce(&mut Integrity)) -> Result<(), StorageError> {
         let _one_at_a_time = self.writing.lock();
         let mut new = self.get();
         change(&mut new);
@@ -202,7 +222,7 @@ impl IntegrityFile {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::storage::{AppliedMembership, Membership};
+    use crate::proto::{AppliedMembership, Membership};
 
     const POLICY: RepairPolicy =
         RepairPolicy { automatic: true, max_per_day: 2, distrust_restarts: false };

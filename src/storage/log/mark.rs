@@ -18,22 +18,21 @@ use std::time::Instant;
 use parking_lot::Mutex;
 
 use super::framing;
-use crate::limits;
-use crate::proto::storage::LogMark;
-use crate::storage::files::{io, read_file, replace_file};
-use crate::storage::{LogPosition, LogState, StorageError};
+use crate::files::{io, read_file, replace_file};
+use crate::proto::LogMark;
+use crate::{LogPosition, LogState, StorageError, limits};
 
-pub(in crate::storage) const MARK: &str = "MARK";
+pub(crate) const MARK: &str = "MARK";
 /// The file is padded to one sector, so that no later write changes its size.
 const FILE_BYTES: usize = 512;
 
 /// Returns the mark in the data directory `dir`, or `None` if it is missing or damaged.
-pub(in crate::storage) fn read(dir: &Path) -> Result<Option<LogMark>, StorageError> {
+pub(crate) fn read(dir: &Path) -> Result<Option<LogMark>, StorageError> {
     Ok(read_file(&dir.join(MARK))?.and_then(|bytes| framing::decode(&bytes)))
 }
 
 /// Durably replaces the mark of a log that is not open.
-pub(in crate::storage) fn replace(dir: &Path, mark: &LogMark) -> Result<(), StorageError> {
+pub(crate) fn replace(dir: &Path, mark: &LogMark) -> Result<(), StorageError> {
     let mut bytes = framing::encode(mark);
     bytes.resize(bytes.len().max(FILE_BYTES), 0);
     replace_file(dir, MARK, &bytes, || ())
@@ -41,14 +40,14 @@ pub(in crate::storage) fn replace(dir: &Path, mark: &LogMark) -> Result<(), Stor
 
 impl LogPosition {
     /// The key by which Raft compares how up to date two logs are.
-    pub(crate) const fn rank(self) -> (u64, u64) {
+    pub const fn rank(self) -> (u64, u64) {
         (self.term, self.index)
     }
 }
 
 impl LogMark {
     /// Describes the synced data that `log` lacks, if it lacks any.
-    pub(in crate::storage) fn missing_from(&self, log: &LogState) -> Option<String> {
+    pub(crate) fn missing_from(&self, log: &LogState) -> Option<String> {
         let show = |at: LogPosition| format!("entry {} of term {}", at.index, at.term);
         let term = log.vote.map_or(0, |vote| vote.term);
         match self.synced {
@@ -68,7 +67,7 @@ impl LogMark {
     }
 
     /// The mark of an intact log in this state.
-    pub(in crate::storage) fn moved_to(self, log: &LogState) -> Self {
+    pub(crate) fn moved_to(self, log: &LogState) -> Self {
         // After a loss, the entry at the commit position may be one that was replaced.
         let committed = self.committed.filter(|_| self.missing_from(log).is_none());
         let committed = [committed, log.committed].into_iter().flatten().max_by_key(|at| at.index);

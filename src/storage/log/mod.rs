@@ -6,7 +6,7 @@
 //! Entries that are queued but not yet written cannot be read here. Consensus keeps them in memory.
 
 mod framing;
-pub(crate) mod integrity;
+pub mod integrity;
 pub(super) mod mark;
 mod options;
 mod records;
@@ -22,28 +22,24 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::Instant;
 
+use integrity::{IntegrityFile, RepairPolicy};
+use mark::{Mark, Syncer};
+use options::options;
+use records::{read_records, read_state};
+pub use recovery::LAST_WRITE;
+pub use repair::{DamagedWrite, LogRepair};
 use rocksdb::statistics::Ticker;
 use rocksdb::{DB, Options};
+use stampede_base::counters::Histogram;
+use writer::{QueuedWrite, Writer};
 
 use super::files::{io, rocks};
 use super::{
     LogRecord, LogState, LogStore, LogWrite, MemoryBudget, OpenError, StorageError,
     StoreDiagnostics, StoreStats, WriteCallback,
 };
-use crate::counters::Histogram;
 use crate::limits;
-use crate::proto::storage::{Integrity, LogMark, MemberMark};
-use integrity::{IntegrityFile, RepairPolicy};
-use mark::{Mark, Syncer};
-use options::options;
-use records::{read_records, read_state};
-use writer::{QueuedWrite, Writer};
-
-pub use recovery::LAST_WRITE;
-pub use repair::{DamagedWrite, LogRepair};
-
-#[doc(hidden)]
-pub use crate::aliases::storage_log::*;
+use crate::proto::{Integrity, LogMark, MemberMark};
 
 /// A handle to the log store. Clones share it. It closes once the last clone is dropped and the
 /// queued writes are done.
@@ -169,7 +165,7 @@ impl RocksLog {
     ///
     /// # Errors
     /// RocksDB returned an error.
-    pub(crate) fn stats(&self) -> Result<StoreStats, StorageError> {
+    pub fn stats(&self) -> Result<StoreStats, StorageError> {
         StoreStats::of(&self.shared.db)
     }
 

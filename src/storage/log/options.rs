@@ -2,8 +2,7 @@
 
 use rocksdb::{BlockBasedOptions, Cache, DBCompressionType, DBRecoveryMode, Options};
 
-use crate::limits;
-use crate::storage::MemoryBudget;
+use crate::{MemoryBudget, limits};
 
 pub(super) fn options(memory: MemoryBudget) -> Options {
     let mut options = Options::default();
@@ -23,7 +22,7 @@ pub(super) fn options(memory: MemoryBudget) -> Options {
     options.set_enable_blob_files(true);
     options.set_min_blob_size(limits::LOG_BLOB_BYTES_MIN);
     let mut table = BlockBasedOptions::default();
-    table.set_format_version(crate::storage::format::TABLE_FORMAT_VERSION);
+    table.set_format_version(crate::format::TABLE_FORMAT_VERSION);
     table.set_block_cache(&Cache::new_lru_cache(memory.log_cache_bytes()));
     options.set_block_based_table_factory(&table);
     options

@@ -6,10 +6,10 @@ use bytes::Bytes;
 use prost::Message;
 use rocksdb::{DB, DBRawIterator, ReadOptions};
 
-use crate::proto::storage::LogEntry;
-use crate::storage::codec::corrupt;
-use crate::storage::files::rocks;
-use crate::storage::{LogPosition, LogRecord, LogState, StorageError, Vote, keys};
+use crate::codec::corrupt;
+use crate::files::rocks;
+use crate::proto::LogEntry;
+use crate::{LogPosition, LogRecord, LogState, StorageError, Vote, keys};
 
 fn message<M: Message + Default>(
     db: &impl Get,

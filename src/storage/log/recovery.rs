@@ -18,26 +18,25 @@ use std::path::{Path, PathBuf};
 use rocksdb::{DB, DBRecoveryMode};
 
 use super::options::options;
-use crate::limits;
-use crate::storage::codec::corrupt;
-use crate::storage::files::rocks;
-use crate::storage::wal::{self, Batches, Tail};
-use crate::storage::{LogState, MemoryBudget, OpenError, StorageError};
+use crate::codec::corrupt;
+use crate::files::rocks;
+use crate::wal::{self, Batches, Tail};
+use crate::{LogState, MemoryBudget, OpenError, StorageError, limits};
 
 /// The `what` of the [`StorageError::Corrupt`] that [`LogRepair`](super::LogRepair) can repair.
 pub const LAST_WRITE: &str = "the last write to the log";
 
 /// The bytes after the last intact batch of the newest WAL file.
-pub(in crate::storage) struct BadTail {
-    pub(in crate::storage) file: PathBuf,
-    pub(in crate::storage) offset: usize,
-    pub(in crate::storage) bytes: Vec<u8>,
-    pub(in crate::storage) kind: Tail,
+pub(crate) struct BadTail {
+    pub(crate) file: PathBuf,
+    pub(crate) offset: usize,
+    pub(crate) bytes: Vec<u8>,
+    pub(crate) kind: Tail,
 }
 
 impl BadTail {
     /// Fails if more than the last write is damaged.
-    pub(in crate::storage) fn check_is_last_write(&self) -> Result<(), StorageError> {
+    pub(crate) fn check_is_last_write(&self) -> Result<(), StorageError> {
         if self.kind == Tail::DamagedEarlier {
             Err(damage_before_last_write(&self.file, self.offset))
         } else {
@@ -46,7 +45,7 @@ impl BadTail {
     }
 
     /// Fails unless the tail is most likely a write whose sync never finished.
-    pub(in crate::storage) fn check_is_unfinished(&self) -> Result<(), OpenError> {
+    pub(crate) fn check_is_unfinished(&self) -> Result<(), OpenError> {
         self.check_is_last_write()?;
         if self.kind != Tail::DamagedLast {
             return Ok(());
@@ -73,7 +72,7 @@ impl std::fmt::Display for BadTail {
 }
 
 /// Fails unless RocksDB may drop `tail` when it opens the log.
-pub(in crate::storage) fn check_droppable(tail: Option<&BadTail>) -> Result<(), OpenError> {
+pub(crate) fn check_droppable(tail: Option<&BadTail>) -> Result<(), OpenError> {
     let Some(tail) = tail else { return Ok(()) };
     tail.check_is_unfinished()?;
     let file = tail.file.display();
@@ -84,7 +83,7 @@ pub(in crate::storage) fn check_droppable(tail: Option<&BadTail>) -> Result<(), 
 }
 
 /// Reads every WAL file in `dir`. Damage in a closed one is an error.
-pub(in crate::storage) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError> {
+pub(crate) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError> {
     let mut files = wal::files(dir)?;
     let Some(newest) = files.pop() else { return Ok(None) };
     let mut bytes = wal::read(&newest)?;
@@ -117,7 +116,7 @@ pub(super) fn open_read_only(dir: &Path) -> Result<DB, StorageError> {
 }
 
 /// The state of the log in `dir` without its damaged last write.
-pub(in crate::storage) fn state_without_tail(dir: &Path) -> Result<LogState, StorageError> {
+pub(crate) fn state_without_tail(dir: &Path) -> Result<LogState, StorageError> {
     super::records::read_state(&open_read_only(dir)?)
 }
 

@@ -7,19 +7,20 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use stampede_base::clock;
+use stampede_domain::FeatureLevel;
+
 use super::integrity::IntegrityFile;
 use super::mark;
 use super::records::{read_records, read_state};
 use super::recovery::{BadTail, find_bad_tail, open_read_only};
-use crate::domain::FeatureLevel;
-use crate::proto::storage::{LogMark, Repair, RepairCause};
-use crate::storage::codec::corrupt;
-use crate::storage::data_dir::{self, DataDir, NodeIdentity, REPAIRS};
-use crate::storage::files::{create_dir_durably, replace_file};
-use crate::storage::format::level_of;
-use crate::storage::wal::{self, Tail};
-use crate::storage::{LogState, StorageError};
-use crate::{clock, limits};
+use crate::codec::corrupt;
+use crate::data_dir::{self, DataDir, NodeIdentity, REPAIRS};
+use crate::files::{create_dir_durably, replace_file};
+use crate::format::level_of;
+use crate::proto::{LogMark, Repair, RepairCause};
+use crate::wal::{self, Tail};
+use crate::{LogState, StorageError, limits};
 
 /// The examined log of a stopped node. The data directory stays locked until this is dropped.
 pub struct LogRepair {
@@ -29,7 +30,7 @@ pub struct LogRepair {
     /// `None` if the log needs no repair.
     pub damaged: Option<DamagedWrite>,
     /// The synced data that is lost with the damaged write, if any is known to be.
-    pub(crate) lost: Option<String>,
+    pub lost: Option<String>,
     mark: LogMark,
     path: PathBuf,
     _lock: File,
@@ -78,7 +79,7 @@ impl LogRepair {
     }
 
     /// Whether the node will wait for its peers after a cut, which makes starting it safe.
-    pub(crate) fn rejoins_safely(&self) -> bool {
+    pub fn rejoins_safely(&self) -> bool {
         level_of(self.identity.format_version) >= FeatureLevel::TWO
     }
 

@@ -12,8 +12,8 @@ use std::thread::JoinHandle;
 
 use rocksdb::DB;
 
-use crate::storage::files::io;
-use crate::storage::{StorageError, keys};
+use crate::files::io;
+use crate::{StorageError, keys};
 
 /// Drop it only after the last write, because dropping cancels all of the store's background work.
 pub(crate) struct Sweeper {

@@ -15,17 +15,16 @@ use std::time::Instant;
 
 use prost::Message;
 use rocksdb::{DB, WriteBatch, WriteOptions};
+use stampede_base::planted::Bug;
 
 use super::LogLatencies;
 use super::mark::Mark;
 use super::records::position_before;
 use super::sweeper::Sweeper;
-use crate::limits;
-use crate::planted::Bug;
-use crate::proto::storage::LogEntry;
-use crate::storage::files::rocks;
-use crate::storage::{
-    LogPosition, LogState, LogWrite, StorageError, WriteCallback, crash_point, keys,
+use crate::files::rocks;
+use crate::proto::LogEntry;
+use crate::{
+    LogPosition, LogState, LogWrite, StorageError, WriteCallback, crash_point, keys, limits,
 };
 
 pub(super) struct QueuedWrite {

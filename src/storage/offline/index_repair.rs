@@ -6,20 +6,18 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use crate::storage::StorageError;
-use crate::storage::data_dir::{self, DataDir, NodeIdentity};
-use crate::storage::ledger::snapshot::Snapshots;
-use crate::storage::ledger::{
-    IndexFault, examine_indexes, index_faults_of_checkpoint, rebuild_indexes,
-};
+use crate::StorageError;
+use crate::data_dir::{self, DataDir, NodeIdentity};
+use crate::ledger::snapshot::Snapshots;
+use crate::ledger::{IndexFault, examine_indexes, index_faults_of_checkpoint, rebuild_indexes};
 
 /// The examined indexes of a stopped node. The data directory stays locked until this is dropped.
-pub(crate) struct IndexRepair {
-    pub(crate) identity: NodeIdentity,
+pub struct IndexRepair {
+    pub identity: NodeIdentity,
     /// The faults of the ledger.
-    pub(crate) faults: Vec<IndexFault>,
+    pub faults: Vec<IndexFault>,
     /// The names of the snapshots that have faulty indexes, or cannot be read.
-    pub(crate) faulty_snapshots: Vec<String>,
+    pub faulty_snapshots: Vec<String>,
     ledger_dir: PathBuf,
     snapshots_dir: PathBuf,
     _lock: File,
@@ -31,7 +29,7 @@ impl IndexRepair {
     /// # Errors
     /// - [`StorageError::Unusable`] if `path` is not a data directory, or a node is using it.
     /// - [`StorageError::Corrupt`] if the ledger fails a checksum, or its records their digest.
-    pub(crate) fn examine(path: &Path) -> Result<Self, StorageError> {
+    pub fn examine(path: &Path) -> Result<Self, StorageError> {
         let not_a_data_dir = || {
             StorageError::Unusable(format!(
                 "{} is not a data directory: it has no NODE file",
@@ -54,13 +52,13 @@ impl IndexRepair {
         Ok(Self { identity, faults, faulty_snapshots, ledger_dir, snapshots_dir, _lock: lock })
     }
 
-    pub(crate) fn is_needed(&self) -> bool {
+    pub fn is_needed(&self) -> bool {
         !self.faults.is_empty() || !self.faulty_snapshots.is_empty()
     }
 
     /// Rebuilds the faulty indexes, and removes all snapshots if one is faulty. An older one must
     /// not stay as the newest, because the log may be purged beyond it.
-    pub(crate) fn rebuild(&self) -> Result<(), StorageError> {
+    pub fn rebuild(&self) -> Result<(), StorageError> {
         let snapshots = Snapshots::open(&self.snapshots_dir)?;
         if !self.faults.is_empty() {
             rebuild_indexes(&self.ledger_dir, &snapshots.building_path(), &self.faults)?;

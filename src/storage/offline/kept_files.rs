@@ -6,16 +6,15 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::limits;
-use crate::storage::data_dir::REPAIRS;
-use crate::storage::files::{
+use crate::data_dir::REPAIRS;
+use crate::files::{
     create_dir_durably, io, list_dir, read_file, remove_dir, replace_file, sync_dir,
 };
-use crate::storage::identity_file::NODE;
-use crate::storage::log::integrity::INTEGRITY;
-use crate::storage::log::mark::MARK;
-use crate::storage::log::recovery::BadTail;
-use crate::storage::{DiskStats, StorageError};
+use crate::identity_file::NODE;
+use crate::log::integrity::INTEGRITY;
+use crate::log::mark::MARK;
+use crate::log::recovery::BadTail;
+use crate::{DiskStats, StorageError, limits};
 
 const STORES: [&str; 3] = ["log", "ledger", "snapshots"];
 

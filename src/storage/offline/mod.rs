@@ -9,9 +9,10 @@ mod self_repair;
 mod stopped;
 mod verifier;
 
-pub(crate) use index_repair::IndexRepair;
+pub use index_repair::IndexRepair;
 pub use restored::{RestoredDir, is_restore_vote};
 pub use scratch::ScratchDir;
-pub(crate) use self_repair::SelfRepair;
+pub use self_repair::SelfRepair;
 pub use stopped::{Committed, StoppedNode};
+pub use verifier::failure::CHECK_STATE_DIR;
 pub use verifier::{Replayed, Verifier, VerifyError, violations_on_disk};

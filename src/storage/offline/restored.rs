@@ -13,13 +13,11 @@ use std::path::{Path, PathBuf};
 
 use tokio::sync::oneshot;
 
-use crate::storage::data_dir::{self, DataDir, RESTORING};
-use crate::storage::files::{
-    create_dir, create_dir_durably, io, list_dir, read_file, remove_dir, sync_dir,
-};
-use crate::storage::ledger::snapshot::backup::adopt_checkpoint;
-use crate::storage::ledger::{IndexFault, index_faults_of_checkpoint};
-use crate::storage::{
+use crate::data_dir::{self, DataDir, RESTORING};
+use crate::files::{create_dir, create_dir_durably, io, list_dir, read_file, remove_dir, sync_dir};
+use crate::ledger::snapshot::backup::adopt_checkpoint;
+use crate::ledger::{IndexFault, index_faults_of_checkpoint};
+use crate::{
     LedgerStore as _, LogStore as _, LogWrite, MemoryBudget, RocksLedger, RocksLog, StorageError,
     Vote,
 };
@@ -80,17 +78,17 @@ impl RestoredDir {
     }
 
     /// The default file for discarded writes, without an extension.
-    pub(crate) fn discarded_path(&self) -> PathBuf {
+    pub fn discarded_path(&self) -> PathBuf {
         self.data.path().join(DISCARDED)
     }
 
     /// Checks the indexes of the ledger in `files`, which its digest does not cover. Blocks.
-    pub(crate) fn index_faults(files: &Path) -> Result<Vec<IndexFault>, StorageError> {
+    pub fn index_faults(files: &Path) -> Result<Vec<IndexFault>, StorageError> {
         index_faults_of_checkpoint(files)
     }
 
     /// Replaces the empty ledger with the checked one in `files`, a folder in [`Self::scratch`].
-    pub(crate) fn start_from(self, files: &Path) -> Result<Self, StorageError> {
+    pub fn start_from(self, files: &Path) -> Result<Self, StorageError> {
         // After an error these drop in reverse order, which is that of the fields.
         let Self { data, cleanup, log, ledger } = self;
         drop(ledger);
@@ -101,7 +99,7 @@ impl RestoredDir {
     }
 
     /// Durably notes the id of the new cluster, before anything outside this directory learns it.
-    pub(crate) fn note_attempt(&self, cluster_id: &str) -> Result<(), StorageError> {
+    pub fn note_attempt(&self, cluster_id: &str) -> Result<(), StorageError> {
         let mut marker = open_marker(self.data.path())?;
         writeln!(marker, "{cluster_id}")
             .and_then(|()| marker.sync_all())
@@ -109,7 +107,7 @@ impl RestoredDir {
     }
 
     /// The ids that unfinished restores into this directory have noted.
-    pub(crate) fn attempts(&self) -> Result<Vec<String>, StorageError> {
+    pub fn attempts(&self) -> Result<Vec<String>, StorageError> {
         let marker = read_file(&self.data.path().join(RESTORING))?.unwrap_or_default();
         Ok(String::from_utf8_lossy(&marker).lines().map(str::to_owned).collect())
     }

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use crate::storage::StorageError;
-use crate::storage::data_dir::lock;
-use crate::storage::files::io;
+use crate::StorageError;
+use crate::data_dir::lock;
+use crate::files::io;
 
 const PREFIX: &str = "stampede-verify-";
 /// Created once the lock is held, so a folder that has it and is not locked is abandoned.
@@ -77,7 +77,7 @@ fn remove_abandoned(parent: &Path, user: u32) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::files::list_dir;
+    use crate::files::list_dir;
 
     #[test]
     fn only_abandoned_folders_are_removed() {

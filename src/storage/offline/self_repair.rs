@@ -6,40 +6,41 @@
 
 use std::sync::Arc;
 
+use stampede_base::clock;
+use stampede_base::planted::{self, DiskBug};
+
 use super::kept_files::KeptFiles;
-use crate::clock;
-use crate::planted::{self, DiskBug};
-use crate::proto::storage::{Integrity, LogMark, Repair, RepairCause};
-use crate::storage::codec::corrupt;
-use crate::storage::data_dir::check_no_gap;
-use crate::storage::format::level_of;
-use crate::storage::log::integrity::IntegrityFile;
-use crate::storage::log::recovery::{self, BadTail};
-use crate::storage::log::{OpenedLog, mark};
-use crate::storage::{
+use crate::codec::corrupt;
+use crate::data_dir::check_no_gap;
+use crate::format::level_of;
+use crate::log::integrity::IntegrityFile;
+use crate::log::recovery::{self, BadTail};
+use crate::log::{OpenedLog, mark};
+use crate::proto::{Integrity, LogMark, Repair, RepairCause};
+use crate::{
     DataDir, LedgerStore as _, LogPosition, MemoryBudget, NoRepair, OpenError, RepairPolicy,
     RocksLedger, RocksLog, StorageError, wal,
 };
 
 /// Every method blocks. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct SelfRepair {
+pub struct SelfRepair {
     data: Arc<DataDir>,
     integrity: Arc<IntegrityFile>,
     policy: RepairPolicy,
 }
 
 impl SelfRepair {
-    pub(crate) fn new(data: Arc<DataDir>, policy: RepairPolicy) -> Result<Self, StorageError> {
+    pub fn new(data: Arc<DataDir>, policy: RepairPolicy) -> Result<Self, StorageError> {
         Ok(Self { integrity: Arc::new(IntegrityFile::open(data.path())?), data, policy })
     }
 
-    pub(crate) fn record(&self) -> Integrity {
+    pub fn record(&self) -> Integrity {
         self.integrity.get()
     }
 
     /// The commit position in the log's mark, which outlives a corrupt store.
-    pub(crate) fn committed(&self) -> Result<Option<LogPosition>, StorageError> {
+    pub fn committed(&self) -> Result<Option<LogPosition>, StorageError> {
         Ok(mark::read(self.data.path())?.and_then(|mark| mark.committed))
     }
 
@@ -52,7 +53,7 @@ impl SelfRepair {
     ///
     /// # Errors
     /// It may not, and so must not start.
-    pub(crate) fn due(&self) -> Result<Option<Repair>, OpenError> {
+    pub fn due(&self) -> Result<Option<Repair>, OpenError> {
         let record = self.record();
         let Some(repair) = record.unfinished() else { return Ok(None) };
         let error = match repair.cause() {
@@ -68,7 +69,7 @@ impl SelfRepair {
     }
 
     /// Records a repair, unless the policy forbids it. Nothing changes then.
-    pub(crate) fn begin(
+    pub fn begin(
         &self,
         cause: RepairCause,
         detail: String,
@@ -84,7 +85,7 @@ impl SelfRepair {
     }
 
     /// Replaces the stores with empty ones, for the repair with this number.
-    pub(crate) fn set_aside(&self, number: u64, spare_bytes: u64) -> Result<(), StorageError> {
+    pub fn set_aside(&self, number: u64, spare_bytes: u64) -> Result<(), StorageError> {
         let path = self.data.path();
         let mark = mark::read(self.data.path())?.unwrap_or_default();
         let update = |change: &dyn Fn(&mut Repair)| {
@@ -103,10 +104,7 @@ impl SelfRepair {
     ///
     /// # Errors
     /// [`OpenError::Other`] with [`StorageError::Corrupt`] means that only new stores can help.
-    pub(crate) fn open_stores(
-        &self,
-        memory: MemoryBudget,
-    ) -> Result<(RocksLog, RocksLedger), OpenError> {
+    pub fn open_stores(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), OpenError> {
         if planted::disables_repair() {
             return self.data.open_log_and_ledger(memory);
         }

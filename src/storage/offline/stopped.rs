@@ -7,17 +7,17 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::domain::ledger::payment_ids;
-use crate::domain::{
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::{
     Change, LedgerView as _, Order, OrderId, Overlay, PaymentName, Series, SeriesCode, StampNumber,
     Totals,
 };
-use crate::limits;
-use crate::storage::codec::{corrupt, decode_audit_record, decode_entry};
-use crate::storage::data_dir::{DataDir, NodeIdentity, check_no_gap};
-use crate::storage::{
+
+use crate::codec::{corrupt, decode_audit_record, decode_entry};
+use crate::data_dir::{DataDir, NodeIdentity, check_no_gap};
+use crate::{
     CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, MemoryBudget,
-    OpenError, RocksLedger, StorageError, apply_entry,
+    OpenError, RocksLedger, StorageError, apply_entry, limits,
 };
 
 /// The state after the last entry that a node knows to be committed.
@@ -125,7 +125,7 @@ impl StoppedNode {
     }
 
     /// Returns the state after `later`, audit records that continue the committed entries.
-    pub(crate) fn committed_after(&self, later: &[Vec<u8>]) -> Result<Committed, StorageError> {
+    pub fn committed_after(&self, later: &[Vec<u8>]) -> Result<Committed, StorageError> {
         let view = self.ledger.view();
         let mut meta = self.ledger.meta();
         let mut series = self.committed.series.clone();
@@ -156,24 +156,21 @@ impl StoppedNode {
     }
 
     /// Returns an order as of [`Self::last_index`].
-    pub(crate) fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
+    pub fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
         self.unapplied_orders
             .get(&id)
             .map_or_else(|| self.ledger.view().order(id), |order| Ok(Some(order.clone())))
     }
 
     /// Returns the order that a payment names, as of [`Self::last_index`].
-    pub(crate) fn order_paid_by(
-        &self,
-        name: &PaymentName,
-    ) -> Result<Option<OrderId>, StorageError> {
+    pub fn order_paid_by(&self, name: &PaymentName) -> Result<Option<OrderId>, StorageError> {
         let applied =
             || Ok(payment_ids::find(&self.ledger.view(), name)?.map(|payment| payment.order));
         self.unapplied_payments.get(name).map_or_else(applied, |order| Ok(Some(*order)))
     }
 
     /// Returns the order that has put a stamp on a document, as of [`Self::last_index`].
-    pub(crate) fn order_that_used(
+    pub fn order_that_used(
         &self,
         series: SeriesCode,
         number: StampNumber,

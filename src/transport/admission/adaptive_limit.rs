@@ -6,7 +6,8 @@
 //! at most half an order. Orders that waited through an election therefore halve the limit at
 //! worst, and the same number of fast responses restores it.
 
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use crate::limits;

@@ -12,10 +12,9 @@ use http_body_util::BodyExt;
 use tokio::time::{Sleep, sleep};
 use tonic::Status;
 use tonic::body::Body;
-use tonic::codegen::Body as HttpBody;
-use tonic::codegen::Bytes;
+use tonic::codegen::{Body as HttpBody, Bytes};
 
-use crate::transport::errors::{Failure, Reason};
+use crate::errors::{Failure, Reason};
 
 /// Length of the gRPC message prefix: a compression flag and the message length.
 pub(crate) const PREFIX_BYTES: usize = 5;
@@ -39,7 +38,7 @@ pub(crate) fn discard_received(body: &mut (impl HttpBody + Unpin)) -> bool {
 }
 
 /// Request body with optional limits. The guard `G` lives as long as the body.
-pub(crate) struct LimitedBody<G> {
+pub struct LimitedBody<G> {
     inner: Body,
     bounds: Option<BodyLimits>,
     _guard: G,
@@ -56,7 +55,7 @@ struct BodyLimits {
 
 impl LimitedBody<()> {
     /// Limits a unary call to one message of `bytes_max` that must arrive `within` the timeout.
-    pub(crate) fn unary(inner: Body, bytes_max: usize, within: Duration) -> Self {
+    pub fn unary(inner: Body, bytes_max: usize, within: Duration) -> Self {
         // A body whose declared length is too large is rejected before any of it is read.
         let is_too_large = inner.size_hint().lower() > (bytes_max + PREFIX_BYTES) as u64;
         Self {
@@ -73,7 +72,7 @@ impl<G: Send + Unpin + 'static> LimitedBody<G> {
         Self { inner, bounds: None, _guard: guard }
     }
 
-    pub(crate) fn boxed(self) -> Body {
+    pub fn boxed(self) -> Body {
         Body::new(self)
     }
 }

@@ -11,13 +11,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use stampede_consensus::admission::PriorityClass;
 
-use crate::consensus::admission::PriorityClass;
+use crate::admission::adaptive_limit::AdaptiveLimit;
+use crate::admission::in_flight::{CallLimits, InFlight, rest_after};
+use crate::admission::sharer::Sharer;
 use crate::limits;
-use crate::transport::admission::adaptive_limit::AdaptiveLimit;
-use crate::transport::admission::in_flight::{CallLimits, InFlight, rest_after};
-use crate::transport::admission::sharer::Sharer;
-use crate::transport::methods::CallKind;
+use crate::methods::CallKind;
 
 pub(crate) const KINDS: usize = 10;
 
@@ -91,7 +91,7 @@ impl CallKind {
 }
 
 /// Concurrency limiter shared by the client port and the webhook port.
-pub(crate) struct ConcurrencyLimiter {
+pub struct ConcurrencyLimiter {
     in_flight: Mutex<InFlight>,
     order_limit: AdaptiveLimit,
 }
@@ -111,7 +111,7 @@ impl ConcurrencyLimiter {
     }
 
     /// Like [`Self::try_acquire_for`], for a call that has no caller on the client port.
-    pub(crate) fn try_acquire(self: &Arc<Self>, kind: CallKind) -> Option<Permit> {
+    pub fn try_acquire(self: &Arc<Self>, kind: CallKind) -> Option<Permit> {
         self.try_acquire_for(Sharer::Others, kind)
     }
 
@@ -172,14 +172,14 @@ impl ConcurrencyLimiter {
     }
 
     /// Returns the error message for a shed call of this kind.
-    pub(crate) fn shed_message(&self, kind: CallKind) -> String {
+    pub fn shed_message(&self, kind: CallKind) -> String {
         kind.shed_message(self.in_flight.lock().own_max(kind))
     }
 }
 
 /// Permit for one call in flight. It is held until the call is answered or its client disconnects,
 /// or, for a stream, until the last batch has been read.
-pub(crate) struct Permit {
+pub struct Permit {
     limiter: Arc<ConcurrencyLimiter>,
     sharer: Sharer,
     kind: CallKind,
@@ -197,7 +197,7 @@ impl Permit {
         self
     }
 
-    pub(crate) fn finish(mut self, was_served: bool) {
+    pub fn finish(mut self, was_served: bool) {
         self.was_served = was_served;
     }
 
@@ -205,7 +205,8 @@ impl Permit {
     pub(crate) fn try_grow_to(&mut self, wire_bytes: usize) -> bool {
         // Add the memory of the commands that these bytes could hold. The shortest takes two bytes.
         let takes = wire_bytes
-            + (wire_bytes / 2).min(limits::BATCH_COMMANDS_MAX) * limits::BATCH_COMMAND_BYTES;
+            + (wire_bytes / 2).min(stampede_domain::limits::BATCH_COMMANDS_MAX)
+                * limits::BATCH_COMMAND_BYTES;
         let fits = takes == self.batch_bytes
             || self.limiter.in_flight.lock().try_add_bytes(self.sharer, takes - self.batch_bytes);
         if fits {

@@ -16,14 +16,14 @@ use hyper::body::Frame;
 use tonic::Status;
 use tonic::body::Body;
 
-use crate::transport::admission::body_limit::{PREFIX_BYTES, too_large};
-use crate::transport::errors::{Failure, Reason};
+use crate::admission::body_limit::{PREFIX_BYTES, too_large};
+use crate::errors::{Failure, Reason};
 
-type Convert = dyn Fn(&[u8]) -> Result<Vec<u8>, Failure> + Send + Sync;
+pub type Convert = dyn Fn(&[u8]) -> Result<Vec<u8>, Failure> + Send + Sync;
 
 /// The way from a unary call's body to its protobuf message.
 #[derive(Clone)]
-pub(crate) enum Decoder {
+pub enum Decoder {
     Gzip,
     Deflate,
     /// Attached to a request by the layer that knows its format.
@@ -32,7 +32,7 @@ pub(crate) enum Decoder {
 
 impl Decoder {
     /// Returns `None` for a plain message, and for an encoding that the gRPC service will reject.
-    pub(crate) fn take_from<B>(request: &mut Request<B>) -> Option<Self> {
+    pub fn take_from<B>(request: &mut Request<B>) -> Option<Self> {
         request.extensions_mut().remove().or_else(|| {
             match request.headers().get("grpc-encoding")?.as_bytes() {
                 b"gzip" => Some(Self::Gzip),
@@ -43,7 +43,7 @@ impl Decoder {
     }
 
     /// Returns a body that reads and decodes `body` when it is first polled.
-    pub(crate) fn decode_lazily(self, body: Body, bytes_max: usize) -> Body {
+    pub fn decode_lazily(self, body: Body, bytes_max: usize) -> Body {
         Body::new(StreamBody::new(stream::once(async move {
             let received = body.collect().await?.to_bytes();
             Ok::<_, Status>(Frame::data(self.decode(received, bytes_max)?))
@@ -51,7 +51,7 @@ impl Decoder {
     }
 
     /// Returns the body of the same call in plain gRPC.
-    pub(crate) fn decode(&self, body: Bytes, bytes_max: usize) -> Result<Bytes, Failure> {
+    pub fn decode(&self, body: Bytes, bytes_max: usize) -> Result<Bytes, Failure> {
         let message = match (self, compressed_message(&body)) {
             (Self::Converted(_), _) if body.len() > bytes_max => return Err(too_large(bytes_max)),
             (Self::Converted(convert), _) => convert(&body)?,

@@ -10,10 +10,11 @@
 
 use std::time::{Duration, Instant};
 
+use stampede_consensus::fair_share::Shares;
+
 use super::sharer::Sharer;
-use crate::consensus::fair_share::Shares;
 use crate::limits;
-use crate::transport::methods::CallKind;
+use crate::methods::CallKind;
 
 const KINDS: usize = CallKind::ALL.len();
 
@@ -191,9 +192,10 @@ pub(super) fn rest_after(orders: usize, share: usize, took: Duration) -> Duratio
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::Role;
+    use stampede_domain::portal::PortalName;
+
     use super::*;
-    use crate::domain::Role;
-    use crate::domain::portal::PortalName;
 
     const FAST: usize = limits::NEW_ORDER_CALLS_MAX;
     const SLOW: usize = limits::NEW_ORDER_CALLS_MIN;

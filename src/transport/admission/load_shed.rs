@@ -25,31 +25,31 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use futures_util::{FutureExt, TryFutureExt};
 use http_body_util::{BodyExt, Full};
 use hyper::{HeaderMap, Request, Response};
+use stampede_consensus::admission::PriorityClass;
+use stampede_consensus::{RetryReason, SubmitError};
 use tokio::sync::Semaphore;
 use tonic::body::Body;
 use tonic::codegen::{Body as HttpBody, Bytes, Service, StdError};
 use tonic::{Code, Status};
 
-use crate::consensus::admission::PriorityClass;
-use crate::consensus::{RetryReason, SubmitError};
+use crate::admission::body_limit::{LimitedBody, discard_received};
+use crate::admission::concurrency_limit::{ConcurrencyLimiter, KINDS, Permit};
+use crate::admission::decoder::Decoder;
+use crate::admission::sharer::Sharer;
+use crate::connection::http2::{CallResponse, headers_only_response};
+use crate::errors::{Failure, Reason, of_library};
+use crate::ledger_node::LedgerNode;
 use crate::limits;
-use crate::transport::admission::body_limit::{LimitedBody, discard_received};
-use crate::transport::admission::concurrency_limit::{ConcurrencyLimiter, KINDS, Permit};
-use crate::transport::admission::decoder::Decoder;
-use crate::transport::admission::sharer::Sharer;
-use crate::transport::connection::http2::{CallResponse, headers_only_response};
-use crate::transport::errors::{Failure, Reason, of_library};
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::methods::by_portal::OrderCounts;
-use crate::transport::methods::{self, CallKind};
-use crate::transport::metrics::CallMetrics;
-use crate::transport::wire::deadline;
+use crate::methods::by_portal::OrderCounts;
+use crate::methods::{self, CallKind};
+use crate::metrics::CallMetrics;
+use crate::wire::deadline;
 
 const CONTENT_TYPE: (&str, &str) = ("content-type", "application/grpc");
 
 /// Load-shedding layer in front of the service `S`.
 #[derive(Clone)]
-pub(crate) struct LoadShed<S> {
+pub struct LoadShed<S> {
     inner: S,
     shared: Arc<Shared>,
 }
@@ -70,7 +70,7 @@ struct Shared {
 }
 
 /// Callbacks through which the load shedder queries the node and counts rejections.
-pub(crate) struct NodeCallbacks {
+pub struct NodeCallbacks {
     refuses_new_orders: Box<dyn Fn() -> bool + Send + Sync>,
     /// Counts a call that was shed because too many are in flight.
     shed: Box<dyn Fn(PriorityClass) + Send + Sync>,
@@ -79,7 +79,7 @@ pub(crate) struct NodeCallbacks {
 }
 
 impl NodeCallbacks {
-    pub(crate) fn new<N: LedgerNode>(node: N) -> Self {
+    pub fn new<N: LedgerNode>(node: N) -> Self {
         let sheds = node.clone();
         let counts = node.clone();
         Self {
@@ -91,7 +91,7 @@ impl NodeCallbacks {
 }
 
 impl<S> LoadShed<S> {
-    pub(crate) fn new(
+    pub fn new(
         inner: S,
         limiter: Arc<ConcurrencyLimiter>,
         calls: Arc<CallMetrics>,
@@ -178,7 +178,7 @@ where
         + 'static,
     S::Future: Send + 'static,
 {
-    pub(crate) fn call<B>(&self, request: Request<B>) -> CallResponse
+    pub fn call<B>(&self, request: Request<B>) -> CallResponse
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
@@ -237,7 +237,7 @@ where
     }
 
     /// Rejects a call without counting it as shed.
-    pub(crate) fn deny<B>(&self, failure: Failure, request: Request<B>) -> CallResponse
+    pub fn deny<B>(&self, failure: Failure, request: Request<B>) -> CallResponse
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
@@ -337,7 +337,7 @@ mod tests {
     use tonic_types::StatusExt;
 
     use super::*;
-    use crate::transport::admission::in_flight::CallLimits;
+    use crate::admission::in_flight::CallLimits;
 
     /// Service that never responds.
     #[derive(Clone)]
@@ -518,7 +518,8 @@ mod tests {
         let largest = Bytes::from(vec![0; limits::CLIENT_MESSAGE_BYTES_MAX]);
         let batch =
             || shedder.call(request(SUBMIT_BATCH).map(|_| Full::new(largest.clone()))).unwrap();
-        let each_bytes = largest.len() + limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES;
+        let each_bytes = largest.len()
+            + stampede_domain::limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES;
         let mut kept: Vec<_> =
             (0..limits::BATCHES_BYTES_MAX / each_bytes).map(|_| batch()).collect();
         let one_more = batch();

@@ -2,11 +2,11 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
-use crate::domain::portal::PortalName;
-use crate::domain::{Caller, Role};
+use stampede_domain::portal::PortalName;
+use stampede_domain::{Caller, Role};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Sharer {
+pub enum Sharer {
     /// All keys and certificates of one role and name, from whichever address.
     Named(Role, PortalName),
     /// A caller without credentials. An IPv6 address stands for its /64, which one host may own.
@@ -31,7 +31,7 @@ impl Sharer {
         CURRENT.try_with(|sharer| *sharer).unwrap_or_default()
     }
 
-    pub(crate) fn new(caller: Option<Caller>, address: Option<IpAddr>) -> Self {
+    pub fn new(caller: Option<Caller>, address: Option<IpAddr>) -> Self {
         match (caller, address.map(|address| address.to_canonical())) {
             (Some(caller), _) => PortalName::new(caller.name())
                 .map_or(Self::Others, |name| Self::Named(caller.role, name)),
@@ -49,15 +49,16 @@ impl Sharer {
     }
 
     /// The portal that the credentials name, if any.
-    pub(crate) const fn portal(self) -> Option<PortalName> {
+    pub const fn portal(self) -> Option<PortalName> {
         if let Self::Named(Role::Portal, portal) = self { Some(portal) } else { None }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::Credential;
+
     use super::*;
-    use crate::domain::Credential;
 
     #[test]
     fn credentials_decide_and_otherwise_the_network() {

@@ -28,27 +28,27 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, Interval, Sleep, interval_at, sleep, timeout};
 use tonic::body::Body;
 
+use crate::connection::listener::Listener;
+use crate::connection::shutdown::stopped;
 use crate::limits;
-use crate::transport::connection::listener::Listener;
-use crate::transport::connection::shutdown::stopped;
-use crate::transport::security::Remote;
+use crate::security::Remote;
 
 /// Connection limit and timeouts.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct ConnectionLimits {
-    pub(crate) connections_max: usize,
+pub struct ConnectionLimits {
+    pub connections_max: usize,
     /// Time that a new connection has to send its request even while others are waiting. It is also
     /// the interval of later checks.
-    pub(crate) grace_period: Duration,
+    pub grace_period: Duration,
     /// Timeout from opening a connection, or from its last response, to the end of a request head.
-    pub(crate) head_timeout: Duration,
+    pub head_timeout: Duration,
     /// Write timeout, and the time that a shutdown waits for the requests in flight.
-    pub(crate) response_timeout: Duration,
+    pub response_timeout: Duration,
 }
 
 /// The HTTP/1.1 connections of one port. Clones share them.
 #[derive(Clone)]
-pub(crate) struct Server {
+pub struct Server {
     bounds: ConnectionLimits,
     permits: Arc<Semaphore>,
     on_evicted: Arc<dyn Fn() + Send + Sync>,
@@ -59,7 +59,7 @@ pub(crate) struct Server {
 
 impl Server {
     /// Once `stop` is true, each connection closes after its request in flight.
-    pub(crate) fn new(
+    pub fn new(
         bounds: ConnectionLimits,
         on_evicted: impl Fn() + Send + Sync + 'static,
         stop: watch::Receiver<bool>,
@@ -75,7 +75,7 @@ impl Server {
     }
 
     /// Serves a port that has only HTTP/1.1, until it has stopped and [drained](Self::drained).
-    pub(crate) async fn run<A, F>(self, listener: Listener, respond: A)
+    pub async fn run<A, F>(self, listener: Listener, respond: A)
     where
         A: Fn(Request<Incoming>, &Remote) -> F + Clone + Send + 'static,
         F: Future<Output = Response<Body>> + Send + 'static,
@@ -94,12 +94,12 @@ impl Server {
     }
 
     /// Waits until there is room for a connection.
-    pub(crate) async fn permit(&self) -> OwnedSemaphorePermit {
+    pub async fn permit(&self) -> OwnedSemaphorePermit {
         self.permits.clone().acquire_owned().await.expect("the semaphore is never closed")
     }
 
     /// Returns a future that serves one connection until it closes.
-    pub(crate) fn serve<S, A, F>(
+    pub fn serve<S, A, F>(
         &self,
         stream: S,
         permit: OwnedSemaphorePermit,
@@ -141,7 +141,7 @@ impl Server {
 
     /// Waits for the stop signal, and then for the requests in flight. The wait is limited, because
     /// a request whose head is incomplete might never end.
-    pub(crate) async fn drained(&self) {
+    pub async fn drained(&self) {
         stopped(self.stop.clone()).await;
         let _ = timeout(self.bounds.response_timeout, self.open.closed()).await;
     }

@@ -28,18 +28,17 @@ use hyper_util::server::graceful::GracefulShutdown;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::body::Body;
 
+use crate::connection::listener::Connection;
+use crate::connection::send_buffer::SendBuffer;
 use crate::limits;
-use crate::transport::connection::listener::Connection;
-use crate::transport::connection::send_buffer::SendBuffer;
-use crate::transport::security::Remote;
+use crate::security::Remote;
 
 /// Future response to a call, or `Err` with the headers that make up the whole of a rejection.
-pub(crate) type CallResponse =
-    Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
+pub type CallResponse = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
 
 /// Accepts connections until `stopped`. Then accepts no new calls, and returns once the calls in
 /// flight have been answered.
-pub(crate) async fn serve(
+pub async fn serve(
     incoming: impl Stream<Item = Connection>,
     respond: impl Fn(Request<Incoming>, &Remote) -> CallResponse + Clone + Send + 'static,
     stopped: impl Future<Output = ()>,
@@ -94,7 +93,7 @@ where
     }
 }
 
-pub(crate) fn headers_only_response(headers: HeaderMap) -> Response<Body> {
+pub fn headers_only_response(headers: HeaderMap) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.headers_mut() = headers;
     response
@@ -249,7 +248,7 @@ mod tests {
     use tokio::task::JoinHandle;
 
     use super::*;
-    use crate::transport::connection::listener::connections;
+    use crate::connection::listener::connections;
 
     async fn connection_pair() -> (Connection, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

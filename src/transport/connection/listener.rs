@@ -19,9 +19,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Sleep, sleep};
 use tonic::transport::server::Connected;
 
+use crate::connection::reset_watch::{self, ResetWatch};
 use crate::limits;
-use crate::transport::connection::reset_watch::{self, ResetWatch};
-use crate::transport::security::{self, Acceptor, Access, Remote};
+use crate::security::{self, Acceptor, Access, Remote};
 
 /// The preface that every HTTP/2 client sends first.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -51,7 +51,7 @@ impl From<TcpListener> for Listener {
 
 impl Listener {
     /// Returns the next TCP connection, whose handshake is still to come.
-    pub(crate) async fn next(&self) -> (security::Stream, Remote) {
+    pub async fn next(&self) -> (security::Stream, Remote) {
         self.acceptor.accept(accept(&self.tcp).await)
     }
 }
@@ -70,7 +70,7 @@ impl axum::serve::Listener for Listener {
 }
 
 /// Accepted connection. It holds its permits until it is closed.
-pub(crate) struct Connection {
+pub struct Connection {
     stream: security::Stream,
     pub(super) remote: Remote,
     /// `None` once the whole preface has arrived.
@@ -146,7 +146,7 @@ impl Connection {
 
 /// Accepts at most `connections_max` concurrent connections. Calls `on_rejected` for each excess
 /// one.
-pub(crate) fn connections(
+pub fn connections(
     listener: impl Into<Listener>,
     connections_max: usize,
     on_rejected: impl Fn() + Send + 'static,
@@ -166,7 +166,7 @@ pub(crate) fn connections(
 }
 
 /// Accepts connections without a limit, for a port that only operators or peers can reach.
-pub(crate) fn unlimited_connections(
+pub fn unlimited_connections(
     listener: Listener,
 ) -> impl Stream<Item = Connection> + Send + 'static {
     connections(listener, Semaphore::MAX_PERMITS, || ())

@@ -12,13 +12,13 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tonic::body::Body;
 
+use crate::connection::http1::{self, ConnectionLimits};
+use crate::connection::listener::Connection;
+use crate::connection::slots::Slots;
 use crate::limits;
-use crate::transport::connection::http1::{self, ConnectionLimits};
-use crate::transport::connection::listener::Connection;
-use crate::transport::connection::slots::Slots;
-use crate::transport::security::Remote;
+use crate::security::Remote;
 
-pub(crate) const HTTP1_LIMITS: ConnectionLimits = ConnectionLimits {
+pub const HTTP1_LIMITS: ConnectionLimits = ConnectionLimits {
     connections_max: limits::HTTP1_CONNECTIONS_MAX,
     grace_period: limits::HTTP1_EVICTION_GRACE,
     head_timeout: limits::HTTP1_IDLE_TIMEOUT,
@@ -27,7 +27,7 @@ pub(crate) const HTTP1_LIMITS: ConnectionLimits = ConnectionLimits {
 
 /// Serves the HTTP/1.1 connections with `respond`, and yields the others, at most `http2_max` at a
 /// time ([`Slots`]). Calls `on_rejected` for each connection that it closes at a limit.
-pub(crate) fn split<A, F>(
+pub fn split<A, F>(
     incoming: impl Stream<Item = Connection> + Send + 'static,
     (server, respond): (http1::Server, A),
     http2_max: usize,

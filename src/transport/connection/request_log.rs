@@ -16,14 +16,13 @@ use parking_lot::Mutex;
 use tonic::Status;
 
 use super::http2::CallResponse;
-use crate::limits;
-use crate::transport::errors::{REASON_KEY, Reason};
-use crate::transport::methods;
-use crate::transport::security::Remote;
+use crate::errors::{REASON_KEY, Reason};
+use crate::security::Remote;
+use crate::{limits, methods};
 
 pub(crate) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 /// The target of these lines, which a debug bundle leaves out so that they evict no rarer ones.
-pub(crate) const LOG_TARGET: &str = module_path!();
+pub const LOG_TARGET: &str = module_path!();
 /// The outcome of a request that succeeded.
 pub(crate) const OK: &str = "OK";
 /// The method of a request that names none.
@@ -36,11 +35,11 @@ static WINDOW: Mutex<Window> = Mutex::new(Window::EMPTY);
 
 /// Extension of a response: the log index at which its write took effect.
 #[derive(Clone, Copy)]
-pub(crate) struct LogIndex(pub(crate) u64);
+pub struct LogIndex(pub u64);
 
 /// A request that has no response yet.
-pub(crate) struct Trace {
-    pub(crate) method: &'static str,
+pub struct Trace {
+    pub method: &'static str,
     from: Option<IpAddr>,
     callers_id: Option<HeaderValue>,
     began: Instant,
@@ -56,7 +55,7 @@ impl Trace {
         }
     }
 
-    pub(crate) fn of_call<B>(request: &Request<B>, remote: &Remote) -> Self {
+    pub fn of_call<B>(request: &Request<B>, remote: &Remote) -> Self {
         Self::new(
             methods::find(request.uri().path()).map_or(UNKNOWN_METHOD, |method| method.name),
             request.headers(),
@@ -65,7 +64,7 @@ impl Trace {
     }
 
     /// Adds the id to the response to a gRPC call.
-    pub(crate) fn end_call(self, response: CallResponse) -> CallResponse {
+    pub fn end_call(self, response: CallResponse) -> CallResponse {
         match response {
             Ok(served) => Ok(served.map_ok(|response| self.end_served(response)).boxed()),
             Err(mut headers) => {
@@ -75,14 +74,14 @@ impl Trace {
         }
     }
 
-    pub(crate) fn end_served<B>(self, mut response: Response<B>) -> Response<B> {
+    pub fn end_served<B>(self, mut response: Response<B>) -> Response<B> {
         let id = self.end(outcome_of(response.headers()), response.extensions().get().copied());
         response.headers_mut().insert(REQUEST_ID, id);
         response
     }
 
     /// Returns the request's id, and logs it unless it shares the line of an earlier request.
-    pub(crate) fn end(self, outcome: &'static str, log_index: Option<LogIndex>) -> HeaderValue {
+    pub fn end(self, outcome: &'static str, log_index: Option<LogIndex>) -> HeaderValue {
         let method = self.method;
         let now = Instant::now();
         let turn = WINDOW.lock().next((method, outcome), now);
@@ -137,7 +136,7 @@ fn outcome_of(headers: &HeaderMap) -> &'static str {
 
 /// Ids are random, because consecutive ones would tell the public how busy the seller is.
 fn new_id() -> u64 {
-    getrandom::u64().unwrap_or_else(|_| crate::clock::unix_ms())
+    getrandom::u64().unwrap_or_else(|_| stampede_base::clock::unix_ms())
 }
 
 fn text_of(id: u64) -> String {

@@ -9,8 +9,8 @@ use std::sync::LazyLock;
 
 use parking_lot::Mutex;
 
-use crate::transport::errors::repeats::Repeats;
-use crate::transport::security::Remote;
+use crate::errors::repeats::Repeats;
+use crate::security::Remote;
 
 // RFC 9113, sections 4.1, 6 and 7.
 const FRAME_HEADER_BYTES: usize = 9;

@@ -7,7 +7,8 @@
 //! equal share, the one that has made no progress for longest. Its client does not learn the
 //! outcome of its calls, and can safely retry them.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 
 use http_body_util::BodyExt;

@@ -3,7 +3,7 @@
 use tokio::sync::watch;
 
 /// Completes when the port must close.
-pub(crate) async fn stopped(mut stop: watch::Receiver<bool>) {
+pub async fn stopped(mut stop: watch::Receiver<bool>) {
     // A dropped sender is not a stop signal.
     if stop.wait_for(|stop| *stop).await.is_err() {
         std::future::pending::<()>().await;

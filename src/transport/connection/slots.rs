@@ -7,8 +7,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use stampede_consensus::fair_share::Shares;
 
-use crate::consensus::fair_share::Shares;
 use crate::limits;
 
 type Open = Arc<Mutex<Shares<Option<IpAddr>>>>;

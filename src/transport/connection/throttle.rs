@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-pub(crate) struct Throttle {
+pub struct Throttle {
     /// 0 means no limit.
     bytes_per_second: u64,
     next: Instant,
 }
 
 impl Throttle {
-    pub(crate) fn new(bytes_per_second: u64) -> Self {
+    pub fn new(bytes_per_second: u64) -> Self {
         Self { bytes_per_second, next: Instant::now() }
     }
 
     /// The size of each of `per_second` transfers that use up the rate, at most `bytes_max`.
-    pub(crate) fn step_bytes(&self, per_second: u64, bytes_max: u64) -> u64 {
+    pub fn step_bytes(&self, per_second: u64, bytes_max: u64) -> u64 {
         match self.bytes_per_second {
             0 => bytes_max,
             rate => (rate / per_second).clamp(1, bytes_max),
@@ -24,7 +24,7 @@ impl Throttle {
     }
 
     /// Waits until `bytes` may be transferred.
-    pub(crate) async fn admit(&mut self, bytes: u64) {
+    pub async fn admit(&mut self, bytes: u64) {
         let now = Instant::now();
         let start = self.reserve(bytes, now);
         if start > now {

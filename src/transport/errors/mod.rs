@@ -14,13 +14,13 @@ pub(super) mod repeats;
 use std::collections::HashMap;
 use std::time::Duration;
 
+use stampede_base::planted::Bug;
+use stampede_domain::Refusal;
+use stampede_proto::v1;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
-use crate::domain::Refusal;
 use crate::limits;
-use crate::planted::Bug;
-use crate::proto::v1;
 
 /// The `domain` of `google.rpc.ErrorInfo`.
 pub const ERROR_DOMAIN: &str = "stampede";
@@ -207,7 +207,7 @@ reasons! {
 }
 
 impl Reason {
-    pub(crate) fn from_name(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|reason| reason.name() == name)
     }
 }

@@ -1,12 +1,13 @@
 //! Conversion of the errors of consensus to API errors.
 
-use super::{Failure, Reason};
-use crate::consensus::{
+use stampede_consensus::{
     InitError, MemberError, PeerError, ReadError, RetryReason, SnapshotError, SubmitError,
     TransferError, UnknownReason,
 };
-use crate::storage::access::AccessRefusal;
-use crate::storage::cluster::ClusterRefusal;
+use stampede_storage::access::AccessRefusal;
+use stampede_storage::cluster::ClusterRefusal;
+
+use super::{Failure, Reason};
 
 impl From<RetryReason> for Reason {
     fn from(reason: RetryReason) -> Self {

@@ -7,16 +7,16 @@ use crate::limits::{LOG_REPEAT_INTERVAL, LOG_REPEATS_REMEMBERED_MAX};
 
 /// Remembers several messages, because those of different peers alternate.
 #[derive(Debug, Default)]
-pub(in crate::transport) struct Repeats(HashMap<String, Instant>);
+pub(crate) struct Repeats(HashMap<String, Instant>);
 
 impl Repeats {
     /// Whether `message` was new within the interval.
-    pub(in crate::transport) fn has(&self, message: &str) -> bool {
+    pub(crate) fn has(&self, message: &str) -> bool {
         self.0.get(message).is_some_and(|logged| logged.elapsed() < LOG_REPEAT_INTERVAL)
     }
 
     /// Returns true if `message` should be logged now.
-    pub(in crate::transport) fn is_new(&mut self, message: &str) -> bool {
+    pub(crate) fn is_new(&mut self, message: &str) -> bool {
         self.0.retain(|_, logged| logged.elapsed() < LOG_REPEAT_INTERVAL);
         let is_new = self.0.len() < LOG_REPEATS_REMEMBERED_MAX && !self.0.contains_key(message);
         if is_new {

@@ -8,15 +8,15 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
+use stampede_consensus::Consistency;
+use stampede_domain::serial_code::SerialKey;
+use stampede_domain::serial_keys::KeyRing;
+use stampede_domain::{KeyCheck, LedgerView, Series, SeriesCode, drill, serial_keys};
 
 use super::Handler;
-use crate::consensus::Consistency;
-use crate::domain::serial_code::SerialKey;
-use crate::domain::serial_keys::KeyRing;
-use crate::domain::{KeyCheck, LedgerView, Series, SeriesCode, drill, serial_keys};
+use crate::errors::{Failure, Reason};
+use crate::ledger_node::{ClusterNode, LedgerNode};
 use crate::limits;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::ledger_node::{ClusterNode, LedgerNode};
 
 /// The serial keys of the real ledger, or of all drills.
 pub(super) struct Keys {
@@ -54,11 +54,7 @@ struct KnownKeys {
 
 impl<N: LedgerNode> Handler<N> {
     /// Caches the ledger's keys, as a read of that `consistency` returned them.
-    pub(in crate::transport) fn cache_ledger_keys(
-        &self,
-        keys: &[KeyCheck],
-        consistency: Consistency,
-    ) {
+    pub(crate) fn cache_ledger_keys(&self, keys: &[KeyCheck], consistency: Consistency) {
         let mut known = self.key_state().known.write();
         known.is_confirmed |= consistency == Consistency::Linearizable && !keys.is_empty();
         if keys.len() > known.ledger.len() {
@@ -70,10 +66,7 @@ impl<N: LedgerNode> Handler<N> {
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`.
-    pub(in crate::transport) fn cache_key_check(
-        &self,
-        series: &Series,
-    ) -> Result<&SerialKey, Failure> {
+    pub(crate) fn cache_key_check(&self, series: &Series) -> Result<&SerialKey, Failure> {
         self.key_state().known.write().series.insert(series.code, series.key_check);
         self.held_key(series.code, series.key_check)
     }
@@ -114,7 +107,7 @@ impl<N: LedgerNode> Handler<N> {
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`, or `OUTCOME_UNKNOWN` if the series cannot be read.
-    pub(in crate::transport) async fn key_of_series(
+    pub(crate) async fn key_of_series(
         &self,
         series: SeriesCode,
         deadline: Instant,
@@ -144,7 +137,7 @@ impl<N: LedgerNode> Handler<N> {
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`, or the error of the read.
-    pub(in crate::transport) async fn key_if_opened(
+    pub(crate) async fn key_if_opened(
         &self,
         series: SeriesCode,
         within: Duration,
@@ -173,7 +166,7 @@ impl<N: LedgerNode> Handler<N> {
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`, or the error of the read.
-    pub(in crate::transport) async fn check_all_keys(
+    pub(crate) async fn check_all_keys(
         &self,
         series: SeriesCode,
         deadline: Instant,
@@ -189,14 +182,14 @@ impl<N: LedgerNode> Handler<N> {
 
     /// Returns the ledger's original key if it is cached and held, and otherwise a guess.
     /// [`Self::check_original_key`] must pass before anything that derives from it is used.
-    pub(in crate::transport) fn presumed_original_key(&self) -> &SerialKey {
+    pub fn presumed_original_key(&self) -> &SerialKey {
         let original = self.key_state().known.read().ledger.first().copied();
         original.and_then(|check| self.keys().get(check)).unwrap_or(self.keys().first())
     }
 
     /// # Errors
     /// `SERIAL_KEY_MISMATCH` unless `key` is the ledger's original key, or the error of the read.
-    pub(in crate::transport) async fn check_original_key(
+    pub async fn check_original_key(
         &self,
         key: &SerialKey,
         deadline: Instant,

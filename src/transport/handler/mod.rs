@@ -10,38 +10,39 @@ mod submit;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::consensus::{Consistency, ReadError};
-use crate::domain::serial_code;
-use crate::domain::serial_keys::KeyRing;
-use crate::domain::{Command, DrillId, KeyCheck, LedgerView, Outcome, SerialRange, StampNumber};
-use crate::limits;
-use crate::proto::v1;
-use crate::storage::StorageError;
-use crate::transport::admission::concurrency_limit::ConcurrencyLimiter;
-use crate::transport::admission::sharer::Sharer;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::metrics::CallMetrics;
-use crate::transport::security::Rights;
-use crate::transport::wire;
 use key_check::Keys;
 use read_pool::{ReadPool, ReadPoolError};
+use stampede_consensus::{Consistency, ReadError};
+use stampede_domain::serial_keys::KeyRing;
+use stampede_domain::{
+    Command, DrillId, KeyCheck, LedgerView, Outcome, SerialRange, StampNumber, serial_code,
+};
+use stampede_proto::v1;
+use stampede_storage::StorageError;
+
+use crate::admission::concurrency_limit::ConcurrencyLimiter;
+use crate::admission::sharer::Sharer;
+use crate::errors::{Failure, Reason};
+use crate::ledger_node::LedgerNode;
+use crate::metrics::CallMetrics;
+use crate::security::Rights;
+use crate::{limits, wire};
 
 /// Callback for every storage error that a call meets. The node cannot continue, and reports why.
 pub type OnStorageError = Arc<dyn Fn(&StorageError) + Send + Sync>;
 
 /// Reports a storage error, which stops the node. This is the only way to a `STORAGE_FAILED`, so
 /// what that error tells a client is true.
-pub(super) fn stop_for(on_storage_error: &OnStorageError, error: &StorageError) -> Failure {
+pub fn stop_for(on_storage_error: &OnStorageError, error: &StorageError) -> Failure {
     on_storage_error(error);
     Failure::new(Reason::StorageFailed, error.to_string())
 }
 
 /// Number of serial codes that still fit in a response.
-pub(super) struct CodeBudget(u32);
+pub struct CodeBudget(u32);
 
 impl CodeBudget {
-    pub(super) fn per_response(rights: &Rights) -> Self {
+    pub fn per_response(rights: &Rights) -> Self {
         Self(if rights.sees_codes() { limits::RESPONSE_CODES_MAX } else { 0 })
     }
 }
@@ -88,7 +89,7 @@ impl<N: LedgerNode> Handler<N> {
 
     /// Returns the handler of a drill's ledger, or of the real one.
     #[must_use]
-    pub(super) fn of_ledger(&self, drill: Option<DrillId>) -> Self {
+    pub fn of_ledger(&self, drill: Option<DrillId>) -> Self {
         Self { drill, ..self.clone() }
     }
 
@@ -102,7 +103,7 @@ impl<N: LedgerNode> Handler<N> {
         Self { caller: Some((Sharer::of(request.extensions()), calls.clone())), ..self.clone() }
     }
 
-    pub(super) const fn drill(&self) -> Option<DrillId> {
+    pub const fn drill(&self) -> Option<DrillId> {
         self.drill
     }
 
@@ -110,7 +111,7 @@ impl<N: LedgerNode> Handler<N> {
         if self.drill.is_some() { &self.inner.drill_keys } else { &self.inner.real_keys }
     }
 
-    pub(super) fn limiter(&self) -> &Arc<ConcurrencyLimiter> {
+    pub fn limiter(&self) -> &Arc<ConcurrencyLimiter> {
         &self.inner.limiter
     }
 
@@ -126,12 +127,12 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     #[must_use]
-    pub(super) fn keys(&self) -> &KeyRing {
+    pub fn keys(&self) -> &KeyRing {
         &self.key_state().held
     }
 
     /// Submits one command. Its outcome may be a refusal.
-    pub(super) async fn execute(
+    pub async fn execute(
         &self,
         command: Command,
         within: Duration,
@@ -142,7 +143,7 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Converts a range with its serial codes, or without them if they do not all fit the response.
-    pub(super) async fn range_with_codes(
+    pub async fn range_with_codes(
         &self,
         range: &SerialRange,
         deadline: Instant,
@@ -172,7 +173,7 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Reads one state of the ledger, off the async workers.
-    pub(super) async fn read<T: Send + 'static>(
+    pub async fn read<T: Send + 'static>(
         &self,
         consistency: Consistency,
         within: Duration,
@@ -220,7 +221,7 @@ impl<N: LedgerNode> Handler<N> {
             self.inner.node.read(consistency, deadline.saturating_duration_since(Instant::now()))
         };
         // A forwarded command may be answered before this node has applied it.
-        let crate::consensus::Read { view, index, .. } = match read(Consistency::Stale).await {
+        let stampede_consensus::Read { view, index, .. } = match read(Consistency::Stale).await {
             Ok(applied) if applied.index >= log_index => applied,
             _ => {
                 read(Consistency::Linearizable).await.map_err(|error| unknown(error.to_string()))?
@@ -240,7 +241,7 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Runs `look_up` on the read pool, off the async workers.
-    pub(super) async fn look_up<T: Send + 'static>(
+    pub async fn look_up<T: Send + 'static>(
         &self,
         deadline: tokio::time::Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
@@ -249,7 +250,7 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Like [`Self::look_up`], for a page of history or a list, which must not delay point reads.
-    pub(super) async fn look_up_page<T: Send + 'static>(
+    pub async fn look_up_page<T: Send + 'static>(
         &self,
         deadline: tokio::time::Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
@@ -258,7 +259,7 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Like [`Self::look_up_page`], in a lane of its own.
-    pub(super) async fn look_up_in<T: Send + 'static>(
+    pub async fn look_up_in<T: Send + 'static>(
         &self,
         lane: read_pool::Lane,
         deadline: tokio::time::Instant,
@@ -300,17 +301,17 @@ impl<N: LedgerNode> Handler<N> {
         }
     }
 
-    pub(super) fn stop_for(&self, error: StorageError) -> Failure {
+    pub fn stop_for(&self, error: StorageError) -> Failure {
         stop_for(&self.inner.on_storage_error, &error)
     }
 
-    pub(super) fn with_leader(&self, failure: Failure, leader: Option<u64>) -> Failure {
+    pub fn with_leader(&self, failure: Failure, leader: Option<u64>) -> Failure {
         let address = leader.and_then(|id| self.inner.node.client_address(id));
         failure.with_leader(leader, address)
     }
 }
 
 /// Error for a reply that belongs to another kind of command. That is a bug, never a refusal.
-pub(super) fn unexpected_reply() -> Failure {
+pub fn unexpected_reply() -> Failure {
     Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command")
 }

@@ -13,8 +13,8 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
+use crate::admission::sharer::Sharer;
 use crate::limits;
-use crate::transport::admission::sharer::Sharer;
 
 type Job = Box<dyn FnOnce() + Send>;
 /// A lane and a caller, and the semaphore for which that caller's pages wait.
@@ -32,7 +32,7 @@ pub enum ReadPoolError {
 
 /// Kinds of page, which take turns, so that a flood of one kind does not starve the others.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Lane {
+pub enum Lane {
     Lists,
     Feed,
     Deliveries,
@@ -54,7 +54,7 @@ impl ReadPool {
     /// # Errors
     /// A thread could not be spawned.
     pub fn start() -> std::io::Result<Self> {
-        let (jobs, waiting) = sync_channel::<Job>(limits::READS_WAITING_MAX);
+        let (jobs, waiting) = sync_channel::<Job>(stampede_consensus::limits::READS_WAITING_MAX);
         let waiting = Arc::new(Mutex::new(waiting));
         for number in 0..limits::READ_THREADS {
             let waiting = waiting.clone();
@@ -67,7 +67,7 @@ impl ReadPool {
             history: Arc::new(Semaphore::new(limits::HISTORY_READ_THREADS)),
             lanes: Arc::new(std::array::from_fn(|_| Semaphore::new(1))),
             gates: Arc::default(),
-            queue_slots: Arc::new(Semaphore::new(limits::READS_WAITING_MAX)),
+            queue_slots: Arc::new(Semaphore::new(stampede_consensus::limits::READS_WAITING_MAX)),
         })
     }
 

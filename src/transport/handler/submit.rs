@@ -3,20 +3,21 @@
 
 use std::time::Duration;
 
+use stampede_consensus::admission::{PriorityClass, places_order};
+use stampede_consensus::{StreamOrder, SubmitError, Submitted};
+use stampede_domain::{Command, Outcome, Refusal};
+
 use super::Handler;
-use crate::consensus::admission::{PriorityClass, places_order};
-use crate::consensus::{StreamOrder, SubmitError, Submitted};
-use crate::domain::{Command, Outcome, Refusal};
-use crate::transport::admission::sharer::Sharer;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::methods::CallKind;
-use crate::transport::methods::by_portal::OrderCounts;
+use crate::admission::sharer::Sharer;
+use crate::errors::{Failure, Reason};
+use crate::ledger_node::LedgerNode;
+use crate::methods::CallKind;
+use crate::methods::by_portal::OrderCounts;
 
 impl<N: LedgerNode> Handler<N> {
     /// Proposes commands and waits for the ledger's replies. A new order must already hold the
     /// permit of its unary call.
-    pub(in crate::transport) async fn submit(
+    pub async fn submit(
         &self,
         commands: Vec<Command>,
         within: Duration,
@@ -27,7 +28,7 @@ impl<N: LedgerNode> Handler<N> {
 
     /// Submits a client's batch, in order with `stream` if it arrived on one. It is enqueued when
     /// the future is first polled.
-    pub(in crate::transport) async fn submit_from(
+    pub async fn submit_from(
         &self,
         stream: Option<&StreamOrder>,
         commands: Vec<Command>,

@@ -6,17 +6,17 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use stampede_domain::{Order, SeriesCode};
+use stampede_proto::v1;
+use stampede_storage::RocksView;
 use tokio::time::Instant;
 
 use super::Issuance;
-use crate::domain::{Order, SeriesCode};
-use crate::proto::v1;
-use crate::storage::RocksView;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::security::Rights;
-use crate::transport::wire::filters::matches_any;
-use crate::transport::wire::{self, validate};
+use crate::errors::{Failure, Reason};
+use crate::ledger_node::LedgerNode;
+use crate::security::Rights;
+use crate::wire::filters::matches_any;
+use crate::wire::{self, validate};
 
 impl<N: LedgerNode> Issuance<N> {
     /// A page token is the position at which an order was placed. That is the same on every node

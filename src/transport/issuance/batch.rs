@@ -2,16 +2,17 @@
 
 use std::time::{Duration, Instant};
 
+use stampede_consensus::{StreamOrder, Submitted};
+use stampede_domain::Command;
+use stampede_proto::v1;
+use stampede_proto::v1::command_result::Result as CommandResponse;
+
 use super::new_ids::Doubt;
-use crate::consensus::{StreamOrder, Submitted};
-use crate::domain::Command;
-use crate::proto::v1;
-use crate::proto::v1::command_result::Result as CommandResponse;
-use crate::transport::errors::Failure;
-use crate::transport::handler::{CodeBudget, Handler, unexpected_reply};
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::security::Rights;
-use crate::transport::wire::{self, validate};
+use crate::errors::Failure;
+use crate::handler::{CodeBudget, Handler, unexpected_reply};
+use crate::ledger_node::LedgerNode;
+use crate::security::Rights;
+use crate::wire::{self, validate};
 
 /// A batch with the error of each command that is not to be proposed.
 pub(super) struct CheckedBatch {

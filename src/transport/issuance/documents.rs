@@ -2,22 +2,21 @@
 
 use std::time::{Duration, Instant};
 
+use stampede_consensus::Consistency;
+use stampede_domain::serial_code::{self, SerialCode};
+use stampede_domain::stamping::{DocumentCommand, SealedFile};
+use stampede_domain::{FeatureLevel, Outcome, Role, SeriesCode, StampNumber, drill};
+use stampede_proto::v1;
+use stampede_proto::v1::document_service_server::DocumentService;
 use tonic::{Request, Response, Status};
 
 use super::Issuance;
-use crate::consensus::Consistency;
-use crate::domain::serial_code::{self, SerialCode};
-use crate::domain::stamping::{DocumentCommand, SealedFile};
-use crate::domain::{FeatureLevel, Outcome, Role, SeriesCode, StampNumber, drill};
-use crate::limits;
-use crate::proto::v1;
-use crate::proto::v1::document_service_server::DocumentService;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::unexpected_reply;
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::methods;
-use crate::transport::security::Rights;
-use crate::transport::wire::{deadline, documents};
+use crate::errors::{Failure, Reason};
+use crate::handler::unexpected_reply;
+use crate::ledger_node::LedgerNode;
+use crate::security::Rights;
+use crate::wire::{deadline, documents};
+use crate::{limits, methods};
 
 const _: () = assert!(
     limits::PAGE_SIZE_MAX <= limits::RESPONSE_CODES_MAX,
@@ -25,7 +24,7 @@ const _: () = assert!(
 );
 
 impl<N: LedgerNode> Issuance<N> {
-    pub(in crate::transport) async fn account_stamps(
+    pub async fn account_stamps(
         &self,
         request: &v1::ListAccountStampsRequest,
         rights: &Rights,
@@ -102,7 +101,7 @@ impl<N: LedgerNode> Issuance<N> {
             receipt: Some(receipt),
             present,
             // Receipts can put back more seals than a sealer may record.
-            seals_left: limits::SEALS_MAX.saturating_sub(count),
+            seals_left: stampede_domain::limits::SEALS_MAX.saturating_sub(count),
             recovery_receipt: recovery_receipt.map_err(|failure| failure.of_executed(receipt))?,
         })
     }

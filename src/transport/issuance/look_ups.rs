@@ -2,18 +2,19 @@
 
 use std::time::{Duration, Instant};
 
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::recovery::LostSale;
+use stampede_domain::refund::status::RefundContext;
+use stampede_domain::{Caller, LedgerView, Payment, PaymentName, Refund, Role};
+use stampede_proto::v1;
+
 use super::{Issuance, receipts};
-use crate::domain::ledger::payment_ids;
-use crate::domain::payment::status::RefundContext;
-use crate::domain::recovery::LostSale;
-use crate::domain::{Caller, LedgerView, Payment, PaymentName, Refund, Role};
+use crate::errors::{Failure, Reason};
+use crate::handler::CodeBudget;
+use crate::ledger_node::LedgerNode;
 use crate::limits;
-use crate::proto::v1;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::CodeBudget;
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::security::Rights;
-use crate::transport::wire::{self, validate};
+use crate::security::Rights;
+use crate::wire::{self, validate};
 
 impl<N: LedgerNode> Issuance<N> {
     pub(super) async fn order(

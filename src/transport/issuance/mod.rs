@@ -11,7 +11,7 @@ mod new_ids;
 mod present;
 mod quota;
 mod receipts;
-pub(super) mod stamps;
+pub mod stamps;
 mod stream;
 mod verify;
 
@@ -19,25 +19,25 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::stream::BoxStream;
+use receipts::StampRecords;
+use stampede_domain::stamping::StampSource;
+use stampede_domain::{
+    Command, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode, StampNumber, serial_code,
+};
+use stampede_proto::v1;
+use stampede_proto::v1::command_result::Result as CommandResponse;
+use stampede_proto::v1::issuance_service_server::IssuanceService;
 use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::domain::stamping::StampSource;
-use crate::domain::{
-    Command, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode, StampNumber, serial_code,
-};
-use crate::proto::v1;
-use crate::proto::v1::command_result::Result as CommandResponse;
-use crate::proto::v1::issuance_service_server::IssuanceService;
-use crate::transport::connection::request_log::LogIndex;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::{CodeBudget, Handler, unexpected_reply};
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::metrics::CallMetrics;
-use crate::transport::security::Rights;
-use crate::transport::wire::validate::{self, BadField};
-use crate::transport::wire::{self, deadline};
-use receipts::StampRecords;
+use crate::connection::request_log::LogIndex;
+use crate::errors::{Failure, Reason};
+use crate::handler::{CodeBudget, Handler, unexpected_reply};
+use crate::ledger_node::LedgerNode;
+use crate::metrics::CallMetrics;
+use crate::security::Rights;
+use crate::wire::validate::{self, BadField};
+use crate::wire::{self, deadline};
 
 pub struct Issuance<N> {
     handler: Handler<N>,

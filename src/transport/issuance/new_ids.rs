@@ -1,22 +1,23 @@
 //! Check of the ids that a command would add to the permanent ledger.
 //!
-//! [`validate`](crate::transport::wire::validate) sees only the request. The rules here also need
+//! [`validate`](crate::wire::validate) sees only the request. The rules here also need
 //! the caller, whose prefix may hide a personal number, and the ledger: an account that it already
 //! has stays usable. Only an id that breaks a rule costs a read.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use crate::consensus::Consistency;
-use crate::domain::recovery::RecoveryCommand;
-use crate::domain::stamping::StampSource;
-use crate::domain::{AccountId, Command};
-use crate::input::personal;
-use crate::transport::errors::Failure;
-use crate::transport::handler::Handler;
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::security::Rights;
-use crate::transport::wire::validate::BadField;
+use stampede_consensus::Consistency;
+use stampede_domain::recovery::RecoveryCommand;
+use stampede_domain::stamping::StampSource;
+use stampede_domain::{AccountId, Command};
+use stampede_input::personal;
+
+use crate::errors::Failure;
+use crate::handler::Handler;
+use crate::ledger_node::LedgerNode;
+use crate::security::Rights;
+use crate::wire::validate::BadField;
 
 const PERSONAL: &str = "must not end in a phone, identity or tax number, because it is stored \
                         permanently: use an opaque id (if the number is none of those, put a \

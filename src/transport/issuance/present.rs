@@ -6,24 +6,25 @@
 
 use std::time::{Duration, Instant};
 
-use crate::domain::ledger::payment_ids;
-use crate::domain::payment::refund_command::RefundCommand;
-use crate::domain::payment::status::RefundContext;
-use crate::domain::recovery::RecoveryCommand;
-use crate::domain::stamping::{DocumentCommand, StampSource};
-use crate::domain::{
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::recovery::RecoveryCommand;
+use stampede_domain::refund::command::RefundCommand;
+use stampede_domain::refund::status::RefundContext;
+use stampede_domain::stamping::{DocumentCommand, StampSource};
+use stampede_domain::{
     Command, LedgerView, OrderId, Outcome, Payment, PaymentName, PaymentOutcome, SeriesCode,
     StampNumber,
 };
-use crate::proto::v1::{self, OrderState, PresentState};
-use crate::transport::errors::Failure;
-use crate::transport::handler::Handler;
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::security::Rights;
-use crate::transport::wire;
+use stampede_proto::v1::{self, OrderState, PresentState};
+
+use crate::errors::Failure;
+use crate::handler::Handler;
+use crate::ledger_node::LedgerNode;
+use crate::security::Rights;
+use crate::wire;
 
 /// A command that the ledger has replied to.
-pub(in crate::transport) type Executed<'a> = (&'a Command, v1::Receipt, &'a Outcome);
+pub(crate) type Executed<'a> = (&'a Command, v1::Receipt, &'a Outcome);
 
 /// The records that a command names.
 #[derive(Default)]
@@ -206,7 +207,7 @@ fn left_by(outcome: &Outcome, rights: &Rights) -> PresentState {
 
 impl<N: LedgerNode> Handler<N> {
     /// Returns the present state for the response to one command.
-    pub(in crate::transport) async fn present_state(
+    pub(crate) async fn present_state(
         &self,
         executed: Executed<'_>,
         rights: &Rights,
@@ -259,7 +260,7 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Executes a caller's command. Its outcome may be a refusal.
-    pub(in crate::transport) async fn execute_with_state(
+    pub async fn execute_with_state(
         &self,
         command: Command,
         rights: &Rights,

@@ -2,13 +2,14 @@
 
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use crate::domain::portal::{PortalName, Quota, QuotaHolder};
-use crate::domain::{AccountId, Command, LedgerView, Refusal};
+use stampede_domain::portal::{PortalName, Quota, QuotaHolder};
+use stampede_domain::{AccountId, Command, LedgerView, Refusal};
+use stampede_proto::v1;
+
+use crate::errors::Failure;
+use crate::handler::Handler;
+use crate::ledger_node::LedgerNode;
 use crate::limits;
-use crate::proto::v1;
-use crate::transport::errors::Failure;
-use crate::transport::handler::Handler;
-use crate::transport::ledger_node::LedgerNode;
 
 impl<N: LedgerNode> Handler<N> {
     /// The figures are read just after the refusal. Without them, the refusal itself still stands.

@@ -3,25 +3,25 @@
 
 use std::time::{Duration, Instant};
 
-use tonic::{Request, Response, Status};
-
-use super::Issuance;
-use crate::consensus::Consistency;
-use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand};
-use crate::domain::stamping::SealedFile;
-use crate::domain::{
+use stampede_consensus::Consistency;
+use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand};
+use stampede_domain::stamping::SealedFile;
+use stampede_domain::{
     Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment,
     PaymentDetails, Refusal, Reply, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
 };
-use crate::proto::v1;
-use crate::proto::v1::receipt_service_server::ReceiptService;
-use crate::storage::StorageError;
-use crate::storage::codec::receipt;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::{Handler, unexpected_reply};
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::security::Rights;
-use crate::transport::wire::{self, deadline, validate};
+use stampede_proto::v1;
+use stampede_proto::v1::receipt_service_server::ReceiptService;
+use stampede_storage::StorageError;
+use stampede_storage::codec::receipt;
+use tonic::{Request, Response, Status};
+
+use super::Issuance;
+use crate::errors::{Failure, Reason};
+use crate::handler::{Handler, unexpected_reply};
+use crate::ledger_node::LedgerNode;
+use crate::security::Rights;
+use crate::wire::{self, deadline, validate};
 
 const FIELD: &str = "recovery_receipt";
 

@@ -7,25 +7,25 @@ use std::sync::{Arc, LazyLock};
 use parking_lot::Mutex;
 use qrcode::render::svg;
 use qrcode::{Color, EcLevel, QrCode};
+use stampede_proto::v1::stamp_service_server::StampService;
+use stampede_proto::v1::{self, ImageFormat, SerialStatus};
 use tonic::{Request, Response, Status};
 
 use super::Issuance;
+use crate::errors::repeats::Repeats;
+use crate::errors::{Failure, Reason};
+use crate::ledger_node::LedgerNode;
 use crate::limits::QR_MODULE_PIXELS;
-use crate::proto::v1::stamp_service_server::StampService;
-use crate::proto::v1::{self, ImageFormat, SerialStatus};
-use crate::transport::errors::repeats::Repeats;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::rest::envelope::authority;
-use crate::transport::security::{Remote, Rights};
-use crate::transport::wire::deadline;
+use crate::rest::envelope::authority;
+use crate::security::{Remote, Rights};
+use crate::wire::deadline;
 
 /// Width of the blank border that ISO/IEC 18004 requires, in modules.
 const QUIET_ZONE: u32 = 4;
 
 /// The scheme and host at which the public reaches the verification page.
 #[derive(Clone)]
-pub(crate) enum PublicUrl {
+pub enum PublicUrl {
     Configured(Arc<str>),
     /// The address to which a request was sent, as far as the node can tell.
     Requested(String),
@@ -34,7 +34,7 @@ pub(crate) enum PublicUrl {
 }
 
 impl PublicUrl {
-    pub(crate) fn of<B>(request: &hyper::Request<B>, remote: &Remote) -> Option<Self> {
+    pub fn of<B>(request: &hyper::Request<B>, remote: &Remote) -> Option<Self> {
         let host = authority(request)?;
         // nginx sends the name of its `upstream` block, which has neither a dot nor a port.
         let is_bare = !host.as_str().contains(['.', ':']) && host != "localhost";

@@ -6,19 +6,19 @@ use std::time::Instant;
 use futures_util::StreamExt;
 use futures_util::future::OptionFuture;
 use futures_util::stream::{self, BoxStream};
+use stampede_consensus::StreamOrder;
+use stampede_proto::v1;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tonic::{Code, Request, Status, Streaming};
 
 use super::Issuance;
-use crate::consensus::StreamOrder;
+use crate::errors::{Failure, Reason, of_library};
+use crate::handler::Handler;
+use crate::ledger_node::LedgerNode;
 use crate::limits;
-use crate::proto::v1;
-use crate::transport::errors::{Failure, Reason, of_library};
-use crate::transport::handler::Handler;
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::metrics::Call;
-use crate::transport::security::Rights;
-use crate::transport::wire::{deadline, validate};
+use crate::metrics::Call;
+use crate::security::Rights;
+use crate::wire::{deadline, validate};
 
 impl<N: LedgerNode> Issuance<N> {
     pub(super) fn respond_to_stream(
@@ -55,10 +55,12 @@ async fn check_batch<N: LedgerNode>(
     ends: Option<Instant>,
 ) -> Result<impl Future<Output = v1::SubmitBatchResponse> + Send, Status> {
     let (batch, share) = batch?;
-    let left = ends.map_or(limits::CALL_DEADLINE_DEFAULT, |ends| {
+    let left = ends.map_or(stampede_consensus::limits::CALL_DEADLINE_DEFAULT, |ends| {
         ends.saturating_duration_since(Instant::now())
     });
-    let batch = handler.check_batch(batch, &rights, left.min(limits::CALL_DEADLINE_DEFAULT)).await;
+    let batch = handler
+        .check_batch(batch, &rights, left.min(stampede_consensus::limits::CALL_DEADLINE_DEFAULT))
+        .await;
     Ok(async move {
         let _share = share;
         handler.submit_batch(batch, &rights, Some(&order)).await
@@ -73,7 +75,8 @@ fn admitted_batches(
     stop: watch::Receiver<bool>,
     ends: Option<Instant>,
 ) -> impl futures_util::Stream<Item = Result<AdmittedBatch, Status>> + Send {
-    let in_flight = Arc::new(Semaphore::new(limits::STREAM_COMMANDS_IN_FLIGHT_MAX));
+    let in_flight =
+        Arc::new(Semaphore::new(stampede_consensus::limits::STREAM_COMMANDS_IN_FLIGHT_MAX));
     let batches = stream::unfold(Some((incoming, stop)), move |state| async move {
         let (mut incoming, mut stop) = state?;
         let next = tokio::select! {

@@ -2,21 +2,22 @@
 
 use std::time::{Duration, Instant};
 
-use super::Issuance;
-use crate::consensus::Consistency;
-use crate::domain::serial_code::{self, SerialCode};
-use crate::domain::stamping::Origin;
-use crate::domain::{
+use stampede_consensus::Consistency;
+use stampede_domain::serial_code::{self, SerialCode};
+use stampede_domain::stamping::Origin;
+use stampede_domain::{
     DocumentDigest, LedgerView, Order, Series, SeriesCode, StampNumber, Stamping, drill, restore,
     serial_keys,
 };
-use crate::proto::v1;
-use crate::storage::StorageError;
-use crate::storage::codec::corrupt;
-use crate::transport::errors::Failure;
-use crate::transport::ledger_node::LedgerNode;
-use crate::transport::security::Rights;
-use crate::transport::wire::{self, validate};
+use stampede_proto::v1;
+use stampede_storage::StorageError;
+use stampede_storage::codec::corrupt;
+
+use super::Issuance;
+use crate::errors::Failure;
+use crate::ledger_node::LedgerNode;
+use crate::security::Rights;
+use crate::wire::{self, validate};
 
 /// A serial code starts with its series code.
 const SERIES_CHARS: usize = 3;
@@ -27,7 +28,7 @@ pub(super) fn series_of(code: &SerialCode) -> Option<SeriesCode> {
 }
 
 impl<N: LedgerNode> Issuance<N> {
-    pub(in crate::transport) async fn verify(
+    pub async fn verify(
         &self,
         request: &v1::VerifySerialRequest,
         rights: &Rights,

@@ -6,28 +6,28 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
+use stampede_domain::portal::PortalName;
 
-use crate::domain::portal::PortalName;
 use crate::limits;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct OrderCounts {
+pub struct OrderCounts {
     /// Orders that reached the ledger, whatever it decided.
-    pub(crate) admitted: u64,
-    pub(crate) shed: u64,
-    pub(crate) over_portal_limit: u64,
-    pub(crate) over_account_limit: u64,
+    pub admitted: u64,
+    pub shed: u64,
+    pub over_portal_limit: u64,
+    pub over_account_limit: u64,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct CountsByPortal {
+pub struct CountsByPortal {
     /// Always has [`PortalName::NONE`].
-    pub(crate) labelled: BTreeMap<PortalName, OrderCounts>,
-    pub(crate) other: OrderCounts,
+    pub labelled: BTreeMap<PortalName, OrderCounts>,
+    pub other: OrderCounts,
 }
 
 #[derive(Debug)]
-pub(crate) struct PortalCounters(Mutex<CountsByPortal>);
+pub struct PortalCounters(Mutex<CountsByPortal>);
 
 impl Default for PortalCounters {
     fn default() -> Self {
@@ -38,7 +38,7 @@ impl Default for PortalCounters {
 
 impl PortalCounters {
     /// Adds to a portal's counts, and gives it a label if one is left.
-    pub(crate) fn add(&self, portal: Option<PortalName>, more: OrderCounts) {
+    pub fn add(&self, portal: Option<PortalName>, more: OrderCounts) {
         let portal = portal.unwrap_or(PortalName::NONE);
         let CountsByPortal { labelled, other } = &mut *self.0.lock();
         // `_none` is beside the maximum.
@@ -51,7 +51,7 @@ impl PortalCounters {
         counts.over_account_limit += more.over_account_limit;
     }
 
-    pub(crate) fn get(&self) -> CountsByPortal {
+    pub fn get(&self) -> CountsByPortal {
         self.0.lock().clone()
     }
 }

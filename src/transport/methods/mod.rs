@@ -4,15 +4,14 @@
 //! [`table`]. Its tests compare it with the proto files, and derive from it the write methods in
 //! the recording rules and the role table of the manual.
 
-pub(crate) mod by_portal;
+pub mod by_portal;
 mod table;
 #[cfg(test)]
 mod tests;
 
+use stampede_domain::Role;
 pub(crate) use table::SERVICES;
 pub use table::{CallMetrics, TABLE};
-
-use crate::domain::Role;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Allowed {
@@ -39,7 +38,7 @@ impl Allowed {
 
 /// The ports that callers with a role use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Port {
+pub enum Port {
     Client,
     Admin,
 }
@@ -69,12 +68,12 @@ impl Port {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Method {
-    pub(crate) name: &'static str,
-    pub(crate) allowed: Allowed,
+pub struct Method {
+    pub name: &'static str,
+    pub allowed: Allowed,
     pub(crate) streams: Streams,
     /// The priority in load shedding, which only the client port has.
-    pub(crate) kind: Option<CallKind>,
+    pub kind: Option<CallKind>,
     pub(crate) route: Option<Route>,
     /// A node serves it although it is too far behind to know of every revocation.
     pub(crate) is_served_while_behind: bool,
@@ -82,7 +81,7 @@ pub(crate) struct Method {
 
 /// Group of calls that share a limit, roughly from last shed to first shed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CallKind {
+pub enum CallKind {
     Confirmation,
     Stamping,
     Read,
@@ -118,7 +117,7 @@ pub(crate) struct Route {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Output {
+pub enum Output {
     Json,
     /// The response's field `image`, whose type is in its field `content_type`.
     Image,
@@ -186,7 +185,7 @@ pub(crate) fn find(path: &str) -> Option<&'static Method> {
 }
 
 /// Returns every method, with its service.
-pub(crate) fn all() -> impl Iterator<Item = (&'static str, &'static Method)> {
+pub fn all() -> impl Iterator<Item = (&'static str, &'static Method)> {
     SERVICES
         .iter()
         .flat_map(|(service, methods)| methods.iter().map(move |method| (*service, method)))

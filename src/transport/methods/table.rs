@@ -7,14 +7,14 @@ use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
+use stampede_base::counters::Counter;
+use stampede_domain::Role::{Auditor, Clerk, Drill, Gateway, Operator, Portal, Sealer, Verifier};
+use stampede_proto::admin::LoadSample;
 
 use super::Allowed::{self, Anyone, Public, Roles};
 use super::CallKind::{self, Batch, Confirmation, NewOrder, Read, Stamping, Stream};
 use super::{Method, Streams, admin, client, peer};
-use crate::counters::Counter;
-use crate::domain::Role::{Auditor, Clerk, Drill, Gateway, Operator, Portal, Sealer, Verifier};
-use crate::proto::admin::LoadSample;
-use crate::transport::metrics::MethodCalls;
+use crate::metrics::MethodCalls;
 
 const ADMIN: Allowed = Roles(&[]);
 const OPERATOR: Allowed = Roles(&[Operator]);
@@ -47,14 +47,14 @@ macro_rules! methods {
             /// `ResourceExhausted`, as shed requests do, so the availability SLI subtracts them.
             pub stock_exhausted: Counter,
             /// The same for unary orders that a quota refused.
-            pub(crate) quota_exceeded: Counter,
-            pub(crate) portals: super::by_portal::PortalCounters,
+            pub quota_exceeded: Counter,
+            pub portals: super::by_portal::PortalCounters,
             /// Connections to the client port that were closed at the connection limit.
             pub client_connections_turned_away: Counter,
             /// Genuine recovery receipts that the ledger contradicts.
-            pub(crate) receipt_conflicts: Counter,
+            pub receipt_conflicts: Counter,
             /// The history in the console's charts, oldest first.
-            pub(in crate::transport) recent_load: Mutex<VecDeque<LoadSample>>,
+            pub recent_load: Mutex<VecDeque<LoadSample>>,
             of_drills: OnceLock<Arc<Self>>,
         }
 
@@ -79,7 +79,7 @@ macro_rules! methods {
                 self.of_drills.get_or_init(Self::new)
             }
 
-            pub(in crate::transport) fn iter(&self) -> impl Iterator<Item = &Arc<MethodCalls>> {
+            pub fn iter(&self) -> impl Iterator<Item = &Arc<MethodCalls>> {
                 [ $( $( &self.$field, )* )* ].into_iter()
             }
         }
@@ -113,19 +113,19 @@ methods! {
         pub get_stamp_qr: client("GetStampQr", Read, Roles(&[Portal, Verifier, Clerk])).get_image("/v1/stamps/{code}/qr");
     }
     "stampede.v1.DocumentService" {
-        pub(crate) list_account_stamps: client("ListAccountStamps", Read, Roles(&[Portal, Clerk, Auditor, Drill]))
+        pub list_account_stamps: client("ListAccountStamps", Read, Roles(&[Portal, Clerk, Auditor, Drill]))
             .get("/v1/accounts/{account_id}/stamps");
-        pub(crate) check_sealing: client("CheckSealing", CallKind::SealingCheck, Roles(&[Portal, Sealer])).get("/v1/sealing");
-        pub(crate) record_seal: client("RecordSeal", Stamping, Roles(&[Sealer])).post("/v1/stamps/{code}/seals");
+        pub check_sealing: client("CheckSealing", CallKind::SealingCheck, Roles(&[Portal, Sealer])).get("/v1/sealing");
+        pub record_seal: client("RecordSeal", Stamping, Roles(&[Sealer])).post("/v1/stamps/{code}/seals");
     }
     "stampede.v1.EventService" {
-        pub(crate) list_events: client("ListEvents", Read, Roles(&[Portal, Clerk, Auditor, Drill])).get("/v1/events");
+        pub list_events: client("ListEvents", Read, Roles(&[Portal, Clerk, Auditor, Drill])).get("/v1/events");
     }
     "stampede.v1.ReceiptService" {
-        pub(crate) redeem_receipt: client("RedeemReceipt", Stamping, Roles(&[Portal, Clerk])).post("/v1/receipts");
+        pub redeem_receipt: client("RedeemReceipt", Stamping, Roles(&[Portal, Clerk])).post("/v1/receipts");
     }
     "stampede.v1.PayoutLinkService" {
-        pub(crate) request_payout_link: client("RequestPayoutLink", CallKind::PayoutLink, Roles(&[Portal]))
+        pub request_payout_link: client("RequestPayoutLink", CallKind::PayoutLink, Roles(&[Portal]))
             .post("/v1/payments/{gateway}/{payment_id}/payout-link");
     }
     "stampede.admin.v1.AdminService" {
@@ -166,33 +166,33 @@ methods! {
         pub void_for_seller_fault: admin("VoidForSellerFault", Roles(&[Clerk, Drill]));
     }
     "stampede.admin.v1.RefundService" {
-        pub(crate) get_refund_policy: admin("GetRefundPolicy", Roles(&[Clerk, Auditor, Operator, Drill]));
-        pub(crate) set_refund_policy: admin("SetRefundPolicy", Roles(&[Drill]));
-        pub(crate) list_refunds: admin("ListRefunds", BOOKKEEPERS);
-        pub(crate) claim_refund: admin("ClaimRefund", Roles(&[Clerk, Drill]));
-        pub(crate) unclaim_refund: admin("UnclaimRefund", Roles(&[Clerk, Drill]));
-        pub(crate) retry_refund: admin("RetryRefund", Roles(&[Clerk, Drill]));
-        pub(crate) abandon_attempt: admin("AbandonAttempt", Roles(&[Clerk, Drill]));
-        pub(crate) open_dispute: admin("OpenDispute", Roles(&[Gateway, Clerk, Drill]));
-        pub(crate) fail_transfer: admin("FailTransfer", Roles(&[Gateway, Clerk, Drill]));
-        pub(crate) approve_entry: admin("ApproveEntry", Roles(&[Clerk, Drill]));
+        pub get_refund_policy: admin("GetRefundPolicy", Roles(&[Clerk, Auditor, Operator, Drill]));
+        pub set_refund_policy: admin("SetRefundPolicy", Roles(&[Drill]));
+        pub list_refunds: admin("ListRefunds", BOOKKEEPERS);
+        pub claim_refund: admin("ClaimRefund", Roles(&[Clerk, Drill]));
+        pub unclaim_refund: admin("UnclaimRefund", Roles(&[Clerk, Drill]));
+        pub retry_refund: admin("RetryRefund", Roles(&[Clerk, Drill]));
+        pub abandon_attempt: admin("AbandonAttempt", Roles(&[Clerk, Drill]));
+        pub open_dispute: admin("OpenDispute", Roles(&[Gateway, Clerk, Drill]));
+        pub fail_transfer: admin("FailTransfer", Roles(&[Gateway, Clerk, Drill]));
+        pub approve_entry: admin("ApproveEntry", Roles(&[Clerk, Drill]));
     }
     "stampede.admin.v1.QuotaService" {
-        pub(crate) set_quota: admin("SetQuota", Roles(&[Operator, Drill]));
-        pub(crate) list_quotas: admin("ListQuotas", Roles(&[Clerk, Auditor, Operator, Drill])).get("/console/api/quotas");
+        pub set_quota: admin("SetQuota", Roles(&[Operator, Drill]));
+        pub list_quotas: admin("ListQuotas", Roles(&[Clerk, Auditor, Operator, Drill])).get("/console/api/quotas");
     }
     "stampede.admin.v1.EndpointService" {
-        pub(crate) change_endpoint: admin("ChangeEndpoint", ADMIN);
-        pub(crate) list_endpoints: admin("ListEndpoints", Roles(&[Clerk, Auditor, Operator]));
-        pub(crate) get_endpoint_secret: admin("GetEndpointSecret", ADMIN);
-        pub(crate) list_delivery_failures: admin("ListDeliveryFailures", Roles(&[Clerk, Auditor]));
+        pub change_endpoint: admin("ChangeEndpoint", ADMIN);
+        pub list_endpoints: admin("ListEndpoints", Roles(&[Clerk, Auditor, Operator]));
+        pub get_endpoint_secret: admin("GetEndpointSecret", ADMIN);
+        pub list_delivery_failures: admin("ListDeliveryFailures", Roles(&[Clerk, Auditor]));
     }
     "stampede.admin.v1.RecoveryService" {
-        pub(crate) get_recovery: admin("GetRecovery", Roles(&[Clerk, Auditor, Operator]));
-        pub(crate) list_held_refunds: admin("ListHeldRefunds", Roles(&[Clerk, Auditor]));
-        pub(crate) resume_traffic: admin("ResumeTraffic", OPERATOR);
-        pub(crate) record_lost_payout: admin("RecordLostPayout", Roles(&[Clerk]));
-        pub(crate) finish_recovery: admin("FinishRecovery", Roles(&[Clerk]));
+        pub get_recovery: admin("GetRecovery", Roles(&[Clerk, Auditor, Operator]));
+        pub list_held_refunds: admin("ListHeldRefunds", Roles(&[Clerk, Auditor]));
+        pub resume_traffic: admin("ResumeTraffic", OPERATOR);
+        pub record_lost_payout: admin("RecordLostPayout", Roles(&[Clerk]));
+        pub finish_recovery: admin("FinishRecovery", Roles(&[Clerk]));
     }
     "stampede.admin.v1.DrillLedgerService" {
         pub get_webhook_secret: admin("GetWebhookSecret", Roles(&[Drill]));
@@ -204,8 +204,8 @@ methods! {
         pub revoke_certificate: admin("RevokeCertificate", ADMIN);
     }
     "stampede.admin.v1.CredentialService" {
-        pub(crate) create_expiring_key: admin("CreateExpiringKey", ADMIN);
-        pub(crate) revoke_name: admin("RevokeName", ADMIN);
+        pub create_expiring_key: admin("CreateExpiringKey", ADMIN);
+        pub revoke_name: admin("RevokeName", ADMIN);
     }
     "stampede.admin.v1.SupportService" {
         pub get_log_level: admin("GetLogLevel", OPERATOR).served_while_behind();
@@ -220,21 +220,21 @@ methods! {
         pub search: admin("Search", Roles(&[Clerk, Auditor])).get("/console/api/search");
     }
     "stampede.admin.v1.ReportService" {
-        pub(crate) list_newest_orders: admin("ListNewestOrders", Roles(&[Clerk, Auditor])).get("/console/api/orders");
-        pub(crate) list_newest_payments: admin("ListNewestPayments", Roles(&[Clerk, Auditor])).get("/console/api/payments");
-        pub(crate) list_newest_refunds: admin("ListNewestRefunds", Roles(&[Clerk, Auditor])).get("/console/api/refunds");
-        pub(crate) get_account: admin("GetAccount", Roles(&[Clerk, Auditor])).get("/console/api/account");
-        pub(crate) list_used_stamps: admin("ListUsedStamps", Roles(&[Clerk, Auditor])).get("/console/api/stamps");
-        pub(crate) find_records: admin("Find", Roles(&[Clerk, Auditor])).get("/console/api/find");
-        pub(crate) get_sales: admin("GetSales", Roles(&[Clerk, Auditor])).get("/console/api/sales");
-        pub(crate) get_nodes: admin("GetNodes", Roles(&[Clerk, Auditor, Operator])).served_while_behind()
+        pub list_newest_orders: admin("ListNewestOrders", Roles(&[Clerk, Auditor])).get("/console/api/orders");
+        pub list_newest_payments: admin("ListNewestPayments", Roles(&[Clerk, Auditor])).get("/console/api/payments");
+        pub list_newest_refunds: admin("ListNewestRefunds", Roles(&[Clerk, Auditor])).get("/console/api/refunds");
+        pub get_account: admin("GetAccount", Roles(&[Clerk, Auditor])).get("/console/api/account");
+        pub list_used_stamps: admin("ListUsedStamps", Roles(&[Clerk, Auditor])).get("/console/api/stamps");
+        pub find_records: admin("Find", Roles(&[Clerk, Auditor])).get("/console/api/find");
+        pub get_sales: admin("GetSales", Roles(&[Clerk, Auditor])).get("/console/api/sales");
+        pub get_nodes: admin("GetNodes", Roles(&[Clerk, Auditor, Operator])).served_while_behind()
             .get("/console/api/nodes");
     }
     "stampede.admin.v1.BackupService" {
         pub read_backup: admin("ReadBackup", OBSERVERS).streams(Streams::Both);
     }
     "stampede.admin.v1.LeaseService" {
-        pub(crate) abandon_leases: admin("AbandonLeases", OPERATOR);
+        pub abandon_leases: admin("AbandonLeases", OPERATOR);
     }
     "stampede.raft.v1.PeerService" {
         pub identify: peer("Identify");
@@ -250,7 +250,7 @@ methods! {
         pub read_index: peer("ReadIndex");
         pub digest: peer("Digest");
         pub level: peer("Level");
-        pub(crate) inspect: peer("Inspect");
+        pub inspect: peer("Inspect");
         pub summary: peer("Summary");
     }
     without_metrics {

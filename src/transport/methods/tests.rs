@@ -5,12 +5,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use protox::prost_reflect::DescriptorPool;
+use stampede_domain::Role;
 
 use super::{Allowed, CallKind, Method, Port, Streams, all};
-use crate::domain::Role;
 
 fn repository(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
 }
 
 fn files_below(path: PathBuf) -> Vec<PathBuf> {

@@ -7,10 +7,10 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use stampede_storage::LedgerMeta;
+use stampede_storage::proto::MemberNode;
 
-use crate::proto::storage::MemberNode;
-use crate::storage::LedgerMeta;
-use crate::transport::errors::{Failure, Reason};
+use crate::errors::{Failure, Reason};
 
 #[derive(Debug, Default)]
 pub struct Addresses {
@@ -26,7 +26,7 @@ impl Addresses {
         *self.overrides.lock() = nodes;
     }
 
-    pub(crate) fn is_overriding(&self) -> bool {
+    pub fn is_overriding(&self) -> bool {
         !self.overrides.lock().is_empty()
     }
 
@@ -95,8 +95,9 @@ pub(super) fn other_address_message(node_id: u64, known: &str, claimed: &str) ->
 
 #[cfg(test)]
 mod tests {
+    use stampede_storage::{AppliedMembership, LogPosition, Membership};
+
     use super::*;
-    use crate::storage::{AppliedMembership, LogPosition, Membership};
 
     #[test]
     fn caller_needs_the_applied_address_a_newer_membership_or_the_override() {

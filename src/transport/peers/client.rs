@@ -19,6 +19,15 @@ use std::time::Duration;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
 use parking_lot::Mutex;
+use stampede_consensus::proto::{
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest,
+    IdentifyResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse, LevelRequest,
+    LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse,
+    SnapshotResponse, SummaryRequest, SummaryResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
+};
+use stampede_consensus::{LinkError, PeerLink, Peers, SnapshotSendError};
+use stampede_storage::{RocksSnapshot, Vote};
 use tokio::time::Instant;
 use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_types::StatusExt;
@@ -30,21 +39,9 @@ use super::identity::Cluster;
 use super::metrics::{PeerCalls, PeerMetrics};
 use super::probe::PeerProbe;
 use super::snapshot::SnapshotSender;
-use crate::consensus::{LinkError, PeerLink, Peers, SnapshotSendError};
+use crate::errors::ERROR_DOMAIN;
 use crate::limits;
-use crate::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest,
-    IdentifyResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse, LevelRequest,
-    LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse,
-    SnapshotResponse, SummaryRequest, SummaryResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
-};
-use crate::storage::{RocksSnapshot, Vote};
-use crate::transport::errors::ERROR_DOMAIN;
-use crate::transport::security::Dialer;
-
-#[doc(hidden)]
-pub use crate::aliases::transport_peers_client::*;
+use crate::security::Dialer;
 
 /// Creates links to the other nodes. Consensus owns them.
 #[derive(Clone)]
@@ -114,7 +111,7 @@ impl GrpcPeers {
     }
 
     #[must_use]
-    pub(crate) fn metrics(&self) -> Arc<PeerMetrics> {
+    pub fn metrics(&self) -> Arc<PeerMetrics> {
         self.metrics.clone()
     }
 }
@@ -165,7 +162,7 @@ impl GrpcPeerLink {
         address: &str,
         heartbeat: Duration,
     ) -> Self {
-        let scaled = |timeout| limits::scaled_timeout(timeout, heartbeat);
+        let scaled = |timeout| stampede_consensus::limits::scaled_timeout(timeout, heartbeat);
         let connection = |unacknowledged_max| {
             Arc::new(Connection::new(
                 address,
@@ -262,9 +259,9 @@ impl GrpcPeerLink {
     pub(crate) async fn admit(
         address: &str,
         dialer: &Dialer,
-        request: crate::proto::raft::AdmitRequest,
+        request: stampede_consensus::proto::AdmitRequest,
         within: Duration,
-    ) -> Result<crate::proto::raft::AdmitResponse, Status> {
+    ) -> Result<stampede_consensus::proto::AdmitResponse, Status> {
         let mut client = Connection::new(address, dialer.clone(), within, None)
             .client()
             .map_err(Status::invalid_argument)?;
@@ -571,7 +568,7 @@ async fn next_response(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::transport::errors::{Effect, Failure, Reason};
+    use crate::errors::{Effect, Failure, Reason};
 
     #[test]
     fn only_our_own_errors_count_as_refused() {

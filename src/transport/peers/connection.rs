@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use hyper_util::client::legacy::connect::HttpConnector;
 use parking_lot::Mutex;
+use stampede_consensus::proto::peer_service_client::PeerServiceClient;
 use tokio::time::Instant;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::limits;
-use crate::proto::raft::peer_service_client::PeerServiceClient;
-use crate::transport::security::{Connector, Dialer, NodeCertificates, Tls};
+use crate::security::{Connector, Dialer, NodeCertificates, Tls};
 
 pub(super) type Client = PeerServiceClient<Channel>;
 

@@ -4,6 +4,12 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
+use stampede_consensus::proto::{
+    AdmitRequest, Admitted, IdentifyResponse, JoinToken, admit_response,
+};
+use stampede_domain::KeyCheck;
+use stampede_storage::data_dir::NodeIdentity;
+use stampede_storage::{AppliedMembership, LedgerMeta};
 use tokio::time::sleep;
 use tonic::Status;
 use tonic_types::StatusExt;
@@ -13,17 +19,10 @@ use super::client::{DialOverrides, GrpcPeerLink};
 use super::fault::{self, Fault};
 use super::identity::{Ban, ClusterIdentity};
 use super::rejection::Rejection;
-use crate::domain::KeyCheck;
+use crate::errors::repeats::Repeats;
+use crate::errors::{Effect, Reason};
 use crate::limits;
-use crate::proto::raft::{AdmitRequest, Admitted, IdentifyResponse, JoinToken, admit_response};
-use crate::storage::data_dir::NodeIdentity;
-use crate::storage::{AppliedMembership, LedgerMeta};
-use crate::transport::errors::repeats::Repeats;
-use crate::transport::errors::{Effect, Reason};
-use crate::transport::security::Dialer;
-
-#[doc(hidden)]
-pub use crate::aliases::transport_peers_contact::*;
+use crate::security::Dialer;
 
 /// Addresses at which a new node can be reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,7 +59,7 @@ pub async fn request_admission(
         client_address: at.client.clone(),
         cluster_id: token.cluster_id.clone(),
         serial_key_checks: serial_key_checks.iter().map(|check| check.to_vec().into()).collect(),
-        supported_level: crate::storage::data_dir::supported_level().0,
+        supported_level: stampede_storage::data_dir::supported_level().0,
     };
     let mut repeats = Repeats::default();
     let mut said = String::new();
@@ -77,7 +76,7 @@ pub async fn request_admission(
                 address,
                 dialer,
                 request.clone(),
-                limits::CALL_DEADLINE_DEFAULT,
+                stampede_consensus::limits::CALL_DEADLINE_DEFAULT,
             )
             .await
             {
@@ -263,7 +262,7 @@ impl ConfiguredMembers {
 
     /// Asks the other members about themselves, at their configured and their applied addresses.
     /// Returns the responses from this node's cluster.
-    pub(crate) async fn survey(
+    pub async fn survey(
         &self,
         identity: &ClusterIdentity,
         known: &LedgerMeta,

@@ -7,8 +7,8 @@ use tonic::{Code, ConnectError, Status};
 use tonic_types::StatusExt;
 
 use super::rejection::Rejection;
-use crate::transport::errors::Reason;
-use crate::transport::security::HandshakeError;
+use crate::errors::Reason;
+use crate::security::HandshakeError;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
@@ -95,7 +95,7 @@ fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn 
 }
 
 /// Whether the call failed before there was a connection, so that nothing was sent.
-pub(crate) fn is_connect_error(status: &Status) -> bool {
+pub fn is_connect_error(status: &Status) -> bool {
     chain(status).any(|error| error.is::<ConnectError>())
 }
 
@@ -156,7 +156,7 @@ impl Fault {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::transport::errors::Failure;
+    use crate::errors::Failure;
 
     #[tokio::test]
     async fn connection_error_keeps_its_cause() {

@@ -4,6 +4,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use stampede_domain::KeyCheck;
+use stampede_storage::data_dir::NodeIdentity;
+use stampede_storage::{AppliedMembership, DataDir, LedgerMeta, StorageError};
 use tokio::sync::watch;
 use tonic::Status;
 use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
@@ -11,12 +14,9 @@ use tonic_types::StatusExt;
 
 use super::addresses::Addresses;
 use super::rejection::Rejection;
-use crate::domain::KeyCheck;
-use crate::storage::data_dir::NodeIdentity;
-use crate::storage::{AppliedMembership, DataDir, LedgerMeta, StorageError};
-use crate::transport::errors::repeats::Repeats;
-use crate::transport::errors::{ERROR_DOMAIN, Failure, Reason};
-use crate::transport::security::{Dialer, Tls};
+use crate::errors::repeats::Repeats;
+use crate::errors::{ERROR_DOMAIN, Failure, Reason};
+use crate::security::{Dialer, Tls};
 
 const CLUSTER_ID: &str = "stampede-cluster-id";
 const CLUSTER_NAME: &str = "stampede-cluster-name";
@@ -39,7 +39,7 @@ pub struct ClusterIdentity {
     /// Refusals that were logged. Peers retry many times a second, so repeats are skipped.
     logged: Arc<Mutex<Repeats>>,
     /// Check values of this node's serial keys, or empty if they are unknown.
-    pub(crate) serial_key_checks: Arc<[bytes::Bytes]>,
+    pub serial_key_checks: Arc<[bytes::Bytes]>,
     /// Proves this identity to the peers.
     pub(super) dialer: Dialer,
 }
@@ -57,9 +57,9 @@ pub enum Ban {
 
 /// Id and name of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::transport) struct Cluster {
-    pub(in crate::transport) id: String,
-    pub(in crate::transport) name: String,
+pub struct Cluster {
+    pub id: String,
+    pub name: String,
 }
 
 impl fmt::Display for Cluster {
@@ -133,7 +133,7 @@ impl ClusterIdentity {
     }
 
     /// Returns this node's certificates, if it calls its peers with them.
-    pub(in crate::transport) const fn tls(&self) -> Option<&Tls> {
+    pub const fn tls(&self) -> Option<&Tls> {
         if let Dialer::Node(tls) = &self.dialer { Some(tls) } else { None }
     }
 
@@ -148,7 +148,7 @@ impl ClusterIdentity {
 
     /// Whether a peer with these check values lacks one of this node's serial keys. Release 0.1.0
     /// sends none.
-    pub(crate) fn peer_lacks_a_serial_key(&self, checks: &[bytes::Bytes]) -> bool {
+    pub fn peer_lacks_a_serial_key(&self, checks: &[bytes::Bytes]) -> bool {
         !checks.is_empty() && self.serial_key_checks.iter().any(|ours| !checks.contains(ours))
     }
 
@@ -198,7 +198,7 @@ impl ClusterIdentity {
 
     /// If this committed membership records this node's address, tells peers so from now on, and
     /// returns true.
-    pub(crate) fn confirm_address(&self, membership: &AppliedMembership) -> bool {
+    pub fn confirm_address(&self, membership: &AppliedMembership) -> bool {
         let node_id = self.data.identity().node_id;
         let is_recorded = membership
             .members()
@@ -227,7 +227,7 @@ impl ClusterIdentity {
     ///
     /// # Errors
     /// `OTHER_CLUSTER` or `PEER_REFUSED`.
-    pub(crate) fn identify(&self, metadata: &MetadataMap) -> Result<NodeIdentity, Failure> {
+    pub fn identify(&self, metadata: &MetadataMap) -> Result<NodeIdentity, Failure> {
         let caller = Caller::from_metadata(metadata);
         let ours = self.data.identity();
         let is_of_cluster = !ours.cluster_id.is_empty() && caller.cluster_id == ours.cluster_id;
@@ -257,7 +257,7 @@ impl ClusterIdentity {
     ///
     /// # Errors
     /// `OTHER_CLUSTER`, naming both clusters, `PEER_REFUSED`, `MEMBER_REMOVED` or `DISK_COPIED`.
-    pub(crate) fn admit(&self, metadata: &MetadataMap, known: &LedgerMeta) -> Result<(), Failure> {
+    pub fn admit(&self, metadata: &MetadataMap, known: &LedgerMeta) -> Result<(), Failure> {
         let caller = Caller::from_metadata(metadata);
         let ours = self.data.identity();
         check_caller(&caller, &ours)
@@ -301,7 +301,7 @@ impl ClusterIdentity {
     ///
     /// # Errors
     /// Those of [`Self::admit`], or the result of `stop_for` if the identity cannot be saved.
-    pub(crate) async fn join(
+    pub async fn join(
         &self,
         metadata: &MetadataMap,
         stop_for: impl FnOnce(StorageError) -> Failure,

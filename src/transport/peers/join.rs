@@ -11,21 +11,21 @@
 //! belongs to one cluster permanently, so the losing call has joined no member.
 
 use futures_util::future::try_join_all;
+use stampede_consensus::LinkError;
+use stampede_storage::StorageError;
+use stampede_storage::proto::MemberNode;
 
 use super::identity::Cluster;
 use super::{ClusterIdentity, GrpcPeerLink};
-use crate::consensus::LinkError;
+use crate::errors::{Failure, Reason};
 use crate::limits;
-use crate::proto::storage::MemberNode;
-use crate::storage::StorageError;
-use crate::transport::errors::{Failure, Reason};
 
 /// Chooses the cluster for `members`: the one that some already belong to, or else a new one.
 /// Changes nothing.
 ///
 /// # Errors
 /// `ALREADY_INITIALIZED`, or `MEMBERS_INVALID` naming a member that is unreachable or in conflict.
-pub(in crate::transport) async fn choose_cluster(
+pub async fn choose_cluster(
     identity: &ClusterIdentity,
     members: &[MemberNode],
     name: String,
@@ -97,7 +97,7 @@ async fn identify(
 /// # Errors
 /// `ALREADY_INITIALIZED` or `MEMBERS_INVALID` if no member has joined, otherwise `INIT_INCOMPLETE`.
 /// The result of `stop_for` if this node's identity cannot be saved.
-pub(in crate::transport) async fn join_members(
+pub async fn join_members(
     identity: &ClusterIdentity,
     members: &[MemberNode],
     cluster: &Cluster,
@@ -152,7 +152,7 @@ fn failure_message(member: &MemberNode, error: LinkError) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::transport::errors::Effect;
+    use crate::errors::Effect;
 
     #[test]
     fn join_failure_has_no_effect_only_if_no_member_joined() {

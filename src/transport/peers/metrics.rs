@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-
-use crate::consensus::LinkError;
-use crate::counters::{Counter, Latencies};
+use stampede_base::counters::{Counter, Latencies};
+use stampede_consensus::LinkError;
 
 /// Metrics of every peer that this node has called.
 #[derive(Debug, Default)]

@@ -14,7 +14,7 @@ mod fault;
 mod identity;
 mod join;
 mod metrics;
-pub(crate) mod node_keys;
+pub mod node_keys;
 mod presence;
 mod probe;
 mod rejection;
@@ -23,13 +23,9 @@ pub mod token;
 
 pub use addresses::Addresses;
 pub use client::{DialOverrides, GrpcPeerLink, GrpcPeers};
-pub(crate) use fault::is_connect_error;
-pub use fault::{Cause, Fault};
+pub use fault::{Cause, Fault, is_connect_error};
 pub use identity::{Ban, ClusterIdentity};
-pub(super) use join::{choose_cluster, join_members};
+pub use join::{choose_cluster, join_members};
 pub use metrics::PeerMetrics;
-pub(crate) use presence::is_member_running;
+pub use presence::is_member_running;
 pub use probe::{PeerProbe, Probed};
-
-#[doc(hidden)]
-pub use crate::aliases::transport_peers::*;

@@ -7,28 +7,28 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use stampede_consensus::{MemberError, MemberStatus, Peers as _};
+use stampede_domain::{Caller, FeatureLevel, LedgerTime};
+use stampede_storage::access::node_keys::{NodeKeyChange, Removal};
+use stampede_storage::access::{AccessChange, PublicKeyHash};
+use stampede_storage::{LedgerStore as _, RocksLedger};
 use tokio::time::{Instant, sleep};
 use tonic::service::Interceptor;
 use tonic::{Request, Status};
 
 use super::{ClusterIdentity, GrpcPeers};
-use crate::consensus::{MemberError, MemberStatus, Peers as _};
-use crate::domain::{Caller, FeatureLevel, LedgerTime};
+use crate::errors::{Failure, Reason};
+use crate::ledger_node::ClusterNode;
 use crate::limits;
-use crate::storage::access::node_keys::{NodeKeyChange, Removal};
-use crate::storage::access::{AccessChange, PublicKeyHash};
-use crate::storage::{LedgerStore as _, RocksLedger};
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::ledger_node::ClusterNode;
-use crate::transport::security::{Acceptor, Certificate, KEY_REFUSED, Remote, Tls, TlsMode};
+use crate::security::{Acceptor, Certificate, KEY_REFUSED, Remote, Tls, TlsMode};
 
 /// Returns the first instant at which a certificate is no longer valid.
-pub(in crate::transport) const fn expiry_of(certificate: &Certificate) -> LedgerTime {
+pub const fn expiry_of(certificate: &Certificate) -> LedgerTime {
     LedgerTime(certificate.not_after.saturating_add(1).saturating_mul(1_000))
 }
 
 /// Runs for as long as the node does.
-pub(crate) async fn keep(node: ClusterNode, peers: GrpcPeers, tls: Tls) {
+pub async fn keep(node: ClusterNode, peers: GrpcPeers, tls: Tls) {
     tokio::join!(publish_refusals(&node, &tls), record_periodically(&node, &peers));
 }
 
@@ -70,7 +70,7 @@ async fn record_periodically(node: &ClusterNode, peers: &GrpcPeers) {
         if (has_newcomer || Instant::now() >= due) && !node.holds_proposals() {
             due = Instant::now() + limits::NODE_KEY_SURVEY_INTERVAL;
             // What fails is still unrecorded in the next round.
-            let _ = record(node, peers, limits::CALL_DEADLINE_DEFAULT).await;
+            let _ = record(node, peers, stampede_consensus::limits::CALL_DEADLINE_DEFAULT).await;
         }
     }
 }
@@ -79,7 +79,7 @@ async fn record_periodically(node: &ClusterNode, peers: &GrpcPeers) {
 ///
 /// # Errors
 /// See [`MemberError`].
-pub(in crate::transport) async fn record(
+pub async fn record(
     node: &ClusterNode,
     peers: &GrpcPeers,
     within: Duration,
@@ -129,7 +129,7 @@ pub(in crate::transport) async fn record(
 ///
 /// # Errors
 /// `INVALID_FIELD` if a member uses the key, `LEVEL_TOO_LOW`, or those of a change of the cluster.
-pub(in crate::transport) async fn revoke(
+pub async fn revoke(
     node: &ClusterNode,
     peers: &GrpcPeers,
     certificate: &Certificate,
@@ -174,7 +174,7 @@ fn named(node_ids: &[u64]) -> String {
 
 /// Says what the removal of a member means for its certificate, as a name and as a sentence.
 /// Returns `None` if the nodes call each other in plaintext.
-pub(in crate::transport) fn describe_removal(
+pub fn describe_removal(
     ledger: &RocksLedger,
     identity: &ClusterIdentity,
     node_id: u64,
@@ -229,10 +229,10 @@ pub(in crate::transport) fn describe_removal(
 /// Refuses every call on the peer port that comes with a refused key. The handshake is allowed, so
 /// that a removed node can learn of its removal.
 #[derive(Clone)]
-pub(in crate::transport) struct PeerGate {
-    pub(in crate::transport) acceptor: Acceptor,
-    pub(in crate::transport) identity: ClusterIdentity,
-    pub(in crate::transport) ledger: RocksLedger,
+pub struct PeerGate {
+    pub acceptor: Acceptor,
+    pub identity: ClusterIdentity,
+    pub ledger: RocksLedger,
 }
 
 impl Interceptor for PeerGate {

@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
+use stampede_consensus::proto::IdentifyRequest;
 use tonic::Request;
 
 use super::connection::Connection;
 use super::fault::{Cause, Fault};
 use super::identity::Cluster;
-use crate::proto::raft::IdentifyRequest;
-use crate::transport::security::Dialer;
+use crate::security::Dialer;
 
 /// Asks the peer port at `address` whether it is node `node_id` of the cluster.
 ///
 /// # Errors
 /// Nothing responded that could say.
-pub(crate) async fn is_member_running(
+pub async fn is_member_running(
     cluster_id: &str,
     node_id: u64,
     address: &str,

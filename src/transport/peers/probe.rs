@@ -5,15 +5,15 @@
 
 use std::time::Duration;
 
+use stampede_consensus::proto::{IdentifyResponse, SummaryResponse};
+use stampede_domain::{KeyCheck, LedgerTime};
+use stampede_storage::access::PublicKeyHash;
 use tokio::time::Instant;
 
 use super::fault::{Cause, Fault};
 use super::rejection::Rejection;
 use super::{ClusterIdentity, GrpcPeerLink};
-use crate::domain::{KeyCheck, LedgerTime};
 use crate::limits;
-use crate::proto::raft::{IdentifyResponse, SummaryResponse};
-use crate::storage::access::PublicKeyHash;
 
 pub struct PeerProbe {
     link: GrpcPeerLink,
@@ -55,10 +55,7 @@ impl PeerProbe {
     ///
     /// # Errors
     /// Says why that is not known.
-    pub(in crate::transport) async fn serial_keys(
-        &self,
-        within: Duration,
-    ) -> Result<Vec<KeyCheck>, String> {
+    pub async fn serial_keys(&self, within: Duration) -> Result<Vec<KeyCheck>, String> {
         let peer = self.link.identify_or_fault(within).await.map_err(|fault| fault.to_string())?;
         if let Some(fault) = self.fault_in(&peer).filter(|fault| fault.cause != Cause::SerialKey) {
             return Err(fault.to_string());
@@ -81,10 +78,7 @@ impl PeerProbe {
     }
 
     /// Asks the peer for its summary. Returns `None` if its version has none.
-    pub(in crate::transport) async fn summary(
-        &self,
-        within: Duration,
-    ) -> Result<Option<SummaryResponse>, Fault> {
+    pub async fn summary(&self, within: Duration) -> Result<Option<SummaryResponse>, Fault> {
         self.link.summary(within).await
     }
 

@@ -7,7 +7,7 @@
 use tonic::Status;
 use tonic_types::StatusExt;
 
-use crate::transport::errors::{Failure, Reason};
+use crate::errors::{Failure, Reason};
 
 const METADATA_KEY: &str = "rejection";
 

@@ -8,6 +8,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
+use stampede_consensus::limits::SNAPSHOT_STALL_TIMEOUT;
+use stampede_consensus::proto::snapshot_progress::Step;
+use stampede_consensus::proto::snapshot_request::Part;
+use stampede_consensus::proto::{
+    SnapshotHeader, SnapshotProgress, SnapshotRequest, SnapshotResponse,
+};
+use stampede_consensus::{LinkError, SnapshotSendError};
+use stampede_storage::{RocksSnapshot, StorageError, Vote};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use tokio_stream::wrappers::ReceiverStream;
@@ -15,13 +23,7 @@ use tonic::{Code, Request, Streaming};
 
 use super::GrpcPeerLink;
 use super::connection::Client;
-use crate::consensus::{LinkError, SnapshotSendError};
-use crate::limits::SNAPSHOT_STALL_TIMEOUT;
-use crate::proto::raft::snapshot_progress::Step;
-use crate::proto::raft::snapshot_request::Part;
-use crate::proto::raft::{SnapshotHeader, SnapshotProgress, SnapshotRequest, SnapshotResponse};
-use crate::storage::{RocksSnapshot, StorageError, Vote};
-use crate::transport::connection::throttle::Throttle;
+use crate::connection::throttle::Throttle;
 
 pub(super) struct SnapshotSender<'a> {
     pub(super) link: &'a GrpcPeerLink,

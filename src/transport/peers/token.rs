@@ -1,8 +1,7 @@
 //! Join token: the text that an operator passes to one new node so that it can join the cluster.
 
 use prost::Message as _;
-
-use crate::proto::raft::JoinToken;
+use stampede_consensus::proto::JoinToken;
 
 /// Identifies the text as a token, and gives its format version.
 const PREFIX: &str = "stampede1-";

@@ -20,10 +20,7 @@ use tonic::body::Body;
 use tonic::codegen::StdError;
 
 /// Discarding ends after `within`.
-pub(crate) fn rest_of_body_on_drop<B>(
-    request: Request<B>,
-    within: Duration,
-) -> (Request<Body>, Unread)
+pub fn rest_of_body_on_drop<B>(request: Request<B>, within: Duration) -> (Request<Body>, Unread)
 where
     B: HttpBody<Data = Bytes, Error: Into<StdError>> + Send + 'static,
 {
@@ -37,7 +34,7 @@ where
 }
 
 /// Receives the rest of an HTTP/2 request's body, if that was dropped before its end.
-pub(crate) struct Unread {
+pub struct Unread {
     rest: Option<oneshot::Receiver<Body>>,
     within: Duration,
 }

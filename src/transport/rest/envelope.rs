@@ -9,22 +9,22 @@ use hyper::{Request, Response, Version};
 use tonic::body::Body;
 
 use super::problem::Problem;
-use crate::transport::connection::request_log::{OK, REQUEST_ID, Trace, UNKNOWN_METHOD};
-use crate::transport::errors::Failure;
-use crate::transport::security::Remote;
+use crate::connection::request_log::{OK, REQUEST_ID, Trace, UNKNOWN_METHOD};
+use crate::errors::Failure;
+use crate::security::Remote;
 
 /// A year, without subdomains: those may be other systems'.
 const HSTS: HeaderValue = HeaderValue::from_static("max-age=31536000");
 
 /// An HTTP request that has no response yet.
-pub(crate) struct Envelope {
+pub struct Envelope {
     trace: Trace,
     sends_hsts: bool,
 }
 
 impl Envelope {
     /// `requires_tls` says that the port serves nothing in plaintext.
-    pub(crate) fn new<B>(request: &Request<B>, remote: &Remote, requires_tls: bool) -> Self {
+    pub fn new<B>(request: &Request<B>, remote: &Remote, requires_tls: bool) -> Self {
         let sends_hsts = requires_tls
             && remote.uses_tls()
             && authority(request).is_some_and(|it| is_own_name(it.host()));
@@ -32,11 +32,11 @@ impl Envelope {
     }
 
     /// Sets the method in the request's log line.
-    pub(crate) const fn name(&mut self, method: &'static str) {
+    pub const fn name(&mut self, method: &'static str) {
         self.trace.method = method;
     }
 
-    pub(crate) fn close(self, responded: Result<Response<Body>, Problem>) -> Response<Body> {
+    pub fn close(self, responded: Result<Response<Body>, Problem>) -> Response<Body> {
         let (id, mut response) = match responded {
             Ok(response) => {
                 let status = response.status();
@@ -53,8 +53,9 @@ impl Envelope {
                 (id, response)
             }
         };
-        let date =
-            httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_millis(crate::clock::unix_ms()));
+        let date = httpdate::fmt_http_date(
+            UNIX_EPOCH + Duration::from_millis(stampede_base::clock::unix_ms()),
+        );
         let headers = response.headers_mut();
         headers.insert(REQUEST_ID, id);
         headers.insert(DATE, date.parse().expect("a date is ASCII"));
@@ -76,7 +77,7 @@ pub(crate) fn authority<B>(request: &Request<B>) -> Option<Authority> {
 }
 
 /// Applies RFC 9112, section 3.2. A proxy and a node might otherwise act on different hosts.
-pub(crate) fn check_host<B>(request: &Request<B>) -> Result<(), Problem> {
+pub fn check_host<B>(request: &Request<B>) -> Result<(), Problem> {
     match (request.headers().get_all(HOST).iter().count(), request.version()) {
         (0, Version::HTTP_11) | (2.., _) => {
             Err(Failure::invalid("Host", "must be given exactly once").into())

@@ -17,8 +17,8 @@ use serde_json::{Map, Value};
 
 use super::json_check::{check, quoted};
 use super::to_json::{enum_name, enum_names};
+use crate::errors::Failure;
 use crate::limits;
-use crate::transport::errors::Failure;
 
 /// Parses a request body. An empty one has no fields.
 pub(super) fn object(body: &[u8]) -> Result<Map<String, Value>, Failure> {
@@ -312,7 +312,7 @@ impl<'de> Visitor<'de> for Field<'_> {
         }
         let Self { encoder, field, .. } = self;
         let count = items.size_hint().unwrap_or_default();
-        let max = limits::BATCH_COMMANDS_MAX;
+        let max = stampede_domain::limits::BATCH_COMMANDS_MAX;
         // Only a parsed list knows its length.
         for index in (0..max).take_while(|_| count <= max) {
             let item = items.next_element_seed(Field { encoder, field, is_item: true });

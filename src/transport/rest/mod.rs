@@ -4,12 +4,12 @@
 //! as any other call: access check, load shedding, validation and the ledger. So no rule is
 //! implemented here. The protobuf descriptors drive both the JSON mapping and the OpenAPI document.
 
-pub(crate) mod discard;
-pub(crate) mod envelope;
+pub mod discard;
+pub mod envelope;
 mod from_json;
 mod json_check;
-pub(crate) mod openapi;
-pub(crate) mod problem;
+pub mod openapi;
+pub mod problem;
 mod request;
 mod routes;
 pub(crate) mod to_json;
@@ -18,40 +18,40 @@ use std::convert::Infallible;
 use std::sync::{Arc, LazyLock};
 
 use bytes::Bytes;
+use envelope::Envelope;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
 use hyper::header::CONTENT_TYPE;
 use hyper::{Method, Request, Response, StatusCode, Version};
+use openapi::Reference;
+use problem::Problem;
+pub use routes::id_in;
+use routes::{Operation, Router};
+use stampede_proto as proto;
 use tonic::body::Body;
 use tonic::codegen::StdError;
 use tonic::{Code, Status};
 
+use crate::admission::body_limit::PREFIX_BYTES;
+use crate::connection::listener::Listener;
+use crate::connection::request_log::LogIndex;
+use crate::errors::{Failure, Reason};
 use crate::limits;
-use crate::proto;
-use crate::transport::admission::body_limit::PREFIX_BYTES;
-use crate::transport::connection::listener::Listener;
-use crate::transport::connection::request_log::LogIndex;
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::methods::Output;
-use crate::transport::security::{Acceptor, Access, Remote, TlsMode};
-use crate::transport::web::{self, response};
-use envelope::Envelope;
-use openapi::Reference;
-use problem::Problem;
-pub(crate) use routes::id_in;
-use routes::{Operation, Router};
+use crate::methods::Output;
+use crate::security::{Acceptor, Access, Remote, TlsMode};
+use crate::web::{self, response};
 
-pub(crate) const JSON: &str = "application/json";
+pub const JSON: &str = "application/json";
 const OPENAPI_PATH: &str = "/openapi.json";
 /// The document in the form from which the clients of earlier releases were generated.
-pub(crate) const RELEASED_OPENAPI_PATH: &str = "/v1/openapi.json";
+pub const RELEASED_OPENAPI_PATH: &str = "/v1/openapi.json";
 
 /// Returns the page or static file at a path, if there is one.
 type Pages = Box<dyn Fn(&str) -> Option<Response<Body>> + Send + Sync>;
 
 /// The HTTP routes and pages of one port.
-pub(crate) struct Rest {
+pub struct Rest {
     router: Arc<Router>,
     pages: Pages,
     access: Access,
@@ -60,7 +60,7 @@ pub(crate) struct Rest {
 
 /// Returns whether a request is a gRPC call. The content type matters: a form on another site could
 /// otherwise make a browser call a method with its user's client certificate.
-pub(crate) fn is_grpc<B>(request: &Request<B>) -> bool {
+pub fn is_grpc<B>(request: &Request<B>) -> bool {
     request.version() == Version::HTTP_2
         && request
             .headers()
@@ -71,7 +71,7 @@ pub(crate) fn is_grpc<B>(request: &Request<B>) -> bool {
 impl Rest {
     /// # Errors
     /// A route does not match the descriptors.
-    pub(crate) fn of_client_port(listener: &Listener) -> Result<Self, String> {
+    pub fn of_client_port(listener: &Listener) -> Result<Self, String> {
         let router = Arc::new(Router::new("stampede.v1", proto::CLIENT_DESCRIPTORS)?);
         let described = router.clone();
         let reference = LazyLock::new(move || Reference::of(&described));
@@ -81,7 +81,7 @@ impl Rest {
 
     /// # Errors
     /// A route does not match the descriptors.
-    pub(crate) fn of_admin_port(listener: &Listener) -> Result<Self, String> {
+    pub fn of_admin_port(listener: &Listener) -> Result<Self, String> {
         let router = Router::new("stampede.admin.v1", proto::OPERATOR_DESCRIPTORS)?;
         Ok(Self::new(listener, Arc::new(router), Box::new(web::of_admin_port)))
     }
@@ -93,7 +93,7 @@ impl Rest {
     }
 
     /// Responds to a request. `call` makes a gRPC call, whose body is still to be decoded.
-    pub(crate) fn respond<B, F>(
+    pub fn respond<B, F>(
         &self,
         request: Request<B>,
         remote: &Remote,

@@ -11,13 +11,13 @@ use tonic::body::Body;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-use crate::transport::admission::body_limit::TOO_LARGE_KEY;
-use crate::transport::errors::{Effect, Failure, Reason};
+use crate::admission::body_limit::TOO_LARGE_KEY;
+use crate::errors::{Effect, Failure, Reason};
 
 pub(crate) const CONTENT_TYPE: &str = "application/problem+json";
 
 #[derive(Debug)]
-pub(crate) struct Problem(Box<Details>);
+pub struct Problem(Box<Details>);
 
 #[derive(Debug, Serialize)]
 struct Details {
@@ -41,7 +41,7 @@ struct Details {
 
 impl Problem {
     /// For a reason that no gRPC call has. The effect and the details are those of `failure`.
-    pub(crate) fn new(status: StatusCode, reason: &'static str, failure: Failure) -> Self {
+    pub fn new(status: StatusCode, reason: &'static str, failure: Failure) -> Self {
         let mut problem = Self::from(failure);
         (problem.0.kind, problem.0.title) = type_and_title(reason);
         problem.0.status = status.as_u16();
@@ -49,18 +49,18 @@ impl Problem {
         problem
     }
 
-    pub(crate) fn reason(&self) -> &'static str {
+    pub fn reason(&self) -> &'static str {
         self.0.reason
     }
 
     /// For a request that names no call.
-    pub(crate) fn unsupported(status: StatusCode, message: impl Into<String>) -> Self {
+    pub fn unsupported(status: StatusCode, message: impl Into<String>) -> Self {
         let mut problem = Self::from(Failure::new(Reason::Unsupported, message));
         problem.0.status = status.as_u16();
         problem
     }
 
-    pub(crate) fn wrong_method(allowed: &[&str]) -> Self {
+    pub fn wrong_method(allowed: &[&str]) -> Self {
         let message = format!("this route needs the method {}", allowed.join(" or "));
         let mut problem = Self::unsupported(StatusCode::METHOD_NOT_ALLOWED, message);
         problem.0.header = allowed
@@ -73,7 +73,7 @@ impl Problem {
     }
 
     /// Only this 415 may have `Accept-Encoding` (RFC 9110, section 12.5.3).
-    pub(crate) fn compressed() -> Self {
+    pub fn compressed() -> Self {
         let message =
             "the body must not be compressed or encoded: send it without Content-Encoding";
         let mut problem = Self::unsupported(StatusCode::UNSUPPORTED_MEDIA_TYPE, message);

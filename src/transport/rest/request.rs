@@ -9,14 +9,14 @@ use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, ORIGIN};
 use hyper::{HeaderMap, Method, Request, StatusCode, Uri};
 use prost_reflect::MessageDescriptor;
 use serde_json::{Map, Value};
+use stampede_consensus::limits;
 use tonic::body::Body;
 
 use super::problem::Problem;
 use super::routes::{Operation, PathFields};
 use super::{JSON, from_json, json_check};
-use crate::limits;
-use crate::transport::admission::decoder::Decoder;
-use crate::transport::errors::Failure;
+use crate::admission::decoder::Decoder;
+use crate::errors::Failure;
 
 /// The call's deadline, in milliseconds from now.
 pub(super) const TIMEOUT_HEADER: &str = "Stampede-Timeout-Ms";

@@ -6,7 +6,7 @@ use hyper::http::uri::PathAndQuery;
 use percent_encoding::percent_decode_str;
 use prost_reflect::{DescriptorPool, MethodDescriptor};
 
-use crate::transport::methods::{self, Allowed, Method, Output, Route};
+use crate::methods::{self, Allowed, Method, Output, Route};
 
 /// A route, with the description of its gRPC method.
 #[derive(Clone)]
@@ -72,7 +72,7 @@ pub(super) type PathFields = Vec<(String, String)>;
 
 /// Returns the id in a path segment. HTTP clients remove the segments `.` and `..`, so a path
 /// spells those ids with a `~` before them, which no id has.
-pub(crate) fn id_in(segment: &str) -> String {
+pub fn id_in(segment: &str) -> String {
     let id = percent_decode_str(segment).decode_utf8_lossy();
     id.strip_prefix('~').filter(|dots| [".", ".."].contains(dots)).unwrap_or(&id).to_owned()
 }

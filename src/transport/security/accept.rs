@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
+use stampede_storage::access::PublicKeyHash;
 use tokio::io::{AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::timeout;
@@ -18,7 +19,6 @@ use super::denials::{Denial, Denials};
 use super::stream::{Open, Stream, Trust};
 use super::tls::{HTTP2, HttpsCertificate, Port, Tls, TlsMode};
 use crate::limits::{CALL_BYTES_MAX, TLS_HANDSHAKE_TIMEOUT};
-use crate::storage::access::PublicKeyHash;
 
 /// The first byte of a TLS handshake. No HTTP request starts with it.
 const HANDSHAKE_RECORD: u8 = 0x16;
@@ -43,7 +43,7 @@ pub struct Remote {
 }
 
 impl Remote {
-    pub(crate) const fn address(&self) -> Option<IpAddr> {
+    pub const fn address(&self) -> Option<IpAddr> {
         self.address
     }
 

@@ -14,6 +14,10 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, TryFutureExt as _};
 use hyper::header::AUTHORIZATION;
 use hyper::{HeaderMap, Request, Response};
+use stampede_base::clock;
+use stampede_domain::{Caller, Credential, DrillId, FeatureLevel, LedgerTime, Role};
+use stampede_storage::RocksLedger;
+use stampede_storage::access::AccessState;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::service::Routes;
@@ -26,13 +30,9 @@ use super::recorder::Recorder;
 use super::revocable::{Basis, Grant, Revocable};
 use super::rights::Rights;
 use super::tls::{Tls, TlsMode};
-use crate::clock;
-use crate::domain::{Caller, Credential, DrillId, FeatureLevel, LedgerTime, Role};
-use crate::storage::RocksLedger;
-use crate::storage::access::AccessState;
-use crate::transport::drill_ledger::{self, METADATA_KEY as DRILL_KEY};
-use crate::transport::errors::{Failure, Reason};
-use crate::transport::methods::{self, Allowed};
+use crate::drill_ledger::{self, METADATA_KEY as DRILL_KEY};
+use crate::errors::{Failure, Reason};
+use crate::methods::{self, Allowed};
 
 /// The access policy of a node. The default checks nothing.
 #[derive(Clone, Default)]
@@ -90,7 +90,7 @@ impl Access {
     }
 
     /// Has the use of keys, and exports, recorded in the log.
-    pub(crate) fn recording_with(self, recorder: Recorder) -> Self {
+    pub fn recording_with(self, recorder: Recorder) -> Self {
         if let Some(policy) = &self.0 {
             policy.recorder.get_or_init(|| Arc::new(recorder));
         }
@@ -120,7 +120,7 @@ impl Access {
     ///
     /// # Errors
     /// `TLS_REQUIRED`, `CREDENTIALS_INVALID`, `NOT_PERMITTED` or `CATCHING_UP`.
-    pub(crate) fn authorize<B>(
+    pub fn authorize<B>(
         &self,
         request: &mut Request<B>,
         remote: &Remote,
@@ -337,7 +337,7 @@ fn drill_of<B>(request: &Request<B>) -> Result<Option<DrillId>, Failure> {
 }
 
 /// Returns the API key of a call. A token of another system, such as a proxy's, is ignored.
-pub(crate) fn bearer_key(headers: &HeaderMap) -> Option<&str> {
+pub fn bearer_key(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     Some(token.trim())
         .filter(|token| scheme.eq_ignore_ascii_case("bearer") && token.starts_with(api_key::PREFIX))
@@ -345,11 +345,11 @@ pub(crate) fn bearer_key(headers: &HeaderMap) -> Option<&str> {
 
 /// The services of a port, behind its access check.
 #[derive(Clone)]
-pub(crate) struct Guarded {
-    pub(crate) access: Access,
-    pub(crate) real: Routes,
+pub struct Guarded {
+    pub access: Access,
+    pub real: Routes,
     /// The services for the calls of a drill.
-    pub(crate) drills: Routes,
+    pub drills: Routes,
 }
 
 impl Service<Request<Body>> for Guarded {

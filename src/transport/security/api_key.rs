@@ -3,8 +3,7 @@
 use std::fmt;
 
 use hex::FromHex as _;
-
-use crate::storage::access::KeyId;
+use stampede_storage::access::KeyId;
 
 /// Lets secret scanners recognise a key, and a node tell it from the tokens of other systems.
 pub const PREFIX: &str = "stampede_";

@@ -10,11 +10,10 @@
 use std::fmt;
 use std::net::IpAddr;
 
+use stampede_domain::{Caller, Credential, Role};
+use stampede_storage::access::PublicKeyHash;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer as _, X509Certificate};
-
-use crate::domain::{Caller, Credential, Role};
-use crate::storage::access::PublicKeyHash;
 
 const SCHEME: &str = "spiffe://";
 const NODE: &str = "node";

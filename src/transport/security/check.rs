@@ -16,11 +16,11 @@ use super::verifier::{Authorities, Clients, Servers};
 
 /// Problems of certificates that can be loaded.
 #[derive(Debug, Default)]
-pub(crate) struct Findings {
+pub struct Findings {
     /// Clients cannot connect. The commands that check fail, but a node only logs them, because
     /// it can still replicate.
-    pub(crate) mistakes: Vec<String>,
-    pub(crate) warnings: Vec<String>,
+    pub mistakes: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 /// The host of a handshake in which the client does not check it.
@@ -111,7 +111,7 @@ impl Findings {
     ///
     /// # Errors
     /// No handshake can succeed.
-    pub(crate) fn of_https(pair: &KeyPair) -> Result<Self, String> {
+    pub fn of_https(pair: &KeyPair) -> Result<Self, String> {
         let client = key_pair::client(Servers::Itself(pair.chain()[0].clone()), None);
         let server = pair.server(rustls::server::WebPkiClientVerifier::no_client_auth(), &[]);
         handshake(client, server, any_host())
@@ -125,7 +125,7 @@ impl Findings {
     ///
     /// # Errors
     /// It could call no node that has the same CAs.
-    pub(crate) fn of_client(
+    pub fn of_client(
         pair: Option<&KeyPair>,
         encoded: &[CertificateDer<'static>],
     ) -> Result<Self, String> {
@@ -145,13 +145,13 @@ impl Findings {
     }
 
     #[must_use]
-    pub(crate) fn map(self, describe: impl Fn(&str) -> String) -> Self {
+    pub fn map(self, describe: impl Fn(&str) -> String) -> Self {
         let all =
             |problems: Vec<String>| problems.iter().map(|problem| describe(problem)).collect();
         Self { mistakes: all(self.mistakes), warnings: all(self.warnings) }
     }
 
-    pub(crate) fn add(&mut self, other: Self) {
+    pub fn add(&mut self, other: Self) {
         self.mistakes.extend(other.mistakes);
         self.warnings.extend(other.warnings);
     }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use stampede_base::counters::Counter;
 
-use crate::counters::Counter;
+use crate::errors::repeats::Repeats;
+use crate::errors::{Failure, Reason};
 use crate::limits::DENIALS_LEFT_OUT_DELAY;
-use crate::transport::errors::repeats::Repeats;
-use crate::transport::errors::{Failure, Reason};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Denial {
@@ -40,7 +40,7 @@ pub struct Denials {
     /// Calls that were served although they would be denied if TLS and roles were required.
     pub unprotected_calls: Counter,
     /// Exports that were served although the audit trail could not record them.
-    pub(crate) unrecorded_exports: Counter,
+    pub unrecorded_exports: Counter,
     /// Each kind of caller has log lines of its own, so that none can crowd out another.
     unknown: Allowance,
     known: Allowance,

@@ -91,7 +91,7 @@ fn is_among(oid: &Oid<'_>, known: &[&str]) -> bool {
 }
 
 /// Formats Unix seconds.
-pub(crate) fn format_time(seconds: u64) -> String {
+pub fn format_time(seconds: u64) -> String {
     humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(seconds)).to_string()
 }
 

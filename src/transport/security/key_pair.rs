@@ -8,11 +8,11 @@ use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, ParsedCertificate};
 use rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
 use rustls::{ClientConfig, ServerConfig};
+use stampede_input::pem;
 
 use super::certificate::Certificate;
 use super::diagnosis;
 use super::verifier::{Servers, provider};
-use crate::input::pem;
 
 /// Reads every certificate of a PEM file.
 ///
@@ -32,7 +32,7 @@ pub fn read_certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, Stri
 }
 
 /// Orders a chain as TLS sends it: the certificate at `own`, each one's issuer, and then the rest.
-pub(crate) fn order_chain(
+pub fn order_chain(
     mut rest: Vec<CertificateDer<'static>>,
     own: usize,
 ) -> Vec<CertificateDer<'static>> {

@@ -22,18 +22,16 @@ mod tls;
 mod verifier;
 
 pub use accept::{Acceptor, Remote};
-pub use access::Access;
-pub(crate) use access::{Guarded, bearer_key};
+pub use access::{Access, Guarded, bearer_key};
 pub use certificate::{Certificate, Holder, Identity};
-pub(crate) use check::Findings;
-pub use check::trusts;
+pub use check::{Findings, trusts};
 pub use denials::{Denial, Denials};
-pub(crate) use diagnosis::format_time;
+pub use diagnosis::format_time;
 pub use dial::{Connector, Dialer, HandshakeError};
-pub(crate) use key_pair::order_chain;
-pub use key_pair::{KeyPair, read_certificates};
-pub(crate) use recorder::{Export, Recorder};
+pub use key_pair::{KeyPair, order_chain, read_certificates};
+pub use recorder::{Export, Recorder};
 pub use rights::Rights;
 pub use stream::Stream;
-pub use tls::{HttpsCertificate, NodeCertificates, Port, Tls, TlsMode, Validity};
-pub(crate) use tls::{KEY_REFUSED, install_provider};
+pub use tls::{
+    HttpsCertificate, KEY_REFUSED, NodeCertificates, Port, Tls, TlsMode, Validity, install_provider,
+};

@@ -7,19 +7,19 @@ use std::sync::Arc;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use stampede_consensus::{AsyncRuntime, MemberError, Node, PeerLink, Peers};
+use stampede_domain::caller::ShortText;
+use stampede_domain::{Caller, LedgerTime};
+use stampede_storage::access::life_cycle::LifeCycleChange;
+use stampede_storage::access::{AccessState, KeyId};
+use stampede_storage::{ClusterCommand, LedgerStore, LogStore};
 
-use crate::consensus::{AsyncRuntime, MemberError, Node, PeerLink, Peers};
-use crate::domain::caller::ShortText;
-use crate::domain::{Caller, LedgerTime};
+use crate::errors::repeats::Repeats;
 use crate::limits::{KEY_USE_PRECISION_MS, KEY_USE_RETRY_DELAY, RECORD_TIMEOUT};
-use crate::storage::access::life_cycle::LifeCycleChange;
-use crate::storage::access::{AccessState, KeyId};
-use crate::storage::{ClusterCommand, LedgerStore, LogStore};
-use crate::transport::errors::repeats::Repeats;
 
 /// A read of the whole ledger or of its history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Export {
+pub enum Export {
     Audit,
     Log,
     Scan,
@@ -40,7 +40,7 @@ impl Export {
 
 type Propose = dyn Fn(ClusterCommand) -> BoxFuture<'static, Result<(), MemberError>> + Send + Sync;
 
-pub(crate) struct Recorder {
+pub struct Recorder {
     propose: Box<Propose>,
     /// The newest use of each key that this port has recorded, or is recording.
     uses: Mutex<BTreeMap<KeyId, KeyUse>>,
@@ -54,7 +54,7 @@ struct KeyUse {
 }
 
 impl Recorder {
-    pub(crate) fn of<RT, L, S, P>(node: &Node<RT, L, S, P>) -> Self
+    pub fn of<RT, L, S, P>(node: &Node<RT, L, S, P>) -> Self
     where
         RT: AsyncRuntime,
         L: LogStore,
@@ -131,11 +131,13 @@ impl Recorder {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+    use std::sync::atomic::AtomicBool;
+    use std::sync::atomic::Ordering::Relaxed;
+
+    use stampede_domain::{Credential, Role};
+    use stampede_storage::access::AccessChange;
 
     use super::*;
-    use crate::domain::{Credential, Role};
-    use crate::storage::access::AccessChange;
 
     #[tokio::test]
     async fn use_is_recorded_once_in_a_period_and_outlasts_the_loss_of_the_leader() {

@@ -8,17 +8,17 @@ use std::time::{Duration, UNIX_EPOCH};
 use bytes::Bytes;
 use hyper::Response;
 use hyper::body::{Body as HttpBody, Frame};
+use stampede_base::clock;
+use stampede_domain::caller::CredentialId;
+use stampede_domain::{Caller, LedgerTime};
+use stampede_storage::access::{AccessState, KeyId, PublicKeyHash};
 use tokio::time::{Instant, Interval, interval_at};
 use tonic::Status;
 use tonic::body::Body;
 
 use super::access::Policy;
-use crate::clock;
-use crate::domain::caller::CredentialId;
-use crate::domain::{Caller, LedgerTime};
+use crate::errors::{Failure, Reason};
 use crate::limits::REVOCATION_CHECK_INTERVAL;
-use crate::storage::access::{AccessState, KeyId, PublicKeyHash};
-use crate::transport::errors::{Failure, Reason};
 
 /// A caller, and the credentials that it has proved.
 #[derive(Debug, Clone, Copy)]
@@ -86,7 +86,7 @@ fn date(time: LedgerTime) -> impl std::fmt::Display {
 }
 
 /// An allowed call, whose response is still to be watched.
-pub(crate) struct Revocable(Option<(Grant, Arc<Policy>)>);
+pub struct Revocable(Option<(Grant, Arc<Policy>)>);
 
 impl Revocable {
     pub(super) const NEVER: Self = Self(None);
@@ -96,7 +96,7 @@ impl Revocable {
     }
 
     /// Withholds a response if its credentials were revoked or expired while the call waited.
-    pub(crate) fn recheck(self, response: Response<Body>) -> Response<Body> {
+    pub fn recheck(self, response: Response<Body>) -> Response<Body> {
         let ended = self.0.and_then(|(grant, policy)| {
             grant.check(&policy.ledger.access().0, LedgerTime(clock::unix_ms())).err()
         });
@@ -106,7 +106,7 @@ impl Revocable {
     }
 
     /// Makes a response end with `ACCESS_REVOKED` once its credentials are revoked or expire.
-    pub(crate) fn watch(self, response: Response<Body>) -> Response<Body> {
+    pub fn watch(self, response: Response<Body>) -> Response<Body> {
         let Some((grant, policy)) = self.0.filter(|_| !response.body().is_end_stream()) else {
             return response;
         };
@@ -167,10 +167,11 @@ impl HttpBody for WatchedBody {
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::limits::REVOKED_NAME_MARGIN_MS;
+    use stampede_domain::{Credential, Role};
+    use stampede_storage::access::life_cycle::{LifeCycleChange, RevokedName};
+
     use super::*;
-    use crate::domain::{Credential, Role};
-    use crate::limits::REVOKED_NAME_MARGIN_MS;
-    use crate::storage::access::life_cycle::{LifeCycleChange, RevokedName};
 
     #[test]
     fn credentials_end_at_the_exact_instant() {

@@ -4,17 +4,17 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use rustls::pki_types::CertificateDer;
+use stampede_base::clock;
+use stampede_consensus::MemberError;
+use stampede_domain::caller::CredentialId;
+use stampede_domain::{AccountId, Caller, Command, DrillId, FeatureLevel, Role};
 
 use super::access::Policy;
 use super::certificate::{Certificate, Holder};
 use super::denials::Denial;
 use super::recorder::Export;
 use super::revocable::Grant;
-use crate::clock;
-use crate::consensus::MemberError;
-use crate::domain::caller::CredentialId;
-use crate::domain::{AccountId, Caller, Command, DrillId, FeatureLevel, Role};
-use crate::transport::errors::{Failure, Reason};
+use crate::errors::{Failure, Reason};
 
 /// The default is an anonymous caller on a cluster without roles, who may do everything.
 #[derive(Clone, Default)]
@@ -74,20 +74,20 @@ impl Rights {
     }
 
     /// Returns the rights that [`super::Access`] attached to a request.
-    pub(crate) fn of<T>(request: &tonic::Request<T>) -> Self {
+    pub fn of<T>(request: &tonic::Request<T>) -> Self {
         request.extensions().get::<Self>().cloned().unwrap_or_default()
     }
 
-    pub(crate) fn caller(&self) -> Option<Caller> {
+    pub fn caller(&self) -> Option<Caller> {
         self.0.as_ref().map(|identified| identified.caller)
     }
 
     /// The caller as the log names it: with its exact credential, if the level has room for that.
-    pub(crate) fn audited_caller(&self) -> Option<Caller> {
+    pub fn audited_caller(&self) -> Option<Caller> {
         self.0.as_ref().map(|identified| identified.audited_at(identified.level()))
     }
 
-    pub(crate) fn sees_account(&self, account: &AccountId) -> bool {
+    pub fn sees_account(&self, account: &AccountId) -> bool {
         self.0.as_ref().is_none_or(|identified| identified.caller.sees_account(account))
     }
 
@@ -112,7 +112,7 @@ impl Rights {
     ///
     /// # Errors
     /// `NOT_PERMITTED`.
-    pub(crate) fn attribute(&self, command: Command) -> Result<Command, Failure> {
+    pub fn attribute(&self, command: Command) -> Result<Command, Failure> {
         let Some(identified @ Identified { caller, drill, .. }) = &self.0 else {
             return Ok(command);
         };
@@ -150,7 +150,7 @@ impl Rights {
     ///
     /// # Errors
     /// `NO_LEADER`.
-    pub(crate) async fn record_export(&self, export: Export) -> Result<(), Failure> {
+    pub async fn record_export(&self, export: Export) -> Result<(), Failure> {
         match self.try_to_record(export).await {
             Ok(()) => {}
             // A leader whose history is in doubt proposes nothing, and an export helps to judge it.
@@ -166,7 +166,7 @@ impl Rights {
     }
 
     /// Like [`Self::record_export`], for an export that must be possible without a quorum.
-    pub(crate) async fn record_or_log_export(&self, export: Export) {
+    pub async fn record_or_log_export(&self, export: Export) {
         if self.try_to_record(export).await.is_err() {
             self.log_unrecorded(export);
         }
@@ -200,7 +200,7 @@ impl Rights {
     ///
     /// # Errors
     /// Continues a sentence about the certificate.
-    pub(crate) fn holder_of(
+    pub fn holder_of(
         &self,
         certificate: &Certificate,
         chain: &[CertificateDer<'_>],

@@ -12,12 +12,12 @@ use std::task::{Context, Poll, ready};
 
 use futures_util::future::BoxFuture;
 use rustls::pki_types::{CertificateDer, UnixTime};
+use stampede_storage::access::PublicKeyHash;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::certificate::Certificate;
 use super::tls::{NodeCertificates, Tls};
 use crate::limits::{TLS_DISTRUST_GRACE, TLS_HANDSHAKE_TIMEOUT};
-use crate::storage::access::PublicKeyHash;
 
 pub(super) trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
 

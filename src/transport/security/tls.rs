@@ -8,18 +8,18 @@ use arc_swap::ArcSwap;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, ServerConfig};
+use stampede_storage::access::PublicKeyHash;
 
 use super::certificate::{Certificate, Holder};
 use super::check::{Findings, any_host, first_host, handshake, hosts_of};
 use super::diagnosis::{self, Purpose};
 use super::key_pair::{self, KeyPair};
 use super::verifier::{Authorities, Clients, Servers, provider};
-use crate::storage::access::PublicKeyHash;
 
 pub(super) const HTTP2: &[u8] = b"h2";
 const HTTP1: &[u8] = b"http/1.1";
 /// Continues a sentence about a certificate whose key the cluster refuses.
-pub(crate) const KEY_REFUSED: &str = "belonged to a removed node, or was revoked";
+pub const KEY_REFUSED: &str = "belonged to a removed node, or was revoked";
 
 /// Stages through which a running cluster moves to TLS. Neighbouring ones work together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub struct Validity {
 }
 
 /// Makes HTTP clients use the same cryptography.
-pub(crate) fn install_provider() {
+pub fn install_provider() {
     // This fails only if a provider is already installed.
     let _ = Arc::unwrap_or_clone(provider()).install_default();
 }
@@ -66,7 +66,7 @@ fn first_to_expire(certificates: &[CertificateDer<'_>]) -> Validity {
 pub struct HttpsCertificate {
     pub(super) config: Arc<ServerConfig>,
     pub validity: Validity,
-    pub(crate) hosts: Vec<String>,
+    pub hosts: Vec<String>,
 }
 
 impl From<&KeyPair> for HttpsCertificate {
@@ -82,7 +82,7 @@ pub struct NodeCertificates {
     pub cluster: String,
     pub validity: Validity,
     pub ca_validity: Validity,
-    pub(crate) own: Certificate,
+    pub own: Certificate,
     /// Unix seconds.
     pub(super) loaded_at: u64,
     peer: Arc<ServerConfig>,
@@ -139,7 +139,7 @@ impl NodeCertificates {
     }
 
     /// `hosts` are those at which clients are known to call the node.
-    pub(crate) fn findings(&self, hosts: &[String]) -> Findings {
+    pub fn findings(&self, hosts: &[String]) -> Findings {
         Findings::of_server(&self.pair, &self.authorities.encoded, hosts)
     }
 
@@ -152,7 +152,7 @@ impl NodeCertificates {
     }
 
     /// Whether a client's or a node's certificate chains to one of these CAs.
-    pub(crate) fn trusts(&self, chain: &[CertificateDer<'_>]) -> bool {
+    pub fn trusts(&self, chain: &[CertificateDer<'_>]) -> bool {
         chain.split_first().is_some_and(|(own, rest)| {
             self.authorities.verify_client(own, rest, UnixTime::now()).is_ok()
         })
@@ -160,7 +160,7 @@ impl NodeCertificates {
 
     /// Returns the first expiry, from `since` on, of a CA or of a certificate of `chain`. Both are
     /// in Unix seconds.
-    pub(crate) fn next_expiry(&self, chain: &[CertificateDer<'_>], since: u64) -> u64 {
+    pub fn next_expiry(&self, chain: &[CertificateDer<'_>], since: u64) -> u64 {
         let of_chain = chain.iter().filter_map(|der| Some(Certificate::parse(der).ok()?.not_after));
         let expiries = of_chain.chain(self.authorities.parsed.iter().map(|ca| ca.not_after));
         expiries.filter(|expiry| *expiry >= since).min().unwrap_or(u64::MAX)

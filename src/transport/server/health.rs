@@ -11,7 +11,7 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse, health_server};
 
 use super::Signals;
-use crate::transport::connection::shutdown::stopped;
+use crate::connection::shutdown::stopped;
 
 pub(super) struct Health {
     services: Vec<String>,

@@ -1,9 +1,10 @@
-//! The three gRPC servers, with their services and settings.
+//! Settings and standard services that the gRPC ports share.
 //!
-//! Each `serve_*` function runs until `stop` becomes true. It then accepts no new calls, finishes
-//! those in flight, and returns. The code that stops the node limits how long it waits for that.
+//! A port is served until `stop` becomes true. It then accepts no new calls, finishes those in
+//! flight, and closes. The code that stops the node limits how long it waits for that.
 
 /// Sets the size limit of a service's requests, and accepts compressed ones.
+#[macro_export]
 macro_rules! accepting {
     ($service:expr, $bytes_max:expr) => {
         $service
@@ -13,35 +14,20 @@ macro_rules! accepting {
     };
 }
 
-mod admin;
-mod client;
 mod health;
 mod reflection;
 
-use futures_util::StreamExt;
 use hyper::Response;
 use tokio::sync::watch;
 use tonic::body::Body;
 use tonic::service::Routes;
-use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Server;
 use tonic::{Code, Status};
 use tonic_health::pb::health_server::HealthServer;
 
+use crate::errors::{Failure, Reason, of_library};
 use crate::limits;
-use crate::proto::raft::peer_service_server::PeerServiceServer;
-use crate::transport::connection::listener::{Listener, unlimited_connections};
-use crate::transport::connection::shutdown::stopped;
-use crate::transport::errors::{Failure, Reason, of_library};
-use crate::transport::methods::Port;
-use crate::transport::peer_service::Peers;
-use crate::transport::security::Guarded;
-pub use admin::serve_admin;
-pub use client::serve_client;
-pub(crate) use client::serve_client_with_links;
-
-#[doc(hidden)]
-pub use crate::aliases::transport_server::*;
+use crate::methods::Port;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
@@ -62,7 +48,7 @@ pub struct Signals {
 
 /// Returns [`of_library::explain`] for a call, which also says so if its method is on the other
 /// port. A denial stays as it is.
-fn explaining(port: Port, path: &str) -> impl FnOnce(Response<Body>) -> Response<Body> + use<> {
+pub fn explaining(port: Port, path: &str) -> impl FnOnce(Response<Body>) -> Response<Body> + use<> {
     let redirection = port.redirection(path);
     move |response| match redirection {
         Some(message)
@@ -76,7 +62,7 @@ fn explaining(port: Port, path: &str) -> impl FnOnce(Response<Body>) -> Response
 }
 
 /// Settings for peers, of which there are few.
-fn settings() -> Server {
+pub fn settings() -> Server {
     Server::builder()
         .tcp_nodelay(true)
         .initial_stream_window_size(limits::HTTP2_STREAM_WINDOW_BYTES)
@@ -87,32 +73,8 @@ fn settings() -> Server {
         .http2_max_pending_accept_reset_streams(Some(limits::CONNECTION_CALLS_MAX as usize))
 }
 
-/// Serves the peer port. It has no health or reflection, because only peers should use it.
-///
-/// # Errors
-/// The listener failed.
-pub async fn serve_peer_service(
-    listener: impl Into<Listener>,
-    peers: Peers,
-    stop: watch::Receiver<bool>,
-) -> Result<(), ServeError> {
-    let listener = listener.into();
-    let gate = peers.gate(listener.acceptor.clone());
-    let service = PeerServiceServer::new(peers)
-        .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX);
-    let service = InterceptedService::new(service, gate);
-    let guarded = Guarded {
-        access: listener.access.clone(),
-        real: Routes::new(service).prepare(),
-        drills: Routes::default(),
-    };
-    let incoming = unlimited_connections(listener).map(Ok::<_, std::io::Error>);
-    Ok(settings().serve_with_incoming_shutdown(guarded, incoming, stopped(stop)).await?)
-}
-
 /// Returns the standard services of a port: health checks and reflection.
-fn standard_services(descriptors: &[u8], signals: &Signals) -> Result<Routes, ServeError> {
+pub fn standard_services(descriptors: &[u8], signals: &Signals) -> Result<Routes, ServeError> {
     let described = reflection::Reflection::new(descriptors).map_err(ServeError::Reflection)?;
     let health = health::Health::new(described.service_names(), signals.clone());
     Ok(described.add_to(Routes::new(accepting!(HealthServer::new(health), limits::CALL_BYTES_MAX))))

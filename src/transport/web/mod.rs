@@ -104,7 +104,7 @@ fn asset(name: &str, own: &[File]) -> Option<Response<Body>> {
 }
 
 /// Returns a response that no cache keeps and no browser takes for another type.
-pub(crate) fn response(content_type: &str, body: Bytes) -> Response<Body> {
+pub fn response(content_type: &str, body: Bytes) -> Response<Body> {
     let mut response = Response::new(Body::new(Full::new(body)));
     let headers = response.headers_mut();
     headers.insert(

@@ -10,17 +10,19 @@ use std::time::Duration;
 use hyper::HeaderMap;
 use tonic::metadata::MetadataMap;
 
+use crate::errors::{Failure, Reason};
 use crate::limits;
-use crate::transport::errors::{Failure, Reason};
 
 const HEADER: &str = "grpc-timeout";
 
 /// Returns the part of the call's timeout that the node may use.
 #[must_use]
 pub fn budget(metadata: &MetadataMap) -> Duration {
-    let Some(asked) = requested(metadata) else { return limits::CALL_DEADLINE_DEFAULT };
-    let asked = asked.min(limits::CALL_DEADLINE_MAX);
-    asked.saturating_sub(limits::CALL_DEADLINE_RESERVE.min(asked / 8))
+    let Some(asked) = requested(metadata) else {
+        return stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+    };
+    let asked = asked.min(stampede_consensus::limits::CALL_DEADLINE_MAX);
+    asked.saturating_sub(stampede_consensus::limits::CALL_DEADLINE_RESERVE.min(asked / 8))
 }
 
 /// Returns the client's timeout, if it set a valid one.
@@ -33,7 +35,7 @@ pub fn requested(metadata: &MetadataMap) -> Option<Duration> {
 ///
 /// # Errors
 /// `NOT_IN_TIME`.
-pub(crate) fn check(headers: &HeaderMap) -> Result<(), Failure> {
+pub fn check(headers: &HeaderMap) -> Result<(), Failure> {
     if requested_in(headers) == Some(Duration::ZERO) {
         return Err(Failure::new(
             Reason::NotInTime,
@@ -79,16 +81,20 @@ mod tests {
     fn node_timeout_is_slightly_below_client_timeout() {
         let ms = Duration::from_millis;
         let rows = [
-            (None, limits::CALL_DEADLINE_DEFAULT),
+            (None, stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
             (Some("250m"), ms(240)),
             (Some("8m"), ms(7)),
             (Some("1S"), ms(990)),
-            (Some("10H"), limits::CALL_DEADLINE_MAX - limits::CALL_DEADLINE_RESERVE),
+            (
+                Some("10H"),
+                stampede_consensus::limits::CALL_DEADLINE_MAX
+                    - stampede_consensus::limits::CALL_DEADLINE_RESERVE,
+            ),
             (Some("0m"), ms(0)),
             // An invalid header is treated as absent, as gRPC servers do.
-            (Some("soon"), limits::CALL_DEADLINE_DEFAULT),
-            (Some("m"), limits::CALL_DEADLINE_DEFAULT),
-            (Some("123456789m"), limits::CALL_DEADLINE_DEFAULT),
+            (Some("soon"), stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
+            (Some("m"), stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
+            (Some("123456789m"), stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
         ];
         for (header, expected) in rows {
             let mut metadata = MetadataMap::new();

@@ -1,12 +1,13 @@
 //! Requests and responses of `DocumentService`: their validation, and the tokens of its list.
 
+use stampede_domain::serial_code::{self, SerialCode};
+use stampede_domain::stamping::DocumentRef;
+use stampede_domain::{DocumentDigest, Place};
+use stampede_input::placeholder::is_placeholder;
+use stampede_proto::v1;
+use stampede_storage::{StampCursor, StampQuery, UsedStamp};
+
 use super::validate::{self, BadField, Field};
-use crate::domain::serial_code::{self, SerialCode};
-use crate::domain::stamping::DocumentRef;
-use crate::domain::{DocumentDigest, Place};
-use crate::input::placeholder::is_placeholder;
-use crate::proto::v1;
-use crate::storage::{StampCursor, StampQuery, UsedStamp};
 
 /// Returns the code, whose tag is still unchecked, the document and the sealed file.
 pub(crate) fn record_seal(

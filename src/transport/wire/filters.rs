@@ -1,9 +1,12 @@
 //! Validated filters of the lists of orders, payments and refunds.
 
-use crate::domain::payment::status::RefundStatus;
-use crate::domain::{AccountId, Gateway, LedgerTime, LedgerView, Order, OrderId, Payment, Refund};
-use crate::proto::{admin, v1};
-use crate::transport::wire;
+use stampede_domain::refund::status::RefundStatus;
+use stampede_domain::{
+    AccountId, Gateway, LedgerTime, LedgerView, Order, OrderId, Payment, Refund,
+};
+use stampede_proto::{admin, v1};
+
+use crate::wire;
 
 /// Selects the orders of a list. An empty field matches everything.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,13 +26,13 @@ pub struct PaymentFilter {
     pub recorded: Period,
 }
 
-pub(crate) struct RefundFilter {
+pub struct RefundFilter {
     pub(super) states: Vec<v1::RefundState>,
     pub(super) payers: Vec<v1::RefundPayer>,
 }
 
 impl RefundFilter {
-    pub(crate) fn matches(&self, status: &RefundStatus) -> bool {
+    pub fn matches(&self, status: &RefundStatus) -> bool {
         matches_any(&self.states, wire::refund_state(status.state))
             && matches_any(&self.payers, wire::refund_payer(status.payer))
     }
@@ -54,7 +57,7 @@ pub(crate) fn matches_any<T: PartialEq>(wanted: &[T], one: T) -> bool {
 }
 
 impl OrderFilter {
-    pub(crate) fn matches(&self, order: &Order) -> bool {
+    pub fn matches(&self, order: &Order) -> bool {
         matches_any(&self.states, wire::order_state(&order.state))
             && self.account.as_ref().is_none_or(|account| *account == order.account)
             && self.placed.holds(order.placed_at)
@@ -64,7 +67,7 @@ impl OrderFilter {
 impl PaymentFilter {
     /// Returns the payment and its refund, if any, when the payment matches. Conditions that need
     /// no look-up are checked first.
-    pub(crate) fn select<V: LedgerView>(
+    pub fn select<V: LedgerView>(
         &self,
         view: &V,
         payment: Payment,

@@ -3,18 +3,19 @@
 
 use std::iter::once;
 
-use super::{idr, key_rotation, ms, payments, portals, recovery, refunds};
-use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
-use crate::domain::recovery::LostStamping;
-use crate::domain::stamping::{DocumentCommand, DocumentRef, SealedFile, Seals, StampSource};
-use crate::domain::{
+use stampede_domain::recovery::LostStamping;
+use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::stamping::{DocumentCommand, DocumentRef, SealedFile, Seals, StampSource};
+use stampede_domain::{
     Command, DocumentDigest, DrillId, LedgerTime, OrderId, Outcome, PaymentDetails, PaymentName,
     PaymentOutcome, ReversedPayment, Rupiah, SettlementReference,
 };
-use crate::proto::admin::ledger_event::Event;
-use crate::proto::admin::logged_command::Command as Logged;
-use crate::proto::{admin, v1};
-use crate::storage::audit::{AuditRecord, AuditedCommand};
+use stampede_proto::admin::ledger_event::Event;
+use stampede_proto::admin::logged_command::Command as Logged;
+use stampede_proto::{admin, v1};
+use stampede_storage::audit::{AuditRecord, AuditedCommand};
+
+use super::{idr, key_rotation, ms, payments, portals, recovery, refunds};
 
 /// Converts a command as it is stored in the log.
 #[must_use]
@@ -136,7 +137,7 @@ pub(super) fn sealed_file(sealed: &SealedFile) -> admin::SealedFile {
     }
 }
 
-pub(crate) fn seals(seals: &Seals) -> admin::Seals {
+pub fn seals(seals: &Seals) -> admin::Seals {
     let files = seals.files.iter().map(|seal| admin::Seal {
         series_code: seals.series.to_string(),
         number: seals.number.get(),
@@ -150,7 +151,7 @@ pub(crate) fn seals(seals: &Seals) -> admin::Seals {
 /// Returns the events of one record in a drill's ledger or the real one, or none if its entry
 /// changed nothing there.
 #[must_use]
-pub(crate) fn events(record: &AuditRecord, drill: Option<DrillId>) -> Vec<admin::LedgerEvent> {
+pub fn events(record: &AuditRecord, drill: Option<DrillId>) -> Vec<admin::LedgerEvent> {
     let of_one = |(offset, audited)| {
         let event = move |event| admin::LedgerEvent { offset, event: Some(event) };
         command_events(audited, drill, record.ledger_time).into_iter().map(event)

@@ -8,28 +8,25 @@ pub(crate) mod documents;
 pub mod filters;
 mod history;
 mod payments;
-pub(crate) mod portals;
+pub mod portals;
 pub(crate) mod recovery;
 mod refunds;
-pub(crate) mod repairs;
+pub mod repairs;
 pub mod validate;
-pub(crate) mod validate_refunds;
+pub mod validate_refunds;
 
-pub use history::logged_command;
-pub(crate) use history::{events, seals};
+pub use history::{events, logged_command, seals};
 pub use payments::{correction, payment_state_of, reversed_payment};
-pub use refunds::refund;
-pub(crate) use refunds::{
-    approval, payment_with_refund, refund_context, refund_in, refund_payer, refund_policy,
+pub use refunds::{
+    approval, payment_with_refund, refund, refund_context, refund_in, refund_payer, refund_policy,
     refund_state, refund_with_status, transfer_failed,
 };
-
-use crate::domain::stamping::{DocumentRef, Origin};
-use crate::domain::{
+use stampede_domain::stamping::{DocumentRef, Origin};
+use stampede_domain::{
     KeyCheck, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms,
     Refund, RefundReason, Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
 };
-use crate::proto::{admin, v1};
+use stampede_proto::{admin, v1};
 
 #[must_use]
 pub fn position(place: Place) -> v1::Position {

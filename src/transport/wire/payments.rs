@@ -1,13 +1,14 @@
 //! Wire forms of reversals, corrections and the requests that record them.
 
-use super::{idr, ms, payment_name, payment_outcome, payment_state, position};
-use crate::domain::payment::method::PaymentMethod;
-use crate::domain::{
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::{
     Correction, CorrectionReason, OrderId, Payment, PaymentDetails, PaymentName, Place, Refund,
     Reversal, ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
 };
-use crate::proto::admin::reverse_payment_request::Amount;
-use crate::proto::{admin, v1};
+use stampede_proto::admin::reverse_payment_request::Amount;
+use stampede_proto::{admin, v1};
+
+use super::{idr, ms, payment_name, payment_outcome, payment_state, position};
 
 /// `refund` is the payment's refund, whether due or settled.
 #[must_use]

@@ -1,9 +1,9 @@
 //! The commands that configure portals, on the wire.
 
-use crate::domain::portal::{Limit, PortalCommand, QuotaTerms};
-use crate::proto::admin;
-use crate::proto::admin::logged_command::Command as Logged;
-use crate::proto::admin::quota_limit::Limit as WireLimit;
+use stampede_domain::portal::{Limit, PortalCommand, QuotaTerms};
+use stampede_proto::admin;
+use stampede_proto::admin::logged_command::Command as Logged;
+use stampede_proto::admin::quota_limit::Limit as WireLimit;
 
 pub(super) fn logged(command: &PortalCommand) -> Logged {
     match command {
@@ -21,7 +21,7 @@ pub(super) fn logged(command: &PortalCommand) -> Logged {
     }
 }
 
-pub(crate) const fn quota_terms(terms: QuotaTerms) -> admin::QuotaTerms {
+pub const fn quota_terms(terms: QuotaTerms) -> admin::QuotaTerms {
     let QuotaTerms { version, portal, account } = terms;
     admin::QuotaTerms {
         version,
@@ -30,7 +30,7 @@ pub(crate) const fn quota_terms(terms: QuotaTerms) -> admin::QuotaTerms {
     }
 }
 
-pub(crate) const fn quota_limit(limit: Limit) -> Option<admin::QuotaLimit> {
+pub const fn quota_limit(limit: Limit) -> Option<admin::QuotaLimit> {
     match limit {
         Limit::Inherited => None,
         Limit::Unlimited => Some(admin::QuotaLimit { limit: Some(WireLimit::Unlimited(true)) }),

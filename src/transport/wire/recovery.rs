@@ -1,18 +1,19 @@
 //! The commands of a recovery on the wire. Their events are those of the ordinary commands that
 //! they stand for, so a consumer needs to know nothing of them.
 
+use stampede_domain::recovery::{
+    LostSale, RecoveryCommand, RecoveryOutcome, RecoveryTerms, SaleEffects,
+};
+use stampede_domain::stamping::DocumentRef;
+use stampede_domain::{LedgerTime, Outcome, PaymentOutcome, SeriesCode};
+use stampede_proto::admin;
+use stampede_proto::admin::ledger_event::Event;
+use stampede_proto::admin::recovery_command::Command as Logged;
+
 use super::history::{
     document_stamped, order_ended, order_voided, payment_recorded, refund_settled, sealed_file,
 };
 use super::{correction, idr, ms, payment_name, payments, serial_range};
-use crate::domain::recovery::{
-    LostSale, RecoveryCommand, RecoveryOutcome, RecoveryTerms, SaleEffects,
-};
-use crate::domain::stamping::DocumentRef;
-use crate::domain::{LedgerTime, Outcome, PaymentOutcome, SeriesCode};
-use crate::proto::admin;
-use crate::proto::admin::ledger_event::Event;
-use crate::proto::admin::recovery_command::Command as Logged;
 
 pub(crate) const fn terms(terms: RecoveryTerms) -> admin::RecoveryTerms {
     let RecoveryTerms { holds_traffic, is_rehearsal, knows_all_series, needs_new_key } = terms;

@@ -1,20 +1,24 @@
 //! Wire forms of refunds with their status, of failed transfers, and of the commands of a payout.
 
+use stampede_base::clock;
+use stampede_domain::refund::Settlement;
+use stampede_domain::refund::approval::{Approval, ManualEntry};
+use stampede_domain::refund::command::{RefundCommand, RefundStep};
+use stampede_domain::refund::failure::{FailedTransfer, FailedTransferOf};
+use stampede_domain::refund::key::{link_key, refund_key};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::{Attempt, Channel, Claim, PaidPart};
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::refund::status::{Payer, RefundContext, RefundState};
+use stampede_domain::{
+    LedgerTime, LedgerView, Payment, PaymentName, Refund, ReversedAmount, Totals,
+};
+use stampede_proto::admin::manual_entry::{self, Entry};
+use stampede_proto::admin::refund_command as logged;
+use stampede_proto::admin::refund_command::Command as Logged;
+use stampede_proto::{admin, v1};
+
 use super::{idr, ms, payment_name, payments, position, refund_reason};
-use crate::clock;
-use crate::domain::payment::approval::{Approval, ManualEntry};
-use crate::domain::payment::failure::{FailedTransfer, FailedTransferOf};
-use crate::domain::payment::key::{link_key, refund_key};
-use crate::domain::payment::obstacle::Obstacle;
-use crate::domain::payment::payout::{Attempt, Channel, Claim, PaidPart};
-use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
-use crate::domain::payment::refund_policy::RefundPolicy;
-use crate::domain::payment::status::{Payer, RefundContext, RefundState};
-use crate::domain::refund::Settlement;
-use crate::domain::{LedgerTime, LedgerView, Payment, PaymentName, Refund, ReversedAmount, Totals};
-use crate::proto::admin::manual_entry::{self, Entry};
-use crate::proto::admin::refund_command::{self as logged, Command as Logged};
-use crate::proto::{admin, v1};
 
 /// Converts what the refund's own record holds. That leaves out its state, payer, obstacle and
 /// method, which depend on other records.
@@ -48,15 +52,11 @@ pub fn refund(refund: &Refund) -> v1::Refund {
 
 /// The context of a read. Only a write advances the ledger's time, but the day of the cap ends
 /// without one.
-pub(crate) fn refund_context(totals: &Totals) -> RefundContext {
+pub fn refund_context(totals: &Totals) -> RefundContext {
     totals.refund_context(totals.ledger_time.max(LedgerTime(clock::unix_ms())))
 }
 
-pub(crate) fn refund_with_status(
-    of: &Refund,
-    payment: &Payment,
-    context: &RefundContext,
-) -> v1::Refund {
+pub fn refund_with_status(of: &Refund, payment: &Payment, context: &RefundContext) -> v1::Refund {
     let status = context.status(of, payment);
     let deadline = payment
         .method
@@ -73,7 +73,7 @@ pub(crate) fn refund_with_status(
 }
 
 /// Converts a refund of `view`, with its status.
-pub(crate) fn refund_in<V: LedgerView>(view: &V, of: &Refund) -> Result<v1::Refund, V::Error> {
+pub fn refund_in<V: LedgerView>(view: &V, of: &Refund) -> Result<v1::Refund, V::Error> {
     let context = refund_context(&view.totals()?);
     Ok(view
         .payment(&of.payment)?
@@ -81,7 +81,7 @@ pub(crate) fn refund_in<V: LedgerView>(view: &V, of: &Refund) -> Result<v1::Refu
 }
 
 /// Converts a payment with its refund, if it has one.
-pub(crate) fn payment_with_refund(
+pub fn payment_with_refund(
     (payment, refund): &(Payment, Option<Refund>),
     context: &RefundContext,
 ) -> v1::Payment {
@@ -91,7 +91,7 @@ pub(crate) fn payment_with_refund(
     )
 }
 
-pub(crate) const fn refund_state(state: RefundState) -> v1::RefundState {
+pub const fn refund_state(state: RefundState) -> v1::RefundState {
     match state {
         RefundState::Due => v1::RefundState::Due,
         RefundState::NeedsDestination => v1::RefundState::NeedsDestination,
@@ -101,7 +101,7 @@ pub(crate) const fn refund_state(state: RefundState) -> v1::RefundState {
     }
 }
 
-pub(crate) const fn refund_payer(payer: Payer) -> v1::RefundPayer {
+pub const fn refund_payer(payer: Payer) -> v1::RefundPayer {
     match payer {
         Payer::Nobody => v1::RefundPayer::Nobody,
         Payer::Leader => v1::RefundPayer::Automatic,
@@ -147,7 +147,7 @@ pub(super) fn failed_transfer(failure: &FailedTransfer) -> v1::FailedTransfer {
     }
 }
 
-pub(crate) fn transfer_failed(failed: &FailedTransferOf) -> admin::TransferFailed {
+pub fn transfer_failed(failed: &FailedTransferOf) -> admin::TransferFailed {
     admin::TransferFailed {
         payment: Some(payment_name(&failed.payment)),
         order_id: failed.order.to_string(),
@@ -155,7 +155,7 @@ pub(crate) fn transfer_failed(failed: &FailedTransferOf) -> admin::TransferFaile
     }
 }
 
-pub(crate) fn refund_policy(policy: &RefundPolicy) -> admin::RefundPolicy {
+pub fn refund_policy(policy: &RefundPolicy) -> admin::RefundPolicy {
     admin::RefundPolicy {
         version: policy.version,
         midtrans: policy.midtrans,
@@ -167,7 +167,7 @@ pub(crate) fn refund_policy(policy: &RefundPolicy) -> admin::RefundPolicy {
     }
 }
 
-pub(crate) fn approval(approval: &Approval) -> admin::Approval {
+pub fn approval(approval: &Approval) -> admin::Approval {
     admin::Approval {
         payment: Some(payment_name(&approval.payment)),
         entry: Some(manual_entry(&approval.entry)),

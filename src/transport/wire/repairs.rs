@@ -1,10 +1,12 @@
 //! Repairs and forks as admin API messages.
 
-use super::ms;
-use crate::consensus::repair::report::CurrentRepair;
-use crate::proto::{admin, storage};
+use stampede_consensus::repair::report::CurrentRepair;
+use stampede_proto::admin;
+use stampede_storage::proto as storage;
 
-pub(crate) fn status(current: &CurrentRepair) -> admin::RepairStatus {
+use super::ms;
+
+pub fn status(current: &CurrentRepair) -> admin::RepairStatus {
     admin::RepairStatus {
         state: if current.is_waiting { "waiting" } else { "catching_up" }.to_owned(),
         cause: current.cause.name().to_owned(),
@@ -14,7 +16,7 @@ pub(crate) fn status(current: &CurrentRepair) -> admin::RepairStatus {
     }
 }
 
-pub(crate) fn repair(repair: &storage::Repair) -> admin::Repair {
+pub fn repair(repair: &storage::Repair) -> admin::Repair {
     admin::Repair {
         number: repair.number,
         cause: repair.cause().name().to_owned(),
@@ -24,7 +26,7 @@ pub(crate) fn repair(repair: &storage::Repair) -> admin::Repair {
     }
 }
 
-pub(crate) fn fork(fork: &storage::Fork) -> admin::Fork {
+pub fn fork(fork: &storage::Fork) -> admin::Fork {
     // Both enums have the same numbers.
     admin::Fork {
         node_id: fork.node_id,

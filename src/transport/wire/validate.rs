@@ -6,24 +6,25 @@
 
 use std::time::Duration;
 
-use crate::consensus::Consistency;
-use crate::domain::names::InvalidValue;
-use crate::domain::payment::method::PaymentMethod;
-use crate::domain::series::SeriesTerms;
-use crate::domain::stamping::reference::is_derived_key;
-use crate::domain::stamping::{DocumentRef, StampSource};
-use crate::domain::{
+use stampede_consensus::Consistency;
+use stampede_domain::names::InvalidValue;
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::stamping::reference::is_derived_key;
+use stampede_domain::stamping::{DocumentRef, StampSource};
+use stampede_domain::{
     AccountId, Command, CorrectionReason, DocumentDigest, Gateway, KeyCheck, LedgerTime, OrderId,
     PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms, Quantity, ReversalKind,
     ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
-use crate::input::gateway::is_reserved_order_id;
-use crate::input::personal;
-use crate::input::placeholder::is_placeholder;
+use stampede_input::gateway::is_reserved_order_id;
+use stampede_input::personal;
+use stampede_input::placeholder::is_placeholder;
+use stampede_proto::{admin, v1};
+
+use crate::errors::Failure;
 use crate::limits;
-use crate::proto::{admin, v1};
-use crate::transport::errors::Failure;
-use crate::transport::wire::filters::{OrderFilter, PaymentFilter, Period};
+use crate::wire::filters::{OrderFilter, PaymentFilter, Period};
 
 /// An invalid field and the limit that it violates. The name is relative to the field's own
 /// message, and [`BadField::under`] prepends the path.
@@ -40,7 +41,7 @@ enum Limit {
 }
 
 impl BadField {
-    pub(in crate::transport) const fn new(field: &'static str, limit: &'static str) -> Self {
+    pub(crate) const fn new(field: &'static str, limit: &'static str) -> Self {
         Self { field, limit: Limit::Text(limit) }
     }
 
@@ -49,7 +50,7 @@ impl BadField {
         self
     }
 
-    pub(in crate::transport) fn in_batch(self, index: usize, command: &v1::Command) -> Failure {
+    pub(crate) fn in_batch(self, index: usize, command: &v1::Command) -> Failure {
         use v1::command::Command as Kind;
         let name = match command.command {
             Some(Kind::PlaceOrder(_)) => "place_order.",
@@ -215,7 +216,7 @@ fn stamp(
 }
 
 /// Parses a reference that is to be stored. Empty text means none.
-pub(crate) fn new_document_ref(text: &str) -> Result<Option<DocumentRef>, BadField> {
+pub fn new_document_ref(text: &str) -> Result<Option<DocumentRef>, BadField> {
     let reference = DocumentRef::optional(text).field("document_ref")?;
     let limit = "must not look like a phone, identity or tax number, because it is stored \
                  permanently (if it is none, prefix it with a letter)";
@@ -288,12 +289,12 @@ pub fn consistency(wire: i32) -> Result<Consistency, BadField> {
 
 /// Checks the number of commands in a batch. [`batch_command`] validates each command separately.
 pub fn batch_size(commands: usize) -> Result<(), BadField> {
-    if (1..=limits::BATCH_COMMANDS_MAX).contains(&commands) {
+    if (1..=stampede_domain::limits::BATCH_COMMANDS_MAX).contains(&commands) {
         return Ok(());
     }
     let limit = InvalidValue::Range {
         min: 1,
-        max: limits::BATCH_COMMANDS_MAX as u64,
+        max: stampede_domain::limits::BATCH_COMMANDS_MAX as u64,
         got: commands as i128,
     };
     Err(BadField { field: "commands", limit: Limit::Value(limit) })
@@ -476,8 +477,8 @@ pub fn fixed_bytes<const N: usize>(field: &'static str, bytes: &[u8]) -> Result<
 /// # Errors
 /// `INVALID_FIELD` if it is out of range.
 pub fn token_validity(valid_for_ms: i64) -> Result<u64, Failure> {
-    let min = limits::JOIN_TOKEN_VALID_MS_MIN;
-    let max = limits::JOIN_TOKEN_VALID_MS_MAX;
+    let min = stampede_domain::limits::JOIN_TOKEN_VALID_MS_MIN;
+    let max = stampede_domain::limits::JOIN_TOKEN_VALID_MS_MAX;
     let valid = u64::try_from(valid_for_ms).ok().filter(|valid| (min..=max).contains(valid));
     valid.ok_or_else(|| {
         Failure::invalid("valid_for_ms", format_args!("must be {min} to {max}, is {valid_for_ms}"))

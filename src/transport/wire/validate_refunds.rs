@@ -1,18 +1,19 @@
 //! Validation of the requests of `RefundService`, by the rules of [`super::validate`].
 
+use stampede_domain::refund::approval::ManualEntry;
+use stampede_domain::refund::command::{RefundCommand, RefundStep};
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::{Command, Place, ReversedAmount, Rupiah, SettlementReference};
+use stampede_proto::admin::manual_entry::Entry;
+use stampede_proto::admin::manual_entry::reversal::Amount;
+use stampede_proto::{admin, v1};
+
 use super::filters::RefundFilter;
 use super::validate::{
     BadField, Field as _, distinct_values, order_id, payment_name, reversal_kind,
 };
-use crate::domain::payment::approval::ManualEntry;
-use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
-use crate::domain::payment::refund_policy::RefundPolicy;
-use crate::domain::{Command, Place, ReversedAmount, Rupiah, SettlementReference};
-use crate::proto::admin::manual_entry::Entry;
-use crate::proto::admin::manual_entry::reversal::Amount;
-use crate::proto::{admin, v1};
 
-pub(crate) fn set_policy(request: &admin::SetRefundPolicyRequest) -> Result<Command, BadField> {
+pub fn set_policy(request: &admin::SetRefundPolicyRequest) -> Result<Command, BadField> {
     let asked = request.policy.as_ref().ok_or(BadField::new("policy", "is missing"))?;
     Ok(RefundCommand::SetPolicy(policy(asked)?).into())
 }
@@ -42,7 +43,7 @@ fn policy(policy: &admin::RefundPolicy) -> Result<RefundPolicy, BadField> {
 }
 
 /// Returns the filter, and the policy to assume instead of the one in force.
-pub(crate) fn list(
+pub fn list(
     request: &admin::ListRefundsRequest,
 ) -> Result<(RefundFilter, Option<RefundPolicy>), BadField> {
     const STATES: &str = "must be RefundState values other than UNSPECIFIED and PAID";
@@ -66,38 +67,38 @@ fn attempt_number(number: u32, field: &'static str) -> Result<u32, BadField> {
     if number == 0 { Err(BadField::new(field, "must be at least 1")) } else { Ok(number) }
 }
 
-pub(crate) fn claim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
+pub fn claim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     Ok(RefundStep::Claim { batch: reference(&request.batch, "batch")? }.of(payment))
 }
 
-pub(crate) fn unclaim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
+pub fn unclaim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     Ok(RefundStep::Unclaim { batch: reference(&request.batch, "batch")? }.of(payment))
 }
 
-pub(crate) fn retry(request: &admin::RetryRefundRequest) -> Result<Command, BadField> {
+pub fn retry(request: &admin::RetryRefundRequest) -> Result<Command, BadField> {
     Ok(RefundStep::Retry.of(payment_name(&request.gateway, &request.payment_id)?))
 }
 
-pub(crate) fn abandon(request: &admin::AbandonAttemptRequest) -> Result<Command, BadField> {
+pub fn abandon(request: &admin::AbandonAttemptRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     Ok(RefundStep::Abandon { number: attempt_number(request.number, "number")? }.of(payment))
 }
 
-pub(crate) fn open_dispute(request: &admin::TransferRequest) -> Result<Command, BadField> {
+pub fn open_dispute(request: &admin::TransferRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     Ok(RefundStep::OpenDispute { reference: reference(&request.reference, "reference")? }
         .of(payment))
 }
 
-pub(crate) fn fail_transfer(request: &admin::TransferRequest) -> Result<Command, BadField> {
+pub fn fail_transfer(request: &admin::TransferRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     Ok(RefundStep::FailTransfer { reference: reference(&request.reference, "reference")? }
         .of(payment))
 }
 
-pub(crate) fn approve(request: &admin::ApproveEntryRequest) -> Result<Command, BadField> {
+pub fn approve(request: &admin::ApproveEntryRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     let entry = request
         .entry

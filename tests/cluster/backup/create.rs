@@ -4,9 +4,9 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 
 use serde_json::{Value, json};
-use stampede::proto::admin::backup_service_client::BackupServiceClient;
-use stampede::proto::admin::read_backup_request::Request;
-use stampede::proto::admin::{BackupRange, OpenBackup, ReadBackupRequest};
+use stampede_proto::admin::backup_service_client::BackupServiceClient;
+use stampede_proto::admin::read_backup_request::Request;
+use stampede_proto::admin::{BackupRange, OpenBackup, ReadBackupRequest};
 
 use super::{Folder, assert_refused, id_of, one_node, sell};
 use crate::harness::{Cluster, until};

@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use stampede::operations::backup::location::Location;
-use stampede::operations::backup::manifest::{LedgerFile, Manifest};
-use stampede::operations::backup::target::Target;
-use stampede::operations::backup::{catalog, verify};
-use stampede::storage::codec::{decode_meta, encode_meta};
-use stampede::storage::keys::{META, Table};
+use stampede_backup::location::Location;
+use stampede_backup::manifest::{LedgerFile, Manifest};
+use stampede_backup::target::Target;
+use stampede_backup::{catalog, verify};
+use stampede_storage::codec::{decode_meta, encode_meta};
+use stampede_storage::keys::{META, Table};
 
 use super::restored::NewCluster;
 use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};

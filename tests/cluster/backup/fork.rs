@@ -6,18 +6,21 @@ use std::process::Output;
 
 use prost::Message as _;
 use serde_json::{Value, json};
-use stampede::domain::series::SeriesTerms;
-use stampede::domain::{
+use stampede_domain::serial_code::SerialKey;
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::reference::DocumentRef;
+use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::{
     AccountId, Command, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
-    Quantity, Rupiah, SeriesCode, StampNumber, serial_code::SerialKey,
+    Quantity, Rupiah, SeriesCode, StampNumber,
 };
-use stampede::proto::storage::{Fork, Integrity, Repair};
-use stampede::storage::codec::encode_entry;
-use stampede::storage::{
+use stampede_storage::codec::encode_entry;
+use stampede_storage::proto::{Fork, Integrity, Repair};
+use stampede_storage::{
     CommandBatch, DataDir, EntryBody, LogPosition, LogRecord, LogStore as _, LogWrite,
     MemoryBudget, keys,
 };
-use stampede::testing::{DocumentCommand, DocumentRef, SealedFile, StampSource};
 
 use super::restored::{NewCluster, code_of, serial_status, sold};
 use super::{assert_refused, flip_a_bit, one_node};

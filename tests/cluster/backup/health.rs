@@ -239,7 +239,7 @@ fn node_that_made_the_last_backup_makes_the_next_until_it_is_gone() {
     let leader = cluster.nodes().into_iter().find(|node| *node != maker).unwrap();
     cluster.json(None, &["leader", "transfer", "--to", &leader.to_string()]);
     sell(&cluster);
-    let sold_at_ms = stampede::clock::unix_ms();
+    let sold_at_ms = stampede_base::clock::unix_ms();
     until("the follower takes a backup", || {
         let ids = target.ids(&cluster).into_iter();
         ids.map(|id| target.manifest(&id))

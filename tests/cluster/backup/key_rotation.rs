@@ -4,8 +4,8 @@ use std::fs;
 use std::process::Output;
 
 use serde_json::{Value, json};
-use stampede::domain::serial_code::{self, SerialKey};
-use stampede::domain::{SeriesCode, StampNumber};
+use stampede_domain::serial_code::{self, SerialKey};
+use stampede_domain::{SeriesCode, StampNumber};
 
 use super::restored::{NewCluster, code_of, serial_status, sold};
 use super::{Folder, assert_refused, id_of, one_node};

@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 
 use serde_json::Value;
-use stampede::operations::backup::manifest::Manifest;
+use stampede_backup::manifest::Manifest;
 
 use crate::harness::{BackgroundCommand, Cluster, until};
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_json::json;
-use stampede::domain::FeatureLevel;
+use stampede_domain::FeatureLevel;
 
 use super::restored::{NewCluster, code_of, serial_status, sold};
 use super::{assert_refused, one_node};

@@ -6,9 +6,10 @@ use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Output, Stdio};
 
 use serde_json::{Value, json};
-use stampede::limits::{ACCOUNT_ID_CHARS_MAX, BACKUP_PART_BYTES, BATCH_COMMANDS_MAX};
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede::proto::v1::{self, PlaceOrderRequest, SubmitBatchRequest};
+use stampede_backup::limits::BACKUP_PART_BYTES;
+use stampede_domain::limits::{ACCOUNT_ID_CHARS_MAX, BATCH_COMMANDS_MAX};
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::{self, PlaceOrderRequest, SubmitBatchRequest};
 
 use super::{assert_refused, id_of, one_node, sell};
 use crate::harness::{Cluster, WAIT_TIMEOUT, free_port, until};

@@ -33,7 +33,8 @@ pub(super) fn sell_and_archive(cluster: &Cluster) {
         cluster.nodes().into_iter().any(|node| cluster.metric_as(node, BACKUP_AT) > Some(0.0))
     });
     sell(cluster);
-    let sold_at = std::time::Duration::from_millis(stampede::clock::unix_ms() + 1).as_secs_f64();
+    let sold_at =
+        std::time::Duration::from_millis(stampede_base::clock::unix_ms() + 1).as_secs_f64();
     until("the sale is archived", || {
         cluster
             .nodes()

@@ -3,8 +3,8 @@
 use std::process::{Command, Output};
 
 use serde_json::{Value, json};
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use stampede::proto::v1::{self, PlaceOrderRequest, SubmitBatchRequest, command};
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::{self, PlaceOrderRequest, SubmitBatchRequest, command};
 
 use crate::harness::Cluster;
 
@@ -135,7 +135,7 @@ fn place_many(cluster: &Cluster) {
     runtime.block_on(async {
         let mut client =
             Client::connect(format!("http://{}", cluster.client_address(1))).await.unwrap();
-        for commands in commands.chunks(stampede::limits::BATCH_COMMANDS_MAX) {
+        for commands in commands.chunks(stampede_domain::limits::BATCH_COMMANDS_MAX) {
             client
                 .submit_batch(SubmitBatchRequest { batch_id: 1, commands: commands.to_vec() })
                 .await

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::Read as _;
 
 use serde_json::Value;
-use stampede::proto::admin::GetStatusRequest;
-use stampede::proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::GetStatusRequest;
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
 use crate::membership::under_load;

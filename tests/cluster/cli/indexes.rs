@@ -2,7 +2,7 @@
 //! them.
 
 use serde_json::{Value, json};
-use stampede::storage::keys::Table;
+use stampede_storage::keys::Table;
 
 use crate::harness::{Cluster, until};
 

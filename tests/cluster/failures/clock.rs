@@ -1,4 +1,4 @@
-//! Tests that every time a node reports comes from its single clock reader (`src/clock.rs`).
+//! Tests that every time a node reports comes from its single clock reader (`src/base/clock.rs`).
 //!
 //! When a preloaded library (`clock_shim.c`) shifts the process's wall clock, every reported time
 //! must move. When the clock reader is told to cancel that shift, none may.
@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use stampede::proto::drill::SetClockRequest;
-use stampede::proto::drill::drill_service_client::DrillServiceClient;
+use stampede_proto::drill::SetClockRequest;
+use stampede_proto::drill::drill_service_client::DrillServiceClient;
 
 use crate::harness::{Cluster, until};
 

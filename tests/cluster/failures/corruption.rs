@@ -2,10 +2,10 @@
 //! running.
 
 use prost::Message;
-use stampede::proto::admin::ExportLogRequest;
-use stampede::proto::admin::admin_service_client::AdminServiceClient;
-use stampede::proto::storage::{LogEntry, log_entry};
-use stampede::storage::{
+use stampede_proto::admin::ExportLogRequest;
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_storage::proto::{LogEntry, log_entry};
+use stampede_storage::{
     DataDir, LogPosition, LogRecord, LogStore, LogWrite, MemoryBudget, RocksLog,
 };
 

@@ -2,8 +2,8 @@
 //! moves. Nothing is lost, and orders resume automatically once space is freed.
 
 use serde_json::Value;
-use stampede::proto::v1::PlaceOrderRequest;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::PlaceOrderRequest;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 

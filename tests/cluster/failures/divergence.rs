@@ -2,9 +2,9 @@
 //! every node identifies it by its digest.
 
 use prost::Message;
-use stampede::domain::OrderId;
-use stampede::proto::storage::OrderRecord;
-use stampede::storage::keys;
+use stampede_domain::OrderId;
+use stampede_storage::keys;
+use stampede_storage::proto::OrderRecord;
 
 use crate::alerts::{Prometheus, has_prometheus};
 use crate::harness::{Cluster, until};

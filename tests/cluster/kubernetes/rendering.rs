@@ -9,7 +9,7 @@ use rcgen::{
     SanType,
 };
 use serde_json::Value;
-use stampede::operations::config::{Sources, load};
+use stampede_operations::config::{Sources, load};
 
 use super::{
     CHART, EVERYTHING, PLATFORM, REPOSITORY, STAMPEDE, assert_fails, has, objects_in, run,

@@ -4,7 +4,7 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::path::Path;
 
-use stampede::transport::security::Dialer;
+use stampede_transport::security::Dialer;
 
 use super::{
     Ca, assert_ok, assert_refused, configured, denials, dialer, last_index, run_as, secure, sell,

@@ -5,10 +5,10 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::{Value, json};
-use stampede::operations::tls_dir;
-use stampede::proto::drill::SetClockRequest;
-use stampede::proto::drill::drill_service_client::DrillServiceClient;
-use stampede::transport::security::{Certificate, Connector};
+use stampede_operations::tls_dir;
+use stampede_proto::drill::SetClockRequest;
+use stampede_proto::drill::drill_service_client::DrillServiceClient;
+use stampede_transport::security::{Certificate, Connector};
 
 use super::roles::audit;
 use super::{
@@ -414,7 +414,7 @@ fn anonymous_denials_leave_room_in_the_log_for_a_revoked_key() {
     let (cluster, ca) = secure(1);
     let key = create(&cluster, "leaked.key", &["clerk", "desk"]);
     cluster.json(None, &["key", "revoke", &key.id]);
-    let services = stampede::transport::security::table::TABLE
+    let services = stampede_transport::security::table::TABLE
         .iter()
         .filter(|(service, _)| service.starts_with("stampede."));
     let paths: Vec<_> = services

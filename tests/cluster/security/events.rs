@@ -293,8 +293,9 @@ fn feed_waits_for_an_event(cluster: &Cluster, ca: &Ca) {
         )
     };
     let started = || {
-        let page =
-            stampede::testing::MetricsPage::parse(&cluster.http(follower, "/metrics").unwrap().1);
+        let page = stampede_input::metrics_page::MetricsPage::parse(
+            &cluster.http(follower, "/metrics").unwrap().1,
+        );
         page.sum_with("grpc_server_started_total", &["grpc_method=\"ListEvents\""]).unwrap()
     };
 

@@ -27,9 +27,9 @@ use std::process::{Command, Output};
 use http_body_util::Full;
 use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::Value;
-use stampede::operations::tls_dir;
-use stampede::transport::peers::Fault;
-use stampede::transport::security::{Connector, Dialer};
+use stampede_operations::tls_dir;
+use stampede_transport::peers::Fault;
+use stampede_transport::security::{Connector, Dialer};
 use tonic::codegen::Service as _;
 use tonic::transport::Endpoint;
 use tonic::{Code, Status};
@@ -160,7 +160,7 @@ fn last_index(cluster: &Cluster) -> Value {
 fn watches(cluster: &Cluster) -> u64 {
     let pages: String =
         cluster.nodes().into_iter().map(|node| cluster.http(node, "/metrics").unwrap().1).collect();
-    let page = stampede::testing::MetricsPage::parse(&pages);
+    let page = stampede_input::metrics_page::MetricsPage::parse(&pages);
     page.sum_with("grpc_server_started_total", &["grpc_method=\"WatchLedger\""])
         .unwrap_or(0.0)
         .to_string()

@@ -7,10 +7,10 @@ use std::time::Duration;
 use futures_util::stream;
 use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::Value;
-use stampede::proto::raft::peer_service_client::PeerServiceClient;
-use stampede::proto::raft::{AppendRequest, AppendResponse};
-use stampede::storage::DataDir;
-use stampede::transport::security::Connector;
+use stampede_consensus::proto::peer_service_client::PeerServiceClient;
+use stampede_consensus::proto::{AppendRequest, AppendResponse};
+use stampede_storage::DataDir;
+use stampede_transport::security::Connector;
 use tonic::transport::Endpoint;
 use tonic::{Code, Request, Status, Streaming};
 

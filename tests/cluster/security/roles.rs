@@ -6,11 +6,11 @@ use std::path::Path;
 
 use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::{Value, json};
-use stampede::domain::Role;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede::proto::v1::{ListAccountOrdersRequest, ListAccountOrdersResponse};
-use stampede::transport::security::Connector;
-use stampede::transport::security::table::TABLE;
+use stampede_domain::Role;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::{ListAccountOrdersRequest, ListAccountOrdersResponse};
+use stampede_transport::security::Connector;
+use stampede_transport::security::table::TABLE;
 use tonic::transport::Endpoint;
 use tonic::{Code, Status};
 

@@ -4,11 +4,11 @@ use std::fs;
 
 use futures_util::{StreamExt as _, stream};
 use hyper_util::client::legacy::connect::HttpConnector;
-use stampede::limits;
-use stampede::proto::v1;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede::testing::MetricsPage;
-use stampede::transport::security::Connector;
+use stampede_input::metrics_page::MetricsPage;
+use stampede_proto::v1;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_transport::limits;
+use stampede_transport::security::Connector;
 use tonic::codegen::Service as _;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};

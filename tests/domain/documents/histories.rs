@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede::domain::invariants::{Tables, account_indexes_match_records, violations};
-use stampede::domain::{
+use stampede_domain::invariants::seals::seals_only_grew;
+use stampede_domain::invariants::{Tables, account_indexes_match_records, violations};
+use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::reference::DocumentRef;
+use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::{
     Command, DocumentDigest, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, Place,
     Refusal, Reply, ReversedAmount, Rupiah, Stamping, apply,
 };
-use stampede::testing::{DocumentCommand, DocumentRef, SealedFile, StampSource, seals_only_grew};
 
 use super::{of_account, of_order, seal};
 use crate::properties::{play_in_batches, play_one_by_one};

@@ -3,11 +3,14 @@
 mod histories;
 mod restores;
 
-use stampede::domain::{
+use stampede_domain::recovery::RecoveryCommand;
+use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::reference::DocumentRef;
+use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::{
     AccountId, Caller, Command, Credential, DrillId, FeatureLevel, LedgerTime, LedgerView, Outcome,
     Place, Refusal, Reply, Role, apply_at_level,
 };
-use stampede::testing::{DocumentCommand, DocumentRef, RecoveryCommand, SealedFile, StampSource};
 
 use crate::properties::play_one_by_one;
 use crate::support::*;

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use stampede::domain::restore::{Discarded, FloorError, gaps};
-use stampede::domain::{Command, LedgerTime, LedgerView, Outcome, Refusal, Role};
-use stampede::testing::{DocumentRef, LostStamping, RecoveryCommand, RecoveryTerms};
+use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryTerms};
+use stampede_domain::restore::{Discarded, FloorError, gaps};
+use stampede_domain::stamping::reference::DocumentRef;
+use stampede_domain::{Command, LedgerTime, LedgerView, Outcome, Refusal, Role};
 
 use super::{by, of_account, of_order, seal, sealed_file};
 use crate::recovery::{Story, restored, stamped};

@@ -231,11 +231,11 @@ fn level_one_has_neither_methods_nor_refund_commands() {
     let Command::RecordDetailedPayment { details, .. } = &mut with_method else {
         panic!("has details")
     };
-    details.method = Some(stampede::testing::PaymentMethod::Qris);
+    details.method = Some(stampede_domain::payment::method::PaymentMethod::Qris);
     for command in [with_method, fail("t"), policy(1, |_| {})] {
         for command in [
             by(Role::Admin, "root", command.clone()),
-            command.in_drill(stampede::domain::DrillId::new(1)),
+            command.in_drill(stampede_domain::DrillId::new(1)),
         ] {
             let place = Place { log_index: 1, offset: 0 };
             let Ok(decision) = apply_at_level(

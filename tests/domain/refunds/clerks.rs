@@ -61,7 +61,7 @@ fn one_clerk_cannot_record_and_refund_a_large_sum_alone() {
         |id| ManualEntry::Settlement { amount: idr(TRILLION), reference: reference(id) };
     let reversal = ManualEntry::Reversal {
         reference: reference("c"),
-        kind: stampede::domain::ReversalKind::Chargeback,
+        kind: stampede_domain::ReversalKind::Chargeback,
         amount: Whole,
     };
     let steps = [

@@ -136,7 +136,7 @@ fn unconfirmed_bounce_is_not_paid_again_automatically() {
     books.does([settle("p", 15_000, "t"), by(Role::Gateway, "midtrans", fail("t"))]);
     books.refuses(&start(1), Refusal::RefundNotAutomatic);
     books.does([of_p(RefundStep::Retry), start(1), accept(1, Channel::Refund, "r1")]);
-    for id in ["r1", stampede::testing::refund_key(&payment_name("p"), 2).as_str()] {
+    for id in ["r1", stampede_domain::refund::key::refund_key(&payment_name("p"), 2).as_str()] {
         books.refuses(&by(Role::Clerk, "sari", fail(id)), Refusal::AttemptOpen);
     }
 }

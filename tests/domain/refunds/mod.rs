@@ -5,15 +5,18 @@ mod attempts;
 mod clerks;
 mod failed_transfers;
 
-use stampede::domain::ReversedAmount::{self, Whole};
-use stampede::domain::invariants::violations;
-use stampede::domain::{
+use stampede_domain::ReversedAmount::{self, Whole};
+use stampede_domain::invariants::violations;
+use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms};
+use stampede_domain::refund::approval::ManualEntry;
+use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundStep};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::Channel;
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::refund::status::{Payer, RefundContext, RefundState};
+use stampede_domain::{
     Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome,
     Place, Refusal, Reply, Role, Rupiah, SettlementReference, apply_at_level,
-};
-use stampede::testing::{
-    Channel, ManualEntry, Obstacle, PaidOut, Payer, RecoveryCommand, RecoveryTerms, RefundCommand,
-    RefundContext, RefundPolicy, RefundState, RefundStep, StepOf as _,
 };
 
 use crate::support::*;

@@ -1,9 +1,9 @@
 //! Directed scenarios in which an old copy that no peer can recognise forks the history, and the
 //! node with the true one returns. Each finds planted bug 28.
 
-use stampede::consensus::Consistency;
-use stampede::domain::{Command, OrderId};
-use stampede::storage::{LedgerStore as _, LogStore as _};
+use stampede_consensus::Consistency;
+use stampede_domain::{Command, OrderId};
+use stampede_storage::{LedgerStore as _, LogStore as _};
 
 use super::repairs::{SEEDS, crash, isolate, lose_calls, report, settled, start, with_voters};
 use crate::cluster::Cluster;

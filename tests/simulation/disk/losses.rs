@@ -7,12 +7,13 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
-use stampede::consensus::Peers as _;
-use stampede::domain::FeatureLevel;
-use stampede::planted;
-use stampede::proto::storage::{Integrity, Repair, RepairCause};
-use stampede::storage::{LedgerStore as _, LogStore as _};
-use stampede::testing::{Repairs as _, may_discard};
+use stampede_base::planted;
+use stampede_consensus::Peers as _;
+use stampede_consensus::node::repair::rebuild::may_discard;
+use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_domain::FeatureLevel;
+use stampede_storage::proto::{Integrity, Repair, RepairCause};
+use stampede_storage::{LedgerStore as _, LogStore as _};
 
 use super::{Durable, SimLog, Stored};
 use crate::cluster::Cluster;

@@ -16,12 +16,12 @@ use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use prost::Message;
 use rand::RngExt;
-use stampede::planted::Bug;
-use stampede::proto::storage::{Integrity, LogEntry, MemberMark, RepairCause};
-use stampede::storage::{
+use stampede_base::planted::Bug;
+use stampede_storage::log::integrity::RepairPolicy;
+use stampede_storage::proto::{Integrity, LogEntry, MemberMark, RepairCause};
+use stampede_storage::{
     LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, Vote, WriteCallback,
 };
-use stampede::testing::RepairPolicy;
 
 use crate::swarm::DiskFaults;
 use crate::world::{RngStream, World, sleep, trace};

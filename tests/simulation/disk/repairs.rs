@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use stampede::proto::raft::VoteRequest;
-use stampede::proto::storage::RepairCause;
-use stampede::storage::{LedgerStore as _, Vote};
-use stampede::testing::{CurrentRepair, RepairReport, Repairs as _};
+use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_consensus::proto::VoteRequest;
+use stampede_consensus::repair::report::{CurrentRepair, RepairReport};
+use stampede_storage::proto::RepairCause;
+use stampede_storage::{LedgerStore as _, Vote};
 
 use super::losses::Evidence;
 use crate::cluster::Cluster;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
-use stampede::consensus::Consistency;
-use stampede::testing::Repairs as _;
+use stampede_consensus::Consistency;
+use stampede_consensus::node::repair::testing::Repairs as _;
 
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX};
 use crate::directed::{

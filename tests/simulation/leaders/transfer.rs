@@ -1,7 +1,5 @@
 //! Leadership transfer scenarios with drained and dead nodes.
 
-use stampede::testing::set_drained_by_drill;
-
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX, NODES, SimNode};
 use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};
 use crate::world::sleep;
@@ -78,11 +76,11 @@ fn leadership_is_stable_when_all_nodes_are_drained() {
 #[test]
 fn drill_drains_only_the_leader_of_a_cluster_in_full_service() {
     when_idle(|cluster, [leader, follower, _]| async move {
-        let drain = |node_id| set_drained_by_drill(&node(&cluster, node_id), true);
+        let drain = |node_id| node(&cluster, node_id).set_drained_by_drill(true);
         assert_eq!(drain(follower), Err(format!("node {follower} is not the leader")));
 
         node(&cluster, follower).set_drained(true);
-        assert_eq!(set_drained_by_drill(&node(&cluster, follower), false), Ok(()));
+        assert_eq!(node(&cluster, follower).set_drained_by_drill(false), Ok(()));
         sleep(A_WHILE).await;
         assert_eq!(
             drain(leader),
@@ -112,12 +110,12 @@ fn drain_by_a_drill_expires_within_five_minutes_and_an_operators_does_not() {
         sleep(A_WHILE).await;
         let (leader, _) = leader_and_term(&cluster);
         let nodes = [leader, others(leader)[0]].map(|node_id| node(&cluster, node_id));
-        assert_eq!(set_drained_by_drill(&nodes[0], true), Ok(()));
+        assert_eq!(nodes[0].set_drained_by_drill(true), Ok(()));
         nodes[1].set_drained(true);
         sleep(A_WHILE * 200).await;
         assert!(nodes[0].status().draining);
         assert_eq!(
-            set_drained_by_drill(&nodes[0], true),
+            nodes[0].set_drained_by_drill(true),
             Ok(()),
             "a retry succeeds, and extends nothing"
         );

@@ -2,8 +2,10 @@
 
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
-use stampede::domain::{Command, DocumentDigest, OrderId, Outcome, Reply};
-use stampede::testing::{DocumentCommand, DocumentRef, SealedFile, StampSource};
+use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::reference::DocumentRef;
+use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::{Command, DocumentDigest, OrderId, Outcome, Reply};
 
 use super::{Workload, reseller_of};
 

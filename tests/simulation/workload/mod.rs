@@ -16,9 +16,9 @@ use std::time::Duration;
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use rand::RngExt;
-use stampede::consensus::{Consistency, RetryReason, SubmitError};
-use stampede::domain::series::SeriesTerms;
-use stampede::domain::{
+use stampede_consensus::{Consistency, RetryReason, SubmitError};
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{
     AccountId, Command, DocumentDigest, FeatureLevel, Gateway, LedgerView, OrderId, Outcome,
     PaymentId, PaymentName, PaymentOutcome, PolicyTerms, Quantity, Refusal, Reply, Rupiah,
     SeriesCode, SettlementReference, StampNumber,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
-use stampede::domain::{
+use stampede_domain::{
     Command, CorrectionReason, FeatureLevel, OrderId, Outcome, PaymentDetails, ReversalKind,
     ReversedAmount, Rupiah, SettlementReference,
 };

@@ -1,11 +1,11 @@
 //! Samples of what feature level 2 stores of credentials.
 
-use stampede::domain::{Caller, Credential, LedgerTime, Role};
-use stampede::storage::access::AccessState;
-use stampede::storage::audit::{AuditBody, AuditRecord};
-use stampede::storage::cluster::{ClusterCommand, ClusterOutcome, ClusterState};
-use stampede::storage::{CommandBatch, LedgerMeta, codec};
-use stampede::testing::{LifeCycleChange, RevokedName, with_credential_id};
+use stampede_domain::{Caller, Credential, LedgerTime, Role};
+use stampede_storage::access::AccessState;
+use stampede_storage::access::life_cycle::{LifeCycleChange, RevokedName};
+use stampede_storage::audit::{AuditBody, AuditRecord};
+use stampede_storage::cluster::{ClusterCommand, ClusterOutcome, ClusterState};
+use stampede_storage::{CommandBatch, LedgerMeta, codec};
 
 use super::{audit_record, meta};
 
@@ -30,10 +30,8 @@ fn changes() -> [LifeCycleChange; 3] {
 }
 
 fn records() -> [AuditRecord; 3] {
-    let caller = Some(with_credential_id(
-        Caller::new(Role::Admin, "ops", Credential::Certificate).unwrap(),
-        [3; 8],
-    ));
+    let caller = Caller::new(Role::Admin, "ops", Credential::Certificate).unwrap();
+    let caller = Some(caller.with_credential_id(Some([3; 8])));
     changes().map(|change| {
         let batch = CommandBatch::of_cluster(
             LedgerTime(7),

@@ -1,10 +1,11 @@
 //! Samples of the commands that change a webhook endpoint, which only feature level 2 stores.
 
-use stampede::domain::{Command, LedgerTime};
-use stampede::testing::{
-    DeliveryProblem, DeliveryReport, EndpointChange, EndpointState, EndpointTarget, FailedDelivery,
-    FeedPosition, PortalCommand, PortalName, SecretSeed,
+use stampede_domain::portal::command::{DeliveryReport, EndpointChange, PortalCommand};
+use stampede_domain::portal::endpoint::{
+    DeliveryProblem, EndpointState, EndpointTarget, FailedDelivery, FeedPosition, SecretSeed,
 };
+use stampede_domain::portal::name::PortalName;
+use stampede_domain::{Command, LedgerTime};
 
 pub(crate) fn commands() -> Vec<Command> {
     let portal = PortalName::new("shop").unwrap();

@@ -1,19 +1,19 @@
 //! Samples of what only feature level 1 stores: the level, restores, key rotations, callers,
 //! keys, fees, reversals, corrections, drill ledgers and stamping from an account.
 
-use stampede::domain::caller::{Caller, Credential, Role, ShortText};
-use stampede::domain::serial_keys::KeyRotation;
-use stampede::domain::series::{SerialGap, SeriesTerms};
-use stampede::domain::{
+use stampede_domain::caller::{Caller, Credential, Role, ShortText};
+use stampede_domain::serial_keys::KeyRotation;
+use stampede_domain::series::{SerialGap, SeriesTerms};
+use stampede_domain::{
     AccountId, Change, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, LedgerView,
     MemoryLedger, Outcome, PaymentDetails, Place, Refusal, Reply, ReversalKind, ReversedAmount,
     Rupiah, Series, SettlementReference, StampNumber, Totals, apply_at_level,
 };
-use stampede::storage::access::{AccessChange, AccessState, RevokedCertificate};
-use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
-use stampede::storage::cluster::ClusterOutcome;
-use stampede::storage::digest::EncodedRecord;
-use stampede::storage::{ClusterCommand, ClusterState, CommandBatch, LedgerMeta, codec};
+use stampede_storage::access::{AccessChange, AccessState, RevokedCertificate};
+use stampede_storage::audit::{AuditBody, AuditRecord, AuditedCommand};
+use stampede_storage::cluster::ClusterOutcome;
+use stampede_storage::digest::EncodedRecord;
+use stampede_storage::{ClusterCommand, ClusterState, CommandBatch, LedgerMeta, codec};
 
 use super::{audit_record, meta, place, series, totals};
 use crate::support::{

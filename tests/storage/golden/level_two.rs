@@ -1,19 +1,29 @@
 //! Samples of what only feature level 2 stores: a recovery, serial leases, the payout of refunds,
 //! document references, seals and quotas.
 
-use stampede::domain::{
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::portal::command::PortalCommand;
+use stampede_domain::portal::name::PortalName;
+use stampede_domain::portal::quota::{Limit, QuotaTerms};
+use stampede_domain::recovery::{
+    LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryTerms,
+};
+use stampede_domain::refund::approval::ManualEntry;
+use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundStep};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::Channel;
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::reference::DocumentRef;
+use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::{
     AccountId, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime, MemoryLedger,
     PaymentDetails, Place, Quantity, ReversedAmount, Role, Rupiah, SerialRange,
     SettlementReference, StampNumber, apply,
 };
-use stampede::storage::audit::{AuditBody, AuditedCommand};
-use stampede::storage::digest::EncodedRecord;
-use stampede::storage::{CommandBatch, LedgerStore as _, codec};
-use stampede::testing::{
-    Channel, DocumentCommand, DocumentRef, LeaseChange, Limit, LostSale, LostStamping, ManualEntry,
-    Obstacle, PaidOut, PaymentMethod, PortalCommand, PortalName, QuotaTerms, RecoveryCommand,
-    RecoveryTerms, RefundCommand, RefundPolicy, RefundStep, SealedFile, StampSource, StepOf as _,
-};
+use stampede_storage::audit::{AuditBody, AuditedCommand};
+use stampede_storage::digest::EncodedRecord;
+use stampede_storage::{CommandBatch, LedgerStore as _, codec};
 
 use super::audit_record;
 use crate::audit::{in_the_database, raise_level};

@@ -2,17 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use stampede::domain::invariants::{
+use stampede_domain::invariants::{
     Tables as _, Violation, account_indexes_match_records, violations,
 };
-use stampede::domain::{
+use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::reference::DocumentRef;
+use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::{
     AccountId, Change, Command, DrillId, FeatureLevel, LedgerView, MemoryLedger, StampNumber,
     Stamping,
 };
-use stampede::storage::digest::EncodedRecord;
-use stampede::storage::offline::violations_on_disk;
-use stampede::storage::{CommittedEntry, LedgerStore};
-use stampede::testing::{DocumentCommand, DocumentRef, SealedFile, StampSource};
+use stampede_storage::digest::EncodedRecord;
+use stampede_storage::offline::violations_on_disk;
+use stampede_storage::{CommittedEntry, LedgerStore};
 
 use super::contents;
 use crate::audit::{in_the_database, raise_level};

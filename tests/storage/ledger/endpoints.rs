@@ -1,8 +1,8 @@
 //! Webhook endpoints on disk: records and digest against the in-memory ledger.
 
-use stampede::domain::{FeatureLevel, LedgerView as _};
-use stampede::storage::LedgerStore as _;
-use stampede::testing::PortalName;
+use stampede_domain::portal::name::PortalName;
+use stampede_domain::{FeatureLevel, LedgerView as _};
+use stampede_storage::LedgerStore as _;
 
 use super::contents;
 use crate::audit::raise_level;

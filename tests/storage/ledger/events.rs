@@ -6,19 +6,20 @@
 mod shorthand;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use shorthand::*;
-use stampede::domain::ReversedAmount::{Part, Whole};
-use stampede::domain::{
+use stampede_domain::ReversedAmount::{Part, Whole};
+use stampede_domain::portal::endpoint::FeedPosition;
+use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryTerms};
+use stampede_domain::refund::command::{PaidOut, RefundStep};
+use stampede_domain::{
     AccountId, Command, DrillId, FeatureLevel, LedgerTime, Outcome, PaymentDetails, Rupiah,
     SerialRange, SettlementReference,
 };
-use stampede::proto::v1::Event;
-use stampede::storage::{LedgerStore as _, RocksLedger};
-use stampede::testing::{
-    LostSale, LostStamping, PaidOut, RecoveryCommand, RecoveryTerms, RefundStep, StepOf as _,
-    portal_events,
-};
+use stampede_proto::v1::Event;
+use stampede_storage::{LedgerStore as _, RocksLedger, RocksView};
+use stampede_transport::events::Reader;
 
 use crate::audit::raise_level;
 use crate::support::{entry, open_ledger};
@@ -64,7 +65,7 @@ impl Story {
             replies[0].iter().all(|reply| !matches!(reply.outcome, Outcome::Refused(_))),
             "{commands:?}: {replies:?}"
         );
-        let events = portal_events(&self.ledger.view(), None, 1_000).unwrap();
+        let events = portal_events(&self.ledger.view(), None, 1_000);
         let (earlier, new) = events.split_at(self.seen.len());
         assert_eq!(earlier, self.seen, "{commands:?} changed an earlier event");
         assert_eq!(new.iter().map(describe).collect::<Vec<_>>(), expected, "{commands:?}");
@@ -154,11 +155,11 @@ async fn sales_and_voids_have_their_events() {
     story.all(in_drill.into(), &[]).await;
     let view = story.ledger.view();
     assert_eq!(
-        portal_events(&view, drill, 9).unwrap().iter().map(describe).collect::<Vec<_>>(),
+        portal_events(&view, drill, 9).iter().map(describe).collect::<Vec<_>>(),
         ["order.paid d 1 p1 10000"]
     );
     for page_size in [1, 2] {
-        assert_eq!(portal_events(&view, None, page_size).unwrap(), story.seen);
+        assert_eq!(portal_events(&view, None, page_size), story.seen);
     }
     assert_eq!(
         story.seen.iter().map(|event| &event.id).collect::<BTreeSet<_>>().len(),
@@ -281,4 +282,19 @@ async fn same_event_at_the_same_position_has_another_id_in_another_history() {
     }
     assert_eq!(events[0], Event { id: events[0].id.clone(), ..events[1].clone() });
     assert!(events[0].id != events[1].id && !events[0].id.contains('.'), "{events:?}");
+}
+
+/// Returns the events of a drill's ledger or the real one, read in pages of `page_size`.
+fn portal_events(view: &RocksView, drill: Option<DrillId>, page_size: usize) -> Vec<Event> {
+    let reader = Reader { feed: Arc::default(), view: view.of_ledger(drill), drill };
+    let mut events = Vec::new();
+    let mut from = FeedPosition::start_of(0);
+    loop {
+        let page = reader.page(from, page_size, |_| true).unwrap();
+        events.extend(page.events.iter().map(|(_, event)| event.message.clone()));
+        if !page.has_more {
+            return events;
+        }
+        from = page.next;
+    }
 }

@@ -6,15 +6,14 @@ use std::path::Path;
 use std::process::{self, Output};
 
 use serde_json::{Value, json};
-use stampede::domain::series::SeriesTerms;
-use stampede::domain::{
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{
     Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Rupiah, StampNumber,
 };
-use stampede::storage::keys::{DRILL_PREFIX_BYTES, Table};
-use stampede::storage::{
+use stampede_storage::keys::{DRILL_PREFIX_BYTES, Table};
+use stampede_storage::{
     DataDir, LedgerStore, RocksLedger, RocksSnapshot, StorageError, crash_point,
 };
-use stampede::testing::index_faults;
 use tempfile::TempDir;
 use tokio_stream::StreamExt;
 
@@ -22,8 +21,8 @@ use crate::audit::raise_level;
 use crate::log_repair::contents;
 use crate::snapshot::{ledger_with, names};
 use crate::support::{
-    Twin, assert_sound, entries, entry, open_ledger, order_id, payment_name, place_order,
-    quantity_of, record_payment, series_code, stamp_document,
+    Twin, assert_sound, entries, entry, index_faults, open_ledger, order_id, payment_name,
+    place_order, quantity_of, record_payment, series_code, stamp_document,
 };
 
 const INDEXES: [u8; 10] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x13, 0x1a, 0x1b];
@@ -214,7 +213,7 @@ async fn wrong_link_or_missing_head_of_a_group_is_found() {
         .unwrap();
     let intact = node.rows();
     let assert_found = |table: &str| {
-        let faults = index_faults(&node.open().scan()).unwrap();
+        let faults = index_faults(&node.open().scan());
         assert!(matches!(&faults[..], [fault] if fault.contains(table)), "{faults:?}");
         node.rebuild();
         assert!(node.rows() == intact);
@@ -322,7 +321,7 @@ async fn interrupted_repair_leaves_the_old_indexes_or_the_new_and_can_be_repeate
         let ledger = node.open();
         ledger.apply(vec![entry(5, 1, Vec::new())]).await.unwrap();
         ledger.build_snapshot().await.unwrap();
-        let before = index_faults(&ledger.scan()).unwrap();
+        let before = index_faults(&ledger.scan());
         drop(ledger);
 
         let output = node

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
-use stampede::domain::invariants::account_indexes_match_records;
-use stampede::domain::series::SeriesTerms;
-use stampede::domain::{
+use stampede_domain::invariants::account_indexes_match_records;
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{
     AccountId, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Order,
     OrderId, Outcome, Quantity, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
     StampNumber,
 };
-use stampede::storage::keys::Table;
-use stampede::storage::{
+use stampede_storage::keys::Table;
+use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, RocksView,
 };
 

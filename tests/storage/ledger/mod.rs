@@ -11,14 +11,13 @@ mod refunds;
 
 use std::ops::ControlFlow;
 
-use stampede::domain::{
+use stampede_domain::{
     Change, Command, CorrectionReason, FeatureLevel, LedgerTime, LedgerView, MemoryLedger,
     PaymentDetails, Place, ReversalKind, ReversedAmount, Rupiah, SettlementReference, StampNumber,
 };
-use stampede::limits;
-use stampede::storage::{
+use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, DataDir, EntryBody, LedgerStore, LogRecord,
-    LogStore, LogWrite, MemoryBudget, RocksLedger, StorageError, codec,
+    LogStore, LogWrite, MemoryBudget, RocksLedger, StorageError, codec, limits,
 };
 
 use crate::support::{

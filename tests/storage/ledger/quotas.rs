@@ -2,14 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use stampede::domain::invariants::{Violation, violations};
-use stampede::domain::{
+use stampede_domain::invariants::{Violation, violations};
+use stampede_domain::portal::command::PortalCommand;
+use stampede_domain::portal::name::PortalName;
+use stampede_domain::portal::quota::{Limit, QuotaTerms};
+use stampede_domain::{
     AccountId, Change, Command, DrillId, FeatureLevel, MemoryLedger, Outcome, Quantity, Refusal,
 };
-use stampede::storage::digest::EncodedRecord;
-use stampede::storage::offline::violations_on_disk;
-use stampede::storage::{CommittedEntry, LedgerStore};
-use stampede::testing::{Limit, PortalCommand, PortalName, QuotaTerms};
+use stampede_storage::digest::EncodedRecord;
+use stampede_storage::offline::violations_on_disk;
+use stampede_storage::{CommittedEntry, LedgerStore};
 
 use super::contents;
 use crate::audit::{in_the_database, raise_level};

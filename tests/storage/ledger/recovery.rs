@@ -6,20 +6,23 @@
 
 use std::collections::BTreeMap;
 
-use stampede::domain::invariants::{account_indexes_match_records, violations};
-use stampede::domain::series::SeriesTerms;
-use stampede::domain::{
+use stampede_domain::invariants::{account_indexes_match_records, violations};
+use stampede_domain::recovery::{
+    LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryTerms,
+};
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::recovery::Origin;
+use stampede_domain::stamping::reference::DocumentRef;
+use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::{
     Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, OrderId, Outcome,
     PaymentDetails, PaymentOutcome, Refusal, Rupiah, SeriesCode, SettlementReference, StampNumber,
     Stamping,
 };
-use stampede::storage::offline::violations_on_disk;
-use stampede::storage::{
+use stampede_storage::offline::violations_on_disk;
+use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec,
-};
-use stampede::testing::{
-    DocumentCommand, DocumentRef, LeaseChange, LostSale, LostStamping, Origin, RecoveryCommand,
-    RecoveryTerms, SealedFile, StampSource,
 };
 
 use super::contents;

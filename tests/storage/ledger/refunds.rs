@@ -4,19 +4,22 @@
 
 use std::collections::BTreeSet;
 
-use stampede::domain::invariants::{payment_never_changed, refund_only_settled, violations};
-use stampede::domain::{
+use stampede_domain::invariants::{payment_never_changed, refund_only_settled, violations};
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms};
+use stampede_domain::refund::approval::ManualEntry;
+use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundStep};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::Channel;
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::{
     Caller, Command, CorrectionReason, Credential, FeatureLevel, LedgerTime, LedgerView,
     MemoryLedger, Outcome, PaymentDetails, RefundReason, ReversalKind, ReversedAmount, Role,
     Rupiah, SettlementReference,
 };
-use stampede::storage::offline::violations_on_disk;
-use stampede::storage::{
+use stampede_storage::offline::violations_on_disk;
+use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec,
-};
-use stampede::testing::{
-    Channel, ManualEntry, Obstacle, PaidOut, PaymentMethod, RecoveryCommand, RecoveryTerms,
-    RefundCommand, RefundPolicy, RefundStep, StepOf as _,
 };
 
 use super::contents;

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use stampede::limits::LIST_RECORDS_EXAMINED_MAX;
-use stampede::proto::admin::ledger_event::Event;
-use stampede::proto::admin::logged_command::Command as Logged;
-use stampede::proto::admin::{ExportLogRequest, OpenSeriesRequest, WatchLedgerRequest};
-use stampede::proto::v1::command::Command;
-use stampede::proto::v1::command_result::Result as CommandResponse;
-use stampede::proto::v1::{self, OrderState};
+use stampede_proto::admin::ledger_event::Event;
+use stampede_proto::admin::logged_command::Command as Logged;
+use stampede_proto::admin::{ExportLogRequest, OpenSeriesRequest, WatchLedgerRequest};
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::command_result::Result as CommandResponse;
+use stampede_proto::v1::{self, OrderState};
+use stampede_storage::limits::LIST_RECORDS_EXAMINED_MAX;
 use tonic::{Code, Request, Status};
 
 use super::{code_reason_effect, id, patiently, payment, place, refused, stamp, submit_all, void};

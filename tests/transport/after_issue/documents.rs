@@ -1,16 +1,17 @@
 //! References, placeholders, seals, and the list of an account's used stamps.
 
 use sha2::{Digest as _, Sha256};
-use stampede::domain::serial_code::{self, SerialKey};
-use stampede::domain::{self, SeriesCode, StampNumber};
-use stampede::limits::LIST_RECORDS_EXAMINED_MAX;
-use stampede::proto::admin::OpenSeriesRequest;
-use stampede::proto::v1::command::Command;
-use stampede::proto::v1::command_result::Result as CommandResponse;
-use stampede::proto::v1::document_service_client::DocumentServiceClient;
-use stampede::proto::v1::receipt_service_client::ReceiptServiceClient;
-use stampede::proto::v1::{self, ListAccountStampsRequest, StampFromAccountRequest};
-use stampede::testing::{RecoveryCommand, RecoveryTerms};
+use stampede_domain as domain;
+use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms};
+use stampede_domain::serial_code::{self, SerialKey};
+use stampede_domain::{SeriesCode, StampNumber};
+use stampede_proto::admin::OpenSeriesRequest;
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::command_result::Result as CommandResponse;
+use stampede_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_proto::v1::receipt_service_client::ReceiptServiceClient;
+use stampede_proto::v1::{self, ListAccountStampsRequest, StampFromAccountRequest};
+use stampede_storage::limits::LIST_RECORDS_EXAMINED_MAX;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 

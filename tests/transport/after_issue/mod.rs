@@ -5,12 +5,12 @@ mod documents;
 mod order_payments;
 mod refunds;
 
-use stampede::proto::admin::{
+use stampede_proto::admin::{
     GetPolicyRequest, ListRefundsDueRequest, SetPolicyRequest, SettleRefundRequest,
 };
-use stampede::proto::v1;
-use stampede::proto::v1::command::Command;
-use stampede::proto::v1::command_result::Result as CommandResponse;
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::command_result::Result as CommandResponse;
 use tonic::{Code, Request, Status};
 
 use crate::support::{TEST_TIMEOUT, TestNode, effect, info, start_with_series};
@@ -99,7 +99,7 @@ async fn submit_all(
 ) -> Vec<CommandResponse> {
     let commands = Vec::from_iter(commands);
     let mut results = Vec::new();
-    for batch in commands.chunks(stampede::limits::BATCH_COMMANDS_MAX) {
+    for batch in commands.chunks(stampede_domain::limits::BATCH_COMMANDS_MAX) {
         let commands =
             batch.iter().map(|command| v1::Command { command: Some(command.clone()) }).collect();
         let response = node

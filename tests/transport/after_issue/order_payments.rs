@@ -1,13 +1,15 @@
 //! The payments that `GetOrder` and `ListPayments` show for one order.
 
-use stampede::limits::{LIST_RECORDS_EXAMINED_MAX, ORDER_PAYMENTS_SHOWN_MAX};
-use stampede::proto::admin::payment_service_client::PaymentServiceClient;
-use stampede::proto::admin::{CorrectEntryRequest, ListPaymentsRequest};
-use stampede::proto::v1::PaymentOutcome::{
+use stampede_proto::admin::payment_service_client::PaymentServiceClient;
+use stampede_proto::admin::{CorrectEntryRequest, ListPaymentsRequest};
+use stampede_proto::v1;
+use stampede_proto::v1::PaymentOutcome::{
     Applied, RefundDueAlreadyPaid, RefundDueOrderUnknown, RefundDueOrderVoided,
     RefundDueWrongAmount,
 };
-use stampede::proto::v1::{self, command::Command};
+use stampede_proto::v1::command::Command;
+use stampede_storage::limits::LIST_RECORDS_EXAMINED_MAX;
+use stampede_transport::limits::ORDER_PAYMENTS_SHOWN_MAX;
 
 use super::{id, patiently, payment, place, submit_all, void};
 use crate::support::{TestNode, channel, start_with_series};

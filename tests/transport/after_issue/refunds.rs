@@ -1,23 +1,23 @@
 //! `RefundService`, and the status of a refund in every response that has one.
 
 use futures_util::TryStreamExt as _;
-use stampede::domain::{
-    self, Gateway, OrderId, PaymentId, PaymentName, Rupiah, SettlementReference,
-};
-use stampede::proto::admin::ledger_event::Event;
-use stampede::proto::admin::manual_entry::{self, Entry};
-use stampede::proto::admin::refund_service_client::RefundServiceClient;
-use stampede::proto::admin::scan_ledger_response::Item;
-use stampede::proto::admin::{
+use stampede_domain as domain;
+use stampede_domain::refund::command::{PaidOut, RefundStep};
+use stampede_domain::refund::key::{link_key, refund_key};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::Channel;
+use stampede_domain::{Gateway, OrderId, PaymentId, PaymentName, Rupiah, SettlementReference};
+use stampede_proto::admin::ledger_event::Event;
+use stampede_proto::admin::manual_entry::{self, Entry};
+use stampede_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_proto::admin::scan_ledger_response::Item;
+use stampede_proto::admin::{
     AbandonAttemptRequest, ApproveEntryRequest, ClaimRefundRequest, GetRefundPolicyRequest,
     ListPaymentsRequest, ListRefundsDueRequest, ListRefundsRequest, ManualEntry, RefundPolicy,
     RetryRefundRequest, ScanLedgerRequest, SetRefundPolicyRequest, SettleRefundRequest,
     TransferRequest, WatchLedgerRequest,
 };
-use stampede::proto::v1::{self, RefundPayer as Payer, RefundState as State};
-use stampede::testing::{
-    Channel, Obstacle, PaidOut, RefundStep, StepOf as _, link_key, refund_key,
-};
+use stampede_proto::v1::{self, RefundPayer as Payer, RefundState as State};
 use tonic::{Code, Request, Status};
 
 use super::{buy, id};
@@ -250,8 +250,10 @@ async fn page_ends_after_bounded_work_and_the_list_goes_on() {
         order,
         amount: AMOUNT,
     };
-    for commands in
-        (0..SKIPPED).map(pay).collect::<Vec<_>>().chunks(stampede::limits::BATCH_COMMANDS_MAX)
+    for commands in (0..SKIPPED)
+        .map(pay)
+        .collect::<Vec<_>>()
+        .chunks(stampede_domain::limits::BATCH_COMMANDS_MAX)
     {
         node.execute(commands.to_vec()).await;
     }

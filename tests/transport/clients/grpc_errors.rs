@@ -4,9 +4,9 @@ use std::io::Write;
 
 use futures_util::stream;
 use prost::Message;
-use stampede::limits;
-use stampede::proto::admin::GetStatusRequest;
-use stampede::proto::v1;
+use stampede_proto::admin::GetStatusRequest;
+use stampede_proto::v1;
+use stampede_transport::limits;
 use tonic::codec::CompressionEncoding::{Deflate, Gzip};
 use tonic::{Code, Status};
 

@@ -1,10 +1,10 @@
 //! Ids that must not enter the ledger, and those of the same form that it already has.
 
 use serde_json::{Value, json};
-use stampede::domain::{AccountId, Command, OrderId, Quantity, SeriesCode};
-use stampede::proto::v1;
-use stampede::proto::v1::command::Command as Kind;
-use stampede::proto::v1::command_result::Result as CommandResponse;
+use stampede_domain::{AccountId, Command, OrderId, Quantity, SeriesCode};
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command as Kind;
+use stampede_proto::v1::command_result::Result as CommandResponse;
 use tokio_stream::StreamExt;
 
 use super::{buy, get, last_index, order, order_id, payment, post};

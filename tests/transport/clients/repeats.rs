@@ -1,10 +1,10 @@
 //! A repeated write returns its first result, and the present state beside it.
 
 use serde_json::{Value, json};
-use stampede::proto::admin::payment_service_client::PaymentServiceClient;
-use stampede::proto::admin::reverse_payment_request::Amount;
-use stampede::proto::admin::{ReversePaymentRequest, SettleRefundRequest};
-use stampede::proto::v1::{self, OrderState, RefundState};
+use stampede_proto::admin::payment_service_client::PaymentServiceClient;
+use stampede_proto::admin::reverse_payment_request::Amount;
+use stampede_proto::admin::{ReversePaymentRequest, SettleRefundRequest};
+use stampede_proto::v1::{self, OrderState, RefundState};
 
 use super::{buy, last_index, order, order_id, payment, post};
 use crate::support::{TestNode, channel, start_with_series};

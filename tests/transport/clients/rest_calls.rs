@@ -1,8 +1,8 @@
 //! Each REST route against the same ledger as gRPC, and the problems that refusals become.
 
 use serde_json::{Value, json};
-use stampede::domain::{SeriesCode, StampNumber, serial_code};
-use stampede::proto::v1;
+use stampede_domain::{SeriesCode, StampNumber, serial_code};
+use stampede_proto::v1;
 
 use super::{JSON, buy, get, order, order_id, payment, post, send, send_in};
 use crate::support::{key, start_with_series};

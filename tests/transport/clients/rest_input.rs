@@ -1,7 +1,7 @@
 //! REST requests as people really send them: each is read as meant, or refused with its cause.
 
 use serde_json::json;
-use stampede::limits;
+use stampede_transport::limits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;

@@ -2,9 +2,9 @@
 
 use std::time::Instant;
 
-use stampede::limits;
-use stampede::proto::v1;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_transport::limits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;

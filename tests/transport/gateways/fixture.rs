@@ -9,17 +9,15 @@ use axum::extract::State;
 use axum::http::Uri;
 use axum::{Json, Router};
 use serde_json::{Value, json};
-use stampede::consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted};
-use stampede::domain::serial_keys::KeyRing;
-use stampede::domain::{
+use stampede_consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted};
+use stampede_domain::serial_keys::KeyRing;
+use stampede_domain::{
     Command, FeatureLevel, Gateway, PaymentId, PaymentName, Rupiah, SettlementReference,
 };
-use stampede::proto::v1;
-use stampede::testing::serve_with_snap_keys;
-use stampede::transport::gateways::{
-    MidtransSettings, Outcome, SharedSecrets, Source, StatusClient,
-};
-use stampede::transport::{ClusterNode, Handler, LedgerNode};
+use stampede_gateways::testing::serve_with_snap_keys;
+use stampede_gateways::{MidtransSettings, Outcome, SharedSecrets, Source, StatusClient};
+use stampede_proto::v1;
+use stampede_transport::{ClusterNode, Handler, LedgerNode};
 use tokio::net::TcpListener;
 use tokio::sync::{Barrier, watch};
 

@@ -20,12 +20,11 @@ use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha512};
-use stampede::limits;
-use stampede::proto::admin::ListRefundsDueRequest;
-use stampede::proto::v1::{
+use stampede_gateways::{Gateways, Outcome, Secret, Secrets, Source, limits};
+use stampede_proto::admin::ListRefundsDueRequest;
+use stampede_proto::v1::{
     GetPaymentRequest, GetPaymentResponse, PaymentOutcome, PlaceOrderRequest,
 };
-use stampede::transport::gateways::{Gateways, Outcome, Secret, Secrets, Source};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;

@@ -7,11 +7,11 @@ use axum::extract::State;
 use axum::http::Uri;
 use axum::{Json, Router};
 use serde_json::{Value, json};
-use stampede::proto::admin::GetStatusRequest;
-use stampede::proto::v1::{
+use stampede_gateways::{Gateways, Outcome, Source};
+use stampede_proto::admin::GetStatusRequest;
+use stampede_proto::v1::{
     GetOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest, VoidOrderRequest,
 };
-use stampede::transport::gateways::{Gateways, Outcome, Source};
 use tokio::net::TcpListener;
 
 use super::{ORDER, midtrans, midtrans_notice, place, recorded, xendit};

@@ -3,8 +3,9 @@
 use std::sync::atomic::Ordering;
 
 use serde_json::{Value, json};
-use stampede::domain::{Command, OrderId, ReversalKind, ReversedAmount};
-use stampede::testing::{RefundStep, StepOf as _, refund_key};
+use stampede_domain::refund::command::RefundStep;
+use stampede_domain::refund::key::refund_key;
+use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount};
 
 use super::ORDER;
 use super::fixture::{Shop, name, reference, transaction};

@@ -7,7 +7,7 @@ use base64::prelude::BASE64_STANDARD;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use stampede::domain::{Command, OrderId};
+use stampede_domain::{Command, OrderId};
 
 use super::fixture::{Shop, summary, transaction};
 use super::money::merged;

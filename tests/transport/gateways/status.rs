@@ -9,7 +9,7 @@ use axum::{Json, Router};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
-use stampede::transport::gateways::{Gateways, Outcome, Source};
+use stampede_gateways::{Gateways, Outcome, Source};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tonic::Code;
@@ -64,7 +64,7 @@ async fn answer(
         }
         MockResponse::Failure(status) => (status, Json(json!({}))),
         MockResponse::Slow(status) => {
-            tokio::time::sleep(stampede::limits::WEBHOOK_RESPONSE_TIMEOUT).await;
+            tokio::time::sleep(stampede_gateways::limits::WEBHOOK_RESPONSE_TIMEOUT).await;
             (StatusCode::OK, Json(status))
         }
         MockResponse::Nothing => pending().await,

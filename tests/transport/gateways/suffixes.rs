@@ -1,8 +1,8 @@
 //! Notifications whose merchant id is an order id with something appended.
 
 use serde_json::{Value, json};
-use stampede::proto::admin::ListRefundsDueRequest;
-use stampede::proto::v1::RecordPaymentRequest;
+use stampede_proto::admin::ListRefundsDueRequest;
+use stampede_proto::v1::RecordPaymentRequest;
 
 use super::{ORDER, midtrans, paid, place, recorded, send_to, xendit};
 use crate::support::{TOKEN, TestNode, start_with_series};

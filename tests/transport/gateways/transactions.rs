@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use serde_json::{Value, json};
-use stampede::domain::{
+use stampede_domain::{
     Command, OrderId, PaymentDetails, PaymentId, ReversalKind, ReversedAmount, Rupiah,
 };
 

@@ -3,8 +3,8 @@
 use std::sync::atomic::Ordering;
 
 use serde_json::{Value, json};
-use stampede::domain::{Command, OrderId, Rupiah};
-use stampede::testing::link_key;
+use stampede_domain::refund::key::link_key;
+use stampede_domain::{Command, OrderId, Rupiah};
 
 use super::ORDER;
 use super::fixture::{Shop, name, reference, transaction};

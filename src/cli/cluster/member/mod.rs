@@ -11,22 +11,21 @@ mod set_address;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use plan::Confirmation;
 use serde_json::json;
-
-use crate::cli::Global;
-use crate::cli::connection::{Call, Servers};
-use crate::cli::help::examples;
-use crate::cli::output::{self, Record, note};
-use crate::cli::values;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::member_service_client::MemberServiceClient as Client;
-use crate::proto::admin::{
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::proto::JoinToken;
+use stampede_proto::admin::member_service_client::MemberServiceClient as Client;
+use stampede_proto::admin::{
     CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, PromoteMemberRequest,
     RemoveMemberRequest,
 };
-use crate::proto::raft::JoinToken;
-use crate::transport::peers::token;
-use plan::Confirmation;
+use stampede_transport::peers::token;
+
+use crate::connection::{Call, Servers};
+use crate::help::examples;
+use crate::output::{self, Record, note};
+use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MemberCommand {

@@ -4,11 +4,11 @@ use std::str::FromStr;
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::{MemberPlan, Quorum};
 
-use crate::cli::Global;
-use crate::cli::output::{self, Record, note};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::{MemberPlan, Quorum};
+use crate::Global;
+use crate::output::{self, Record, note};
 
 /// Flags of an irreversible command.
 #[derive(Debug, Args)]
@@ -64,7 +64,7 @@ impl FromStr for NodeOrAddress {
         match text.parse::<u64>() {
             Ok(0) => Err("node ids start at 1".to_owned()),
             Ok(id) => Ok(Self::Node(id)),
-            Err(_) if crate::transport::wire::validate::is_host_port(text) => {
+            Err(_) if stampede_transport::wire::validate::is_host_port(text) => {
                 Ok(Self::PeerAddress(text.to_owned()))
             }
             Err(_) => Err("must be a node id, or the host:port of its peer listener".to_owned()),

@@ -7,18 +7,18 @@
 use std::time::Duration;
 
 use clap::Args;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::limits;
+use stampede_proto::admin::{ListMembersResponse, Member, MemberPlan, ReplaceMemberRequest};
 use tokio::time::{Instant, sleep};
 
 use super::plan::{self, Confirmation, NodeOrAddress};
 use super::{Client, create_token, list};
-use crate::cli::Global;
-use crate::cli::connection::resolve::recognize;
-use crate::cli::connection::{Call, Servers};
-use crate::cli::output::{self, note};
-use crate::cli::values;
-use crate::limits::{self, MEMBER_POLL_INTERVAL};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::{ListMembersResponse, Member, MemberPlan, ReplaceMemberRequest};
+use crate::connection::resolve::recognize;
+use crate::connection::{Call, Servers};
+use crate::limits::MEMBER_POLL_INTERVAL;
+use crate::output::{self, note};
+use crate::{Global, values};
 
 #[derive(Debug, Args)]
 pub(crate) struct ReplaceArgs {

@@ -2,16 +2,16 @@
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_input as input;
+use stampede_operations::node::addresses::{self, OfflineChange};
+use stampede_proto::admin::SetMemberAddressRequest;
+use stampede_storage::proto::MemberNode;
 
 use super::Client;
-use crate::cli::connection::Call;
-use crate::cli::output::note;
-use crate::cli::{ConfigArgs, Global, configuration, output};
-use crate::input;
-use crate::operations::exit::Failure;
-use crate::operations::node::addresses::{self, OfflineChange};
-use crate::proto::admin::SetMemberAddressRequest;
-use crate::proto::storage::MemberNode;
+use crate::connection::Call;
+use crate::output::note;
+use crate::{ConfigArgs, Global, configuration, output};
 
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("addresses").multiple(true))]

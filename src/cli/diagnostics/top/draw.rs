@@ -11,7 +11,7 @@ use ratatui::widgets::{Block, Borders, Paragraph, Row, Sparkline, Table};
 use serde_json::json;
 
 use super::stats::{ClusterStats, NodeStats, Stats};
-use crate::cli::output::Record;
+use crate::output::Record;
 
 const COLUMNS: [(&str, u16); 9] = [
     ("node", 22),

@@ -14,23 +14,22 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use clap::Args;
 use futures_util::future::{join, join_all};
 use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyModifiers};
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_input::metrics_page::MetricsPage;
+use stampede_input::typed;
+use stampede_proto::admin::GetMetricsRequest;
+use stampede_proto::admin::support_service_client::SupportServiceClient as Client;
+use stats::{Sample, Stats, compute_stats};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-use crate::cli::Global;
-use crate::cli::cluster::status::status_within;
-use crate::cli::connection::{Call, Servers, fail_if_denied};
-use crate::cli::output::{self, Format};
-use crate::cli::values;
-use crate::clock;
-use crate::input::metrics_page::MetricsPage;
-use crate::input::typed;
+use crate::cluster::status::status_within;
+use crate::connection::{Call, Servers, fail_if_denied};
 use crate::limits::HEALTH_POLL_TIMEOUT;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::GetMetricsRequest;
-use crate::proto::admin::support_service_client::SupportServiceClient as Client;
-use stats::{Sample, Stats, compute_stats};
+use crate::output::{self, Format};
+use crate::{Global, values};
 
 /// Number of rate samples kept for the graph: more than a screen is wide.
 const RATE_HISTORY_MAX: usize = 500;

@@ -2,10 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use crate::cli::output::short_name;
-use crate::counters::quantile;
-use crate::input::metrics_page::MetricsPage;
-use crate::proto::admin::{GetStatusResponse, Member, NodeRole};
+use stampede_base::counters::quantile;
+use stampede_input::metrics_page::MetricsPage;
+use stampede_proto::admin::{GetStatusResponse, Member, NodeRole};
+
+use crate::output::short_name;
 
 /// Labels that select unary client calls.
 const UNARY_CLIENT_CALLS: [&str; 2] =

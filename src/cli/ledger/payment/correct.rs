@@ -2,17 +2,17 @@
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::payment_service_client::PaymentServiceClient as Client;
+use stampede_proto::admin::{CorrectEntryRequest, Correction};
+use stampede_proto::v1::{Payment, PaymentOutcome, Position};
 
 use super::{PaymentArgs, confirm, entry, fetch};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::approve::{self, ApproveArgs, Entry};
-use crate::cli::ledger::{describe_present, describe_receipt};
-use crate::cli::output::{self, Record, note, rupiah};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::payment_service_client::PaymentServiceClient as Client;
-use crate::proto::admin::{CorrectEntryRequest, Correction};
-use crate::proto::v1::{Payment, PaymentOutcome, Position};
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::approve::{self, ApproveArgs, Entry};
+use crate::ledger::{describe_present, describe_receipt};
+use crate::output::{self, Record, note, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct CorrectArgs {

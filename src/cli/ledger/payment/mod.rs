@@ -7,17 +7,17 @@ pub(super) mod undo;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::{GetPaymentRequest, Payment, Position, RefundReason};
+use stampede_reconciliation::sums::withdrawn_idr;
 
 use super::list;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::help::examples;
-use crate::cli::output::{self, Format, Record, short_name};
-use crate::input;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{GetPaymentRequest, Payment, Position, RefundReason};
-use crate::reconciliation::sums::withdrawn_idr;
+use crate::Global;
+use crate::connection::Call;
+use crate::help::examples;
+use crate::output::{self, Format, Record, short_name};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PaymentCommand {
@@ -210,8 +210,9 @@ pub(crate) fn reason(format: Format, reason: RefundReason) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain as domain;
+
     use super::*;
-    use crate::domain;
 
     #[test]
     fn accepts_two_arguments_or_slash_form() {

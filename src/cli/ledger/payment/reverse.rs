@@ -2,19 +2,19 @@
 
 use clap::{Args, ValueEnum};
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_input::typed;
+use stampede_proto::admin::payment_service_client::PaymentServiceClient as Client;
+use stampede_proto::admin::reverse_payment_request::Amount;
+use stampede_proto::admin::{PaymentReversed, ReversePaymentRequest};
+use stampede_proto::v1::{Reversal, ReversalKind};
 
 use super::{PaymentArgs, confirm, fetch};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::approve::{self, ApproveArgs};
-use crate::cli::ledger::{describe_present, describe_receipt};
-use crate::cli::output::{self, Record, rupiah};
-use crate::input::typed;
-use crate::operations::exit::Failure;
-use crate::proto::admin::payment_service_client::PaymentServiceClient as Client;
-use crate::proto::admin::reverse_payment_request::Amount;
-use crate::proto::admin::{PaymentReversed, ReversePaymentRequest};
-use crate::proto::v1::{Reversal, ReversalKind};
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::approve::{self, ApproveArgs};
+use crate::ledger::{describe_present, describe_receipt};
+use crate::output::{self, Record, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct ReverseArgs {

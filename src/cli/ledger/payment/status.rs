@@ -2,9 +2,9 @@
 //! them empty.
 
 use serde_json::{Value, json};
+use stampede_proto::v1::{FailedTransfer, Payment, Refund, RefundPayer, RefundState};
 
-use crate::cli::output::{Record, rupiah, short_name};
-use crate::proto::v1::{FailedTransfer, Payment, Refund, RefundPayer, RefundState};
+use crate::output::{Record, rupiah, short_name};
 
 pub(crate) fn non_empty(text: &str) -> Value {
     json!(Some(text).filter(|text| !text.is_empty()))

@@ -6,18 +6,18 @@
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_input::typed;
+use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
+use stampede_proto::admin::{FailTransferResponse, TransferFailed, TransferRequest};
+use stampede_proto::v1::{Payment, ReversalKind};
 
 use super::{PaymentArgs, confirm, fetch, reverse};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::approve::{self, ApproveArgs, Entry};
-use crate::cli::ledger::{describe_present, describe_receipt};
-use crate::cli::output::{self, Record, note, rupiah};
-use crate::input::typed;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
-use crate::proto::admin::{FailTransferResponse, TransferFailed, TransferRequest};
-use crate::proto::v1::{Payment, ReversalKind};
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::approve::{self, ApproveArgs, Entry};
+use crate::ledger::{describe_present, describe_receipt};
+use crate::output::{self, Record, note, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct UndoArgs {
@@ -258,8 +258,9 @@ pub(super) async fn dispute(global: &Global, args: DisputeArgs) -> Result<(), Fa
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::v1::{Refund, Reversal, Settlement};
+
     use super::*;
-    use crate::proto::v1::{Refund, Reversal, Settlement};
 
     fn payment(settled_by: &str, reversals: &[(&str, ReversalKind)], disputes: &[&str]) -> Payment {
         let reversal = |(reference, kind): &(&str, ReversalKind)| Reversal {

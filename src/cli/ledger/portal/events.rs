@@ -2,19 +2,19 @@
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_input as input;
+use stampede_input::typed::time::{Time, Zone};
+use stampede_operations::telemetry::escape;
+use stampede_proto::v1::event_service_client::EventServiceClient as Client;
+use stampede_proto::v1::{EventStart, ListEventsRequest};
+use stampede_transport::events::to_json;
+use stampede_transport::limits::{EVENT_WAIT_MAX, PAGE_SIZE_MAX};
 
 use super::unix_ms;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{self, note};
-use crate::input;
-use crate::input::typed::time::{Time, Zone};
-use crate::limits::{EVENT_WAIT_MAX, PAGE_SIZE_MAX};
-use crate::operations::exit::Failure;
-use crate::operations::telemetry::escape;
-use crate::proto::v1::event_service_client::EventServiceClient as Client;
-use crate::proto::v1::{EventStart, ListEventsRequest};
-use crate::transport::portals::events::to_json;
+use crate::Global;
+use crate::connection::Call;
+use crate::output::{self, note};
 
 #[derive(Debug, Args)]
 pub(crate) struct EventsArgs {

@@ -5,13 +5,13 @@ mod quota;
 mod webhook;
 
 use clap::Subcommand;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::portal::PortalName;
+use stampede_input as input;
+use stampede_input::typed::time::{Time, Zone};
 
-use crate::cli::Global;
-use crate::cli::help::examples;
-use crate::domain::portal::PortalName;
-use crate::input;
-use crate::input::typed::time::{Time, Zone};
-use crate::operations::exit::{Code, Failure};
+use crate::Global;
+use crate::help::examples;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PortalCommand {

@@ -2,23 +2,24 @@
 
 use clap::{ArgGroup, Args, Subcommand};
 use serde_json::{Value, json};
-
-use super::portal_name;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::help::examples;
-use crate::cli::ledger::describe_receipt;
-use crate::cli::output::{self, Record, note};
-use crate::domain::portal::{Limit, PortalName};
-use crate::input::{self, typed};
-use crate::limits::QUOTAS_LISTED_MAX;
-use crate::operations::exit::Failure;
-use crate::proto::admin::quota_limit::Limit as WireLimit;
-use crate::proto::admin::quota_service_client::QuotaServiceClient as Client;
-use crate::proto::admin::{
+use stampede_admin::limits::QUOTAS_LISTED_MAX;
+use stampede_base::exit::Failure;
+use stampede_domain::portal::{Limit, PortalName};
+use stampede_input as input;
+use stampede_input::typed;
+use stampede_proto::admin::quota_limit::Limit as WireLimit;
+use stampede_proto::admin::quota_service_client::QuotaServiceClient as Client;
+use stampede_proto::admin::{
     ListQuotasRequest, ListQuotasResponse, PortalQuota, QuotaLimit, QuotaTerms, SetQuotaRequest,
 };
-use crate::transport::wire::portals::quota_limit;
+use stampede_transport::wire::portals::quota_limit;
+
+use super::portal_name;
+use crate::Global;
+use crate::connection::Call;
+use crate::help::examples;
+use crate::ledger::describe_receipt;
+use crate::output::{self, Record, note};
 
 /// Stands for the default quota in a list. No portal can have this name.
 const DEFAULT: &str = "(default)";

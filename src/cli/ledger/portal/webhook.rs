@@ -5,23 +5,23 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
-
-use super::{portal_name, unix_ms};
-use crate::cli::connection::Call;
-use crate::cli::help::examples;
-use crate::cli::ledger::describe_receipt;
-use crate::cli::output::{self, Format, Record, note, short_name};
-use crate::cli::{Global, values};
-use crate::domain::portal::PortalName;
-use crate::input;
-use crate::input::typed::time::{Time, Zone};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::change_endpoint_request::Change;
-use crate::proto::admin::endpoint_service_client::EndpointServiceClient as Client;
-use crate::proto::admin::{
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::portal::PortalName;
+use stampede_input as input;
+use stampede_input::typed::time::{Time, Zone};
+use stampede_proto::admin::change_endpoint_request::Change;
+use stampede_proto::admin::endpoint_service_client::EndpointServiceClient as Client;
+use stampede_proto::admin::{
     ChangeEndpointRequest, DeliveryFailure, EndpointState, EndpointTarget, FailureAction,
     GetEndpointSecretRequest, ListDeliveryFailuresRequest, ListEndpointsRequest, WebhookEndpoint,
 };
+
+use super::{portal_name, unix_ms};
+use crate::connection::Call;
+use crate::help::examples;
+use crate::ledger::describe_receipt;
+use crate::output::{self, Format, Record, note, short_name};
+use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhookCommand {

@@ -3,19 +3,20 @@
 use std::io;
 
 use futures_util::{StreamExt as _, stream};
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::{PaymentOutcome, RecordPaymentRequest};
+use stampede_reconciliation as reconciliation;
+use stampede_reconciliation::Reconciliation;
 
 use super::no_room;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::transfers::is_refusal;
-use crate::cli::ledger::{approve, has_reason, order, recovery};
-use crate::cli::output::progress::Progress;
-use crate::cli::output::{counted, note};
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::transfers::is_refusal;
+use crate::ledger::{approve, has_reason, order, recovery};
 use crate::limits::ROWS_IN_FLIGHT;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{PaymentOutcome, RecordPaymentRequest};
-use crate::reconciliation::{self, Reconciliation};
+use crate::output::progress::Progress;
+use crate::output::{counted, note};
 
 async fn fee_of(
     global: &Global,

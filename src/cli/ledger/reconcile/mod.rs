@@ -8,25 +8,25 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_input::gateway::Source;
+use stampede_input::typed;
+use stampede_input::typed::dates::DateOrder;
+use stampede_proto::admin::ListPaymentsRequest;
+use stampede_reconciliation::{
+    Comparison, Intake, IntakeError, Reconciliation, Statement, Sum, Totals, Verdict,
+};
+use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::approve::ApproveArgs;
 use super::feature_level;
 use super::list::each_payment;
 use super::transfers::ColumnArgs;
-use crate::cli::Global;
-use crate::cli::output::pages::{self, Page};
-use crate::cli::output::progress::Progress;
-use crate::cli::output::{self, Format, Record, counted, note, rupiah};
-use crate::cli::values::PeriodArgs;
-use crate::input::gateway::Source;
-use crate::input::typed;
-use crate::input::typed::dates::DateOrder;
-use crate::limits::PAGE_SIZE_MAX;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::ListPaymentsRequest;
-use crate::reconciliation::{
-    Comparison, Intake, IntakeError, Reconciliation, Statement, Sum, Totals, Verdict,
-};
+use crate::Global;
+use crate::output::pages::{self, Page};
+use crate::output::progress::Progress;
+use crate::output::{self, Format, Record, counted, note, rupiah};
+use crate::values::PeriodArgs;
 
 const COLUMNS: [&str; 9] = [
     "result",
@@ -64,7 +64,7 @@ pub(crate) struct ReconcileArgs {
     #[arg(long)]
     summary: bool,
     /// How to read a date such as 05/10/2026
-    #[arg(long, value_name = "ORDER", ignore_case = true)]
+    #[arg(long, value_name = "ORDER", ignore_case = true, value_parser = crate::values::date_order())]
     date_order: Option<DateOrder>,
     #[command(flatten)]
     period: PeriodArgs,

@@ -7,16 +7,16 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::admin::{FinishRecoveryRequest, GetRecoveryResponse, PayoutEffect};
+use stampede_reconciliation::payouts::{self, Payout};
 
 use super::Client;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::approve::ApproveArgs;
-use crate::cli::ledger::transfers::{self, ColumnArgs, Mode, Recorder, Verdict};
-use crate::cli::output::{self, Format, Record, counted, note, rupiah};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::{FinishRecoveryRequest, GetRecoveryResponse, PayoutEffect};
-use crate::reconciliation::payouts::{self, Payout};
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::approve::ApproveArgs;
+use crate::ledger::transfers::{self, ColumnArgs, Mode, Recorder, Verdict};
+use crate::output::{self, Format, Record, counted, note, rupiah};
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("source").required(true).multiple(true))]

@@ -7,18 +7,18 @@ mod status;
 use std::path::PathBuf;
 
 use clap::Subcommand;
-
-use super::describe_receipt;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::help::examples;
-use crate::cli::output::{self, note};
-use crate::operations::exit::Failure;
-use crate::proto::admin::admin_service_client::AdminServiceClient;
-use crate::proto::admin::recovery_service_client::RecoveryServiceClient as Client;
-use crate::proto::admin::{
+use stampede_base::exit::Failure;
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::recovery_service_client::RecoveryServiceClient as Client;
+use stampede_proto::admin::{
     GetRecoveryRequest, GetRecoveryResponse, GetStatusRequest, RecoveryState, ResumeTrafficRequest,
 };
+
+use super::describe_receipt;
+use crate::Global;
+use crate::connection::Call;
+use crate::help::examples;
+use crate::output::{self, note};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AfterRestoreCommand {

@@ -5,18 +5,18 @@ use std::path::Path;
 
 use futures_util::{StreamExt as _, stream};
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_input::receipts::{self, SavedReceipt};
+use stampede_proto::v1::receipt_service_client::ReceiptServiceClient as Client;
+use stampede_proto::v1::{RedeemReceiptRequest, RedeemReceiptResponse};
 
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::has_reason;
-use crate::cli::output::progress::Progress;
-use crate::cli::output::{self, Record, counted, note};
-use crate::input;
-use crate::input::receipts::{self, SavedReceipt};
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::has_reason;
 use crate::limits::{RECEIPTS_FILE_BYTES_MAX, ROWS_IN_FLIGHT};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::v1::receipt_service_client::ReceiptServiceClient as Client;
-use crate::proto::v1::{RedeemReceiptRequest, RedeemReceiptResponse};
+use crate::output::progress::Progress;
+use crate::output::{self, Record, counted, note};
 
 const COLUMNS: [&str; 5] = ["line", "outcome", "order_id", "code", "message"];
 

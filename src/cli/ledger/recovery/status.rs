@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_proto::admin::{GetRecoveryResponse, RecoveryState, Series};
 
-use crate::cli::Global;
-use crate::cli::ledger::series::{self, Stock};
-use crate::cli::output::{self, Format, Record, counted, note, rupiah};
-use crate::operations::exit::Failure;
-use crate::proto::admin::{GetRecoveryResponse, RecoveryState, Series};
+use crate::Global;
+use crate::ledger::series::{self, Stock};
+use crate::output::{self, Format, Record, counted, note, rupiah};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
@@ -230,8 +230,9 @@ fn series_step(all: &[Series], unconfirmed: u64, needs_floor: bool) -> Step {
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::admin::SerialGap;
+
     use super::*;
-    use crate::proto::admin::SerialGap;
 
     fn series(face_value_idr: i64, issued: u64, skipped: u64) -> Series {
         let gaps = Vec::from_iter(

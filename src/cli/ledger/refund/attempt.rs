@@ -2,19 +2,19 @@
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::refund::payout::AttemptState;
+use stampede_input::typed;
+use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
+use stampede_proto::admin::{AbandonAttemptRequest, RetryRefundRequest};
+use stampede_proto::v1::{RefundAttempt, RefundPayer};
 
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::approve::{self, ApproveArgs, Entry};
-use crate::cli::ledger::payment::{self, PaymentArgs, confirm, status};
-use crate::cli::ledger::{describe_present, describe_receipt};
-use crate::cli::output::{self, note, rupiah};
-use crate::domain::payment::payout::AttemptState;
-use crate::input::typed;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
-use crate::proto::admin::{AbandonAttemptRequest, RetryRefundRequest};
-use crate::proto::v1::{RefundAttempt, RefundPayer};
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::approve::{self, ApproveArgs, Entry};
+use crate::ledger::payment::{self, PaymentArgs, confirm, status};
+use crate::ledger::{describe_present, describe_receipt};
+use crate::output::{self, note, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct AbandonArgs {

@@ -5,21 +5,21 @@
 
 use clap::Args;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::SettlementReference;
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
+use stampede_proto::admin::{ClaimRefundRequest, ListRefundsRequest};
+use stampede_proto::v1::{Refund, RefundPayer, RefundState};
 use uuid::Uuid;
 
 use super::list::{self, FilterArgs, each_refund};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::payment::{self, PaymentArgs, confirm};
-use crate::cli::ledger::{has_reason, recovery};
-use crate::cli::output::{self, counted, note, rupiah};
-use crate::domain::SettlementReference;
-use crate::domain::payment::obstacle::Obstacle;
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::payment::{self, PaymentArgs, confirm};
+use crate::ledger::{has_reason, recovery};
 use crate::limits::ROWS_IN_FLIGHT;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
-use crate::proto::admin::{ClaimRefundRequest, ListRefundsRequest};
-use crate::proto::v1::{Refund, RefundPayer, RefundState};
+use crate::output::{self, counted, note, rupiah};
 
 #[derive(Debug, Args)]
 #[command(mut_arg("payment", |it| it.required(false).conflicts_with_all(["gateway", "account", "from", "until", "limit"])))]

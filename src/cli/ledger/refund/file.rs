@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_input::table::Location;
+use stampede_reconciliation::payouts::{self, Payout};
 
-use crate::cli::Global;
-use crate::cli::ledger::approve::ApproveArgs;
-use crate::cli::ledger::has_reason;
-use crate::cli::ledger::transfers::{self, ColumnArgs, Mode, Recorder, Verdict};
-use crate::cli::output::{self, Record, counted, note, rupiah};
-use crate::input::table::Location;
-use crate::operations::exit::{Code, Failure};
-use crate::reconciliation::payouts::{self, Payout};
+use crate::Global;
+use crate::ledger::approve::ApproveArgs;
+use crate::ledger::has_reason;
+use crate::ledger::transfers::{self, ColumnArgs, Mode, Recorder, Verdict};
+use crate::output::{self, Record, counted, note, rupiah};
 
 const COLUMNS: [&str; 7] =
     ["row", "payment", "amount_idr", "reference", "outcome", "message", "sheet"];

@@ -5,26 +5,26 @@ use std::collections::HashSet;
 use clap::{Args, ValueEnum};
 use futures_util::future::OptionFuture;
 use serde_json::json;
-
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::list::each_payment;
-use crate::cli::ledger::payment::reason;
-use crate::cli::ledger::payment::status::{non_empty, payer_name, state_name};
-use crate::cli::ledger::recovery::WHY_HELD;
-use crate::cli::output::pages::{self, Page, page_size};
-use crate::cli::output::{Format, Record, counted, note, rupiah};
-use crate::cli::values::PeriodArgs;
-use crate::input::typed;
-use crate::operations::exit::Failure;
-use crate::proto::admin::admin_service_client::AdminServiceClient;
-use crate::proto::admin::recovery_service_client::RecoveryServiceClient;
-use crate::proto::admin::refund_service_client::RefundServiceClient;
-use crate::proto::admin::{
+use stampede_base::exit::Failure;
+use stampede_input::typed;
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::recovery_service_client::RecoveryServiceClient;
+use stampede_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_proto::admin::{
     ListHeldRefundsRequest, ListPaymentsRequest, ListRefundsDueRequest, ListRefundsDueResponse,
     ListRefundsRequest, PaymentState,
 };
-use crate::proto::v1::{PaymentName, Refund, RefundState};
+use stampede_proto::v1::{PaymentName, Refund, RefundState};
+
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::list::each_payment;
+use crate::ledger::payment::reason;
+use crate::ledger::payment::status::{non_empty, payer_name, state_name};
+use crate::ledger::recovery::WHY_HELD;
+use crate::output::pages::{self, Page, page_size};
+use crate::output::{Format, Record, counted, note, rupiah};
+use crate::values::PeriodArgs;
 
 #[derive(Debug, Args)]
 pub(super) struct FilterArgs {

@@ -7,20 +7,20 @@ mod list;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_input::typed;
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{SettleRefundRequest, SettleRefundResponse};
 
 pub(super) use self::list::each_refund;
 use super::approve::{self, ApproveArgs};
 use super::describe_receipt;
 use super::payment::PaymentArgs;
 use super::payment::undo::{self, Undo, UndoArgs};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::help::examples;
-use crate::cli::output::{self, Record};
-use crate::input::typed;
-use crate::operations::exit::Failure;
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{SettleRefundRequest, SettleRefundResponse};
+use crate::Global;
+use crate::connection::Call;
+use crate::help::examples;
+use crate::output::{self, Record};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RefundCommand {

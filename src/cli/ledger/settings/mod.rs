@@ -7,17 +7,16 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_input::typed;
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::{GetPolicyRequest, GetPolicyResponse, Policy, SetPolicyRequest};
 
 use super::describe_receipt;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::help::examples;
-use crate::cli::output::{self, Format, note};
-use crate::cli::values;
-use crate::input::typed;
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetPolicyRequest, GetPolicyResponse, Policy, SetPolicyRequest};
+use crate::connection::Call;
+use crate::help::examples;
+use crate::output::{self, Format, note};
+use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SettingsCommand {

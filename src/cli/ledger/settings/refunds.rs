@@ -5,20 +5,21 @@ use std::collections::HashSet;
 
 use clap::{ArgAction, Args};
 use serde_json::json;
-
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::ledger::describe_receipt;
-use crate::cli::ledger::refund::each_refund;
-use crate::cli::output::{self, Record, counted, note, rupiah};
-use crate::input::{self, typed};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
-use crate::proto::admin::{
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_input::typed;
+use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
+use stampede_proto::admin::{
     GetRefundPolicyRequest, GetRefundPolicyResponse, ListRefundsRequest, RefundPolicy,
     SetRefundPolicyRequest,
 };
-use crate::proto::v1::RefundPayer;
+use stampede_proto::v1::RefundPayer;
+
+use crate::Global;
+use crate::connection::Call;
+use crate::ledger::describe_receipt;
+use crate::ledger::refund::each_refund;
+use crate::output::{self, Record, counted, note, rupiah};
 
 #[derive(Debug, Args)]
 #[group(multiple = true, conflicts_with_all = ["void_refund_percent", "void_window", "version"])]

@@ -2,18 +2,18 @@
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::Failure;
+use stampede_input::typed;
+use stampede_pdf as pdf;
+use stampede_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::{GetBalanceRequest, ListAccountStampsRequest, SeriesBalance, UsedStamp};
 
 use super::document::{DocumentArgs, parse_reference};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::pages::{self, Page};
-use crate::cli::output::{self, Format, Record, counted, note};
-use crate::input::typed;
-use crate::operations::exit::Failure;
-use crate::pdf;
-use crate::proto::v1::document_service_client::DocumentServiceClient;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::{GetBalanceRequest, ListAccountStampsRequest, SeriesBalance, UsedStamp};
+use crate::Global;
+use crate::connection::Call;
+use crate::output::pages::{self, Page};
+use crate::output::{self, Format, Record, counted, note};
 
 const COLUMNS: [&str; 8] = [
     "code",

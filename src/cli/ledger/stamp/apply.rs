@@ -2,23 +2,23 @@
 
 use clap::{ArgGroup, Args};
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_input::placeholder::is_placeholder;
+use stampede_pdf as pdf;
+use stampede_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::{
+    CheckSealingRequest, StampDocumentRequest, StampFromAccountRequest, StampFromAccountResponse,
+};
 use uuid::Uuid;
 
 use super::document::{Contents, Document, DocumentArgs, parse_reference};
 use super::seal::{self, SealArgs};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::connection::sealer::Source;
-use crate::cli::ledger::{describe_present, describe_receipt, describe_recovery_receipt};
-use crate::cli::output::{self, note};
-use crate::input::placeholder::is_placeholder;
-use crate::operations::exit::{Code, Failure};
-use crate::pdf;
-use crate::proto::v1::document_service_client::DocumentServiceClient;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{
-    CheckSealingRequest, StampDocumentRequest, StampFromAccountRequest, StampFromAccountResponse,
-};
+use crate::Global;
+use crate::connection::Call;
+use crate::connection::sealer::Source;
+use crate::ledger::{describe_present, describe_receipt, describe_recovery_receipt};
+use crate::output::{self, note};
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("document").required(true).args(["file", "sha256"]))]

@@ -1,14 +1,14 @@
 //! Printed codes: `stamp get`, and the look-up and the explanations that `stamp verify` shares.
 
 use serde_json::{Value, json};
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_proto::v1::{SerialStatus, VerifySerialRequest, VerifySerialResponse};
 
 use super::document::Sha256Digest;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{self, Record, note, short_name};
-use crate::operations::exit::{Code, Failure};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{SerialStatus, VerifySerialRequest, VerifySerialResponse};
+use crate::Global;
+use crate::connection::Call;
+use crate::output::{self, Record, note, short_name};
 
 /// A cause and the next step.
 pub(super) type Problem = (&'static str, &'static str);

@@ -6,8 +6,9 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use stampede_base::exit::{Code, Failure};
+
 use crate::limits::{CLI_PDF_GROWTH_BYTES_MAX, CLI_PDF_SPARE_BYTES};
-use crate::operations::exit::{Code, Failure};
 
 /// The mode of any new file, before the umask.
 const NEW_FILE: u32 = 0o666;

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::Args;
 use sha2::{Digest as _, Sha256};
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::stamping::DocumentRef;
+use stampede_input as input;
 
-use crate::domain::stamping::DocumentRef;
-use crate::input;
 use crate::limits::{CLI_PDF_BYTES_MAX, PDF_HEADER_SEARCH_BYTES};
-use crate::operations::exit::{Code, Failure};
 
 pub(super) type Sha256Digest = [u8; 32];
 

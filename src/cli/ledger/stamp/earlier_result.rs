@@ -3,16 +3,17 @@
 
 use std::path::Path;
 
+use stampede_base::exit::{Code, Failure};
+use stampede_pdf as pdf;
+use stampede_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::{GetOrderRequest, ListAccountStampsRequest, UsedStamp};
+use stampede_transport::limits::PAGE_SIZE_MAX;
+
 use super::document::Sha256Digest;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::connection::sealer::Source;
-use crate::limits::PAGE_SIZE_MAX;
-use crate::operations::exit::{Code, Failure};
-use crate::pdf;
-use crate::proto::v1::document_service_client::DocumentServiceClient;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::{GetOrderRequest, ListAccountStampsRequest, UsedStamp};
+use crate::Global;
+use crate::connection::Call;
+use crate::connection::sealer::Source;
 
 /// Checks that `existing` is the original and one update by a sealer. Returns the code of its
 /// stamp, unless it is a preview.

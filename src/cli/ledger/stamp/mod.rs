@@ -12,10 +12,10 @@ mod sealed_file;
 mod verify;
 
 use clap::Subcommand;
+use stampede_base::exit::Failure;
 
-use crate::cli::Global;
-use crate::cli::help::examples;
-use crate::operations::exit::Failure;
+use crate::Global;
+use crate::help::examples;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum StampCommand {

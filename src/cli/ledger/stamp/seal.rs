@@ -7,18 +7,19 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_input::typed;
+use stampede_pdf::Length;
 
 use super::destination::Destination;
 use super::document::{Contents, Document};
 use super::earlier_result;
-use crate::cli::connection::addresses::SEALER;
-use crate::cli::connection::sealer::{Sealed, Source, Upload};
-use crate::cli::ledger::describe_recovery_receipt;
-use crate::cli::output::{self, Record, note};
-use crate::cli::{Global, values};
-use crate::input::{self, typed};
-use crate::operations::exit::{Code, Failure};
-use crate::pdf::Length;
+use crate::connection::addresses::SEALER;
+use crate::connection::sealer::{Sealed, Source, Upload};
+use crate::ledger::describe_recovery_receipt;
+use crate::output::{self, Record, note};
+use crate::{Global, values};
 
 pub(super) const REPLAYED: &str =
     "the document already had this stamp, so no further stamp was used";

@@ -6,16 +6,17 @@
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
+use stampede_base::exit::{Code, Failure};
+use stampede_pdf as pdf;
+use stampede_pdf::FoundStamp;
+use stampede_pdf::limits::STAMPS_PER_FILE_MAX;
+use stampede_proto::v1::stamp_service_client::StampServiceClient as Client;
+use stampede_proto::v1::{CheckStampRequest, SerialStatus, VerifySerialResponse};
 
 use super::code::{self, REDEEM};
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::Record;
-use crate::limits::STAMPS_PER_FILE_MAX;
-use crate::operations::exit::{Code, Failure};
-use crate::pdf::{self, FoundStamp};
-use crate::proto::v1::stamp_service_client::StampServiceClient as Client;
-use crate::proto::v1::{CheckStampRequest, SerialStatus, VerifySerialResponse};
+use crate::Global;
+use crate::connection::Call;
+use crate::output::Record;
 
 pub(super) const COLUMNS: [&str; 4] = ["code", "verdict", "face_value_idr", "stamped_at_ms"];
 

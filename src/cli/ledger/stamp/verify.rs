@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::serial_code;
 
 use super::code;
 use super::destination::Destination;
 use super::document::{Document, DocumentArgs};
 use super::sealed_file::{self, SealedFile, Stamp};
-use crate::cli::Global;
-use crate::cli::output::{self, Format, note};
-use crate::domain::serial_code;
-use crate::operations::exit::{Code, Failure};
+use crate::Global;
+use crate::output::{self, Format, note};
 
 #[derive(Debug, Args)]
 pub(crate) struct VerifyArgs {

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::domain::{Gateway, Role};
-use crate::proto::admin::KeyHolder;
+use stampede_domain::{Gateway, Role};
+use stampede_proto::admin::KeyHolder;
 
 fn prefix_of(portal: &KeyHolder) -> String {
     portal.accounts.clone().unwrap_or_else(|| format!("{}.", portal.name))

@@ -8,25 +8,25 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use stampede_admin::limits::CERTIFICATE_LIFETIME_MAX;
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::Role;
+use stampede_input::typed::time::{Time, Zone};
+use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+use stampede_proto::admin::credential_service_client::CredentialServiceClient;
+use stampede_proto::admin::key_service_client::KeyServiceClient as Client;
+use stampede_proto::admin::{
+    CreateExpiringKeyRequest, CreateKeyRequest, KeyHolder, ListKeysRequest, ListKeysResponse,
+};
+use stampede_transport::security::api_key::SecretKey;
 
 pub(super) use self::revoke::check_name_is_usable;
 use super::{parse_name, parse_role};
-use crate::cli::connection::Call;
-use crate::cli::help::examples;
-use crate::cli::output::{self, Record, note};
-use crate::cli::{Global, values};
-use crate::clock;
-use crate::domain::Role;
-use crate::input::typed::time::{Time, Zone};
-use crate::limits::CERTIFICATE_LIFETIME_MAX;
-use crate::operations::exit::{Code, Failure};
-use crate::operations::tls_dir::files::{PRIVATE, write_file};
-use crate::proto::admin::credential_service_client::CredentialServiceClient;
-use crate::proto::admin::key_service_client::KeyServiceClient as Client;
-use crate::proto::admin::{
-    CreateExpiringKeyRequest, CreateKeyRequest, KeyHolder, ListKeysRequest, ListKeysResponse,
-};
-use crate::transport::security::api_key::SecretKey;
+use crate::connection::Call;
+use crate::help::examples;
+use crate::output::{self, Record, note};
+use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeyCommand {

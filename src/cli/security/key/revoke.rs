@@ -5,24 +5,26 @@ use std::path::{Path, PathBuf};
 
 use hex::FromHex as _;
 use serde_json::json;
-
-use super::listed;
-use crate::cli::Global;
-use crate::cli::connection::Call;
-use crate::cli::output::{self, note};
-use crate::domain::Role;
-use crate::limits::{CERTIFICATE_BACKDATE, CLI_OPTIONAL_CALL_TIMEOUT};
-use crate::operations::exit::{Code, Failure};
-use crate::operations::tls_dir;
-use crate::proto::admin::credential_service_client::CredentialServiceClient;
-use crate::proto::admin::key_service_client::KeyServiceClient as Client;
-use crate::proto::admin::{
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::Role;
+use stampede_input as input;
+use stampede_operations::limits::CERTIFICATE_BACKDATE;
+use stampede_operations::tls_dir;
+use stampede_proto::admin::credential_service_client::CredentialServiceClient;
+use stampede_proto::admin::key_service_client::KeyServiceClient as Client;
+use stampede_proto::admin::{
     Intermediates, KeyHolder, RevokeCertificateRequest, RevokeKeyRequest, RevokeNameRequest,
     RevokedName,
 };
-use crate::storage::access::KeyId;
-use crate::transport::security::{Certificate, Holder, Identity, api_key};
-use crate::{clock, input};
+use stampede_storage::access::KeyId;
+use stampede_transport::security::{Certificate, Holder, Identity, api_key};
+
+use super::listed;
+use crate::Global;
+use crate::connection::Call;
+use crate::limits::CLI_OPTIONAL_CALL_TIMEOUT;
+use crate::output::{self, note};
 
 /// The error does not repeat `text`, which may be a key.
 pub(super) async fn key(global: &Global, text: &str, is_confirmed: bool) -> Result<(), Failure> {
@@ -294,7 +296,7 @@ pub(super) async fn name(
 
 /// Refuses to issue a certificate that the cluster would take for a revoked one. It asks only a
 /// cluster that trusts the CA in `folder`, and only if a context or `--tls-dir` names one.
-pub(in crate::cli::security) fn check_name_is_usable(
+pub(in crate::security) fn check_name_is_usable(
     global: &Global,
     folder: &Path,
     role: Role,
@@ -305,7 +307,7 @@ pub(in crate::cli::security) fn check_name_is_usable(
         |global: &Global| authorities.iter().any(|authority| global.credentials.trusts(authority));
     let Some(mut global) = global.clone().in_context().ok().filter(is_of_ca) else { return Ok(()) };
     global.timeout = global.timeout.min(CLI_OPTIONAL_CALL_TIMEOUT);
-    crate::cli::block_on(async {
+    crate::block_on(async {
         let Ok(listed) = listed(&global).await else {
             note!(
                 "the cluster did not list its revoked names; if this one was revoked in the last \

@@ -4,15 +4,15 @@
 //! acknowledge entries that it does not hold, and splice the two histories.
 
 use openraft::AsyncRuntime;
+use stampede_storage::proto::{Fork, HaltCause};
+use stampede_storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, StorageError, Vote};
 
-use crate::consensus::api::PeerError;
-use crate::consensus::node::Node;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::repair::history::{self, Comparison};
-use crate::consensus::types::{Member, wire};
-use crate::proto::raft::{HistoryPoint, InspectRequest};
-use crate::proto::storage::{Fork, HaltCause};
-use crate::storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, StorageError, Vote};
+use crate::api::PeerError;
+use crate::node::Node;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proto::{HistoryPoint, InspectRequest};
+use crate::repair::history::{self, Comparison};
+use crate::types::{Member, wire};
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where
@@ -33,7 +33,7 @@ where
     }
 
     /// Halts the cluster as a fork does, on evidence from the backup target.
-    pub(crate) fn halt(&self, cause: HaltCause) {
+    pub fn halt(&self, cause: HaltCause) {
         let node_id = self.inner.settings.node_id;
         let log_index = self.inner.ledger.meta().applied.map_or(0, |at| at.index);
         let _closed = self.inner.gate.record_fork(Fork {
@@ -44,7 +44,7 @@ where
         });
     }
 
-    pub(crate) fn is_halted(&self) -> bool {
+    pub fn is_halted(&self) -> bool {
         self.inner.gate.fork().is_some()
     }
 

@@ -10,16 +10,16 @@ use futures_util::future::join_all;
 use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
+use stampede_base::planted::DiskBug;
+use stampede_storage::{LedgerStore, LogPosition, LogStore};
 
-use crate::consensus::health::leadership::has_recent_ack;
-use crate::consensus::node::Node;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::repair::survey::{Survey, Verdict};
-use crate::consensus::types::{Member, TypeConfig, wire};
+use crate::health::leadership::has_recent_ack;
 use crate::limits;
-use crate::planted::DiskBug;
-use crate::proto::raft::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
-use crate::storage::{LedgerStore, LogPosition, LogStore};
+use crate::node::Node;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proto::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
+use crate::repair::survey::{Survey, Verdict};
+use crate::types::{Member, TypeConfig, wire};
 
 /// A member's response.
 pub(crate) struct Inspected {

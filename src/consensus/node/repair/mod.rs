@@ -4,24 +4,23 @@
 mod fork;
 mod inspect;
 mod progress;
-pub(crate) mod rebuild;
+pub mod rebuild;
 mod respond;
-pub(crate) mod testing;
+pub mod testing;
 
 use std::sync::Arc;
 
+pub(super) use inspect::{inspect_all, watch_peers};
 use openraft::AsyncRuntime;
 use openraft::storage::RaftLogStorage;
-
-use crate::consensus::raft::log_store::RaftLog;
-use crate::consensus::repair::gate::{Gate, Run};
-use crate::consensus::types::TypeConfig;
-use crate::planted::DiskBug;
-use crate::proto::storage::{Repair, RepairCause};
-use crate::storage::{LedgerStore, LogStore, StorageError};
-
-pub(super) use inspect::{inspect_all, watch_peers};
 pub(super) use progress::record_progress;
+use stampede_base::planted::DiskBug;
+use stampede_storage::proto::{Repair, RepairCause};
+use stampede_storage::{LedgerStore, LogStore, StorageError};
+
+use crate::raft::log_store::RaftLog;
+use crate::repair::gate::{Gate, Run};
+use crate::types::TypeConfig;
 
 /// Records this start durably, and returns the gate of the new run.
 pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(

@@ -5,17 +5,17 @@ use std::sync::atomic::Ordering;
 use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
-
-use crate::consensus::node::{Node, restored};
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::repair::gate::Phase;
-use crate::consensus::types::TypeConfig;
-use crate::limits;
-use crate::proto::storage::{
+use stampede_storage::codec::corrupt;
+use stampede_storage::proto::{
     AppliedMembership, Fork, HaltCause, Integrity, MemberMark, Repair, RepairCause,
 };
-use crate::storage::codec::corrupt;
-use crate::storage::{LedgerStore, LogStore, StorageError};
+use stampede_storage::{LedgerStore, LogStore, StorageError};
+
+use crate::limits;
+use crate::node::{Node, restored};
+use crate::peer_link::{PeerLink, Peers};
+use crate::repair::gate::Phase;
+use crate::types::TypeConfig;
 
 /// Runs until the node stops.
 pub(crate) async fn record_progress<RT, L, S, P>(node: Node<RT, L, S, P>)
@@ -160,13 +160,13 @@ where
     }
 
     /// Whether nothing holds this node's elections. A leader that still replays could not respond.
-    pub(in crate::consensus::node) fn may_campaign(&self) -> bool {
+    pub(in crate::node) fn may_campaign(&self) -> bool {
         let awaits_init = self.inner.log.vote().as_ref().is_some_and(restored::awaits_init);
         self.inner.gate.check_lead().is_ok() && !awaits_init && !self.inner.replay.is_running()
     }
 
     /// Turns elections on, unless something still holds them.
-    pub(in crate::consensus::node) fn allow_elections(&self) {
+    pub(in crate::node) fn allow_elections(&self) {
         if self.may_campaign() {
             self.inner.raft.runtime_config().elect(true);
         }

@@ -12,17 +12,17 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::Mutex;
+use stampede_base::planted::DiskBug;
+use stampede_domain::FeatureLevel;
+use stampede_storage::proto::RepairCause;
+use stampede_storage::{LedgerStore, LogPosition, LogStore};
 
 use super::inspect::{Inspected, inspect_all};
-use crate::consensus::node::Node;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::TypeConfig;
-use crate::domain::FeatureLevel;
 use crate::limits;
-use crate::planted::DiskBug;
-use crate::proto::raft::{InspectRequest, RepairPhase};
-use crate::proto::storage::RepairCause;
-use crate::storage::{LedgerStore, LogPosition, LogStore};
+use crate::node::Node;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proto::{InspectRequest, RepairPhase};
+use crate::types::TypeConfig;
 
 /// On the leader: the node that was last permitted to rebuild, and when. It does not respond until
 /// it has replaced its stores.

@@ -2,15 +2,15 @@
 
 use openraft::AsyncRuntime;
 use openraft::raft::VoteRequest;
+use stampede_storage::{LedgerStore, LogStore};
 
-use crate::consensus::api::PeerError;
-use crate::consensus::node::Node;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::repair::gate::Phase;
-use crate::consensus::repair::report::RepairReport;
-use crate::consensus::types::{log_id, vote, wire};
-use crate::proto::raft::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
-use crate::storage::{LedgerStore, LogStore};
+use crate::api::PeerError;
+use crate::node::Node;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proto::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
+use crate::repair::gate::Phase;
+use crate::repair::report::RepairReport;
+use crate::types::{log_id, vote, wire};
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where
@@ -21,10 +21,7 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     /// A node responds in every state, so that the others can repair it or learn of a fork.
-    pub(crate) async fn on_inspect(
-        &self,
-        request: InspectRequest,
-    ) -> Result<InspectResponse, PeerError> {
+    pub async fn on_inspect(&self, request: InspectRequest) -> Result<InspectResponse, PeerError> {
         let gate = &self.inner.gate;
         // Either closes the gate, which is all that needs doing.
         let _forked = request.fork.map(|fork| gate.record_fork(fork));
@@ -121,7 +118,7 @@ where
 
     /// A halt is reported only once it is durable. An operator who sees it stops the node, and
     /// `recover` must then find it in the data directory.
-    pub(crate) fn repair_report(&self) -> RepairReport {
+    pub fn repair_report(&self) -> RepairReport {
         let durable = self.inner.log.store().integrity();
         RepairReport {
             current: self.inner.gate.current_repair(),

@@ -2,11 +2,11 @@
 
 use futures_util::future::BoxFuture;
 use openraft::AsyncRuntime;
+use stampede_storage::{LedgerStore, LogStore};
 
-use crate::consensus::repair::report::RepairReport;
-use crate::consensus::{Node, PeerError, PeerLink, Peers};
-use crate::proto::raft::{InspectRequest, InspectResponse};
-use crate::storage::{LedgerStore, LogStore};
+use crate::proto::{InspectRequest, InspectResponse};
+use crate::repair::report::RepairReport;
+use crate::{Node, PeerError, PeerLink, Peers};
 
 pub trait Repairs {
     /// The future is boxed, because an inspection may inspect others through the same link type.

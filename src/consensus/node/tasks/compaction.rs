@@ -6,15 +6,15 @@ use std::sync::atomic::Ordering;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, LogIdOptionExt as _};
+use stampede_storage::{LedgerStore, LogStore};
 
-use crate::consensus::compaction::policy::{LogEnds, Policy, Turn};
-use crate::consensus::node::Inner;
-use crate::consensus::peer_link::Peers;
-use crate::consensus::types::TypeConfig;
+use crate::compaction::policy::{LogEnds, Policy, Turn};
 use crate::limits;
-use crate::storage::{LedgerStore, LogStore};
+use crate::node::Inner;
+use crate::peer_link::Peers;
+use crate::types::TypeConfig;
 
-pub(in crate::consensus) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers>(
+pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers>(
     node: Arc<Inner<RT, L, S, P>>,
 ) {
     if let Err(error) = node.log.estimate_stored_sizes().await {

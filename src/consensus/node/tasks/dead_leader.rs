@@ -14,12 +14,12 @@ use openraft::raft::TransferLeaderRequest;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use parking_lot::Mutex;
+use stampede_storage::{LedgerStore, LogStore};
 
-use crate::consensus::node::Node;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::{TypeConfig, vote};
 use crate::limits;
-use crate::storage::{LedgerStore, LogStore};
+use crate::node::Node;
+use crate::peer_link::{PeerLink, Peers};
+use crate::types::{TypeConfig, vote};
 
 pub(crate) struct LeaderProbe<RT: AsyncRuntime> {
     is_running: AtomicBool,
@@ -42,7 +42,7 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     /// Reports that an AppendEntries stream to this node has broken.
-    pub(crate) fn on_append_broken(&self) {
+    pub fn on_append_broken(&self) {
         if !self.inner.leader_probe.is_running.swap(true, Ordering::AcqRel) {
             let node = self.clone();
             drop(TypeConfig::<RT>::spawn(async move {
@@ -54,7 +54,7 @@ where
 
     /// Whether this node hears a leader whose lease it gave up by mistake, as behind a firewall
     /// that rejected connections for a while. openraft does not renew that lease within the term.
-    pub(in crate::consensus::node) fn hears_leader_again(&self) -> bool {
+    pub(in crate::node) fn hears_leader_again(&self) -> bool {
         let Some((term, at)) = *self.inner.leader_probe.gave_up.lock() else { return false };
         let settings = &self.inner.settings;
         let now = TypeConfig::<RT>::now();

@@ -1,4 +1,4 @@
-//! Leader task that reacts to low disk space ([`crate::consensus::health::disk_space`]).
+//! Leader task that reacts to low disk space ([`crate::health::disk_space`]).
 //!
 //! The leader either transfers leadership to a voter with enough space, or rejects new orders until
 //! there is space again.
@@ -16,14 +16,14 @@ use openraft::metrics::RaftMetrics;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant, Raft};
+use stampede_storage::LedgerStore;
 
-use crate::consensus::health::disk_space::{LowDiskAction, LowDiskState, Voter, decide};
-use crate::consensus::health::leadership::{Leadership, has_recent_ack};
-use crate::consensus::metrics::Metrics;
-use crate::consensus::raft::state_machine::StateMachine;
-use crate::consensus::types::TypeConfig;
+use crate::health::disk_space::{LowDiskAction, LowDiskState, Voter, decide};
+use crate::health::leadership::{Leadership, has_recent_ack};
 use crate::limits;
-use crate::storage::LedgerStore;
+use crate::metrics::Metrics;
+use crate::raft::state_machine::StateMachine;
+use crate::types::TypeConfig;
 
 /// A term in which this node is the leader, and a start time within it.
 struct Tenure<RT: AsyncRuntime> {

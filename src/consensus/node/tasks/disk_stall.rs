@@ -21,14 +21,14 @@ use openraft::metrics::RaftMetrics;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant, Raft};
+use stampede_storage::{LedgerStore, LogStore};
 
-use crate::consensus::health::leadership::{Leadership, last_ack};
-use crate::consensus::metrics::Metrics;
-use crate::consensus::raft::log_store::RaftLog;
-use crate::consensus::raft::state_machine::StateMachine;
-use crate::consensus::types::TypeConfig;
+use crate::health::leadership::{Leadership, last_ack};
 use crate::limits;
-use crate::storage::{LedgerStore, LogStore};
+use crate::metrics::Metrics;
+use crate::raft::log_store::RaftLog;
+use crate::raft::state_machine::StateMachine;
+use crate::types::TypeConfig;
 
 pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,

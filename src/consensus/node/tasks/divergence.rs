@@ -20,15 +20,15 @@ use futures_util::future::join_all;
 use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
+use stampede_storage::{LedgerStore, LogStore, StateDigest};
 
 use super::disk_stall::most_up_to_date_voter;
-use crate::consensus::node::Node;
-use crate::consensus::node::repair::inspect_all;
-use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::types::{Member, TypeConfig};
 use crate::limits;
-use crate::proto::raft::DigestRequest;
-use crate::storage::{LedgerStore, LogStore, StateDigest};
+use crate::node::Node;
+use crate::node::repair::inspect_all;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proto::DigestRequest;
+use crate::types::{Member, TypeConfig};
 
 /// Runs until the node stops.
 pub(crate) async fn run<RT, L, S, P>(node: Node<RT, L, S, P>)

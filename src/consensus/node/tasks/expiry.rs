@@ -8,15 +8,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
+use stampede_domain::{Command, DrillId, LedgerTime, Outcome};
+use stampede_storage::LedgerStore;
 
-use crate::consensus::health::cluster_clock::ClusterClock;
-use crate::consensus::proposer::Proposer;
-use crate::consensus::proposer::request::Origin;
-use crate::consensus::proposer::target::Target;
-use crate::consensus::types::TypeConfig;
-use crate::domain::{Command, DrillId, LedgerTime, Outcome};
+use crate::health::cluster_clock::ClusterClock;
 use crate::limits;
-use crate::storage::LedgerStore;
+use crate::proposer::Proposer;
+use crate::proposer::request::Origin;
+use crate::proposer::target::Target;
+use crate::types::TypeConfig;
 
 /// Runs until `stopped`.
 pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
@@ -47,13 +47,14 @@ async fn expire<RT: AsyncRuntime, T: Target<RT>>(
     proposer: &Arc<Proposer<RT, T>>,
     drill: Option<DrillId>,
 ) -> bool {
-    let command = Command::ExpireOrders { limit: limits::EXPIRE_ORDERS_MAX }.in_drill(drill);
+    let command =
+        Command::ExpireOrders { limit: stampede_domain::limits::EXPIRE_ORDERS_MAX }.in_drill(drill);
     // Submit as a peer, so that it is never forwarded: a new leader runs its own expiry.
     let submitted =
         proposer.submit(vec![command], limits::EXPIRY_PROPOSE_TIMEOUT, Origin::Peer).await;
     submitted
         .inspect_err(|error| tracing::debug!(event = "orders_not_expired", %error, "failed to expire orders; will retry"))
-        .is_ok_and(|submitted| expired(&submitted.replies) == limits::EXPIRE_ORDERS_MAX)
+        .is_ok_and(|submitted| expired(&submitted.replies) == stampede_domain::limits::EXPIRE_ORDERS_MAX)
 }
 
 async fn is_due<S: LedgerStore>(ledger: &S, now: LedgerTime) -> bool {
@@ -64,7 +65,7 @@ async fn is_due<S: LedgerStore>(ledger: &S, now: LedgerTime) -> bool {
     })
 }
 
-fn expired(replies: &[crate::domain::Reply]) -> u32 {
+fn expired(replies: &[stampede_domain::Reply]) -> u32 {
     replies
         .iter()
         .map(|reply| if let Outcome::OrdersExpired { count } = reply.outcome { count } else { 0 })

@@ -1,11 +1,12 @@
 //! Tests of the portals' shares of the queue, and of their turns.
 
+use stampede_domain::{Caller, Command, Credential, Role};
+
 use super::{
     CONFIRMATION, Harness, LONG, ME, Submitting, answer, assert_pending, cancel_order, done,
     place_order, simulate,
 };
-use crate::consensus::api::{RetryReason, SubmitError};
-use crate::domain::{Caller, Command, Credential, Role};
+use crate::api::{RetryReason, SubmitError};
 use crate::limits;
 
 const OVERLOADED: SubmitError =

@@ -16,17 +16,17 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{WatchReceiverOf, WatchSenderOf};
 use openraft_rt_sim::{SimJoinHandle, SimRuntime};
 use parking_lot::Mutex;
+use stampede_domain::{AccountId, Command, OrderId, Outcome, Place, Quantity, Reply, SeriesCode};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::Proposer;
 use super::priority_queue::StreamOrder;
 use super::request::Origin;
 use super::target::{Attempt, ReturnedCommands, Target};
-use crate::consensus::api::RetryReason;
-use crate::consensus::health::leadership::Leadership;
-use crate::consensus::metrics::Metrics;
-use crate::consensus::types::{TypeConfig, vote};
-use crate::domain::{AccountId, Command, OrderId, Outcome, Place, Quantity, Reply, SeriesCode};
+use crate::api::RetryReason;
+use crate::health::leadership::Leadership;
+use crate::metrics::Metrics;
+use crate::types::{TypeConfig, vote};
 
 pub(crate) type Config = TypeConfig<SimRuntime>;
 pub(crate) type ServerMetrics = RaftServerMetrics<Config>;

@@ -6,10 +6,10 @@ use super::{
     CONFIRMATION, Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending,
     cancel_order, done, place_order, simulate,
 };
-use crate::consensus::admission::PriorityClass;
-use crate::consensus::api::{RetryReason, SubmitError};
-use crate::consensus::proposer::priority_queue::StreamOrder;
+use crate::admission::PriorityClass;
+use crate::api::{RetryReason, SubmitError};
 use crate::limits;
+use crate::proposer::priority_queue::StreamOrder;
 
 #[test]
 fn classes_are_shed_from_lowest_to_highest_priority() {
@@ -100,8 +100,14 @@ fn admission_does_not_depend_on_request_size() {
         let nearly = limits::QUEUE_COMMANDS_MAX - 1;
         let waiting = [harness.submit_all(vec![CONFIRMATION; nearly], LONG, false)];
         harness.wait_for_queue_depth(nearly as u64).await;
-        let large = harness.submit_all(vec![CONFIRMATION; limits::BATCH_COMMANDS_MAX], LONG, false);
-        harness.wait_for_queue_depth((nearly + limits::BATCH_COMMANDS_MAX) as u64).await;
+        let large = harness.submit_all(
+            vec![CONFIRMATION; stampede_domain::limits::BATCH_COMMANDS_MAX],
+            LONG,
+            false,
+        );
+        harness
+            .wait_for_queue_depth((nearly + stampede_domain::limits::BATCH_COMMANDS_MAX) as u64)
+            .await;
         assert_eq!(answer(harness.submit(LONG)).await, Err(OVERLOADED), "the queue is now full");
         assert_pending(waiting.into_iter().chain([large, stalled]));
     });

@@ -2,14 +2,14 @@
 
 use openraft::async_runtime::watch::WatchSender as _;
 use openraft::type_config::TypeConfigExt;
+use stampede_domain::{Outcome, Refusal};
 
 use super::{
     Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending,
     server_metrics, simulate,
 };
-use crate::consensus::admission::PriorityClass;
-use crate::consensus::api::{RetryReason, SubmitError, UnknownReason};
-use crate::domain::{Outcome, Refusal};
+use crate::admission::PriorityClass;
+use crate::api::{RetryReason, SubmitError, UnknownReason};
 use crate::limits;
 
 #[test]

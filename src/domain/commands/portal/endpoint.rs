@@ -1,10 +1,10 @@
 //! `ChangeEndpoint` and `RecordDeliveries`: compare-and-set updates of a portal's webhook endpoint.
 
-use crate::domain::commands::Step;
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::LedgerTime;
-use crate::domain::portal::{
+use crate::commands::Step;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::LedgerTime;
+use crate::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointChange, EndpointState,
     EndpointTarget, FeedPosition, PortalName,
 };

@@ -4,9 +4,9 @@ mod endpoint;
 pub(super) mod quota;
 
 use super::Step;
-use crate::domain::decision::Decision;
-use crate::domain::ledger::LedgerView;
-use crate::domain::portal::PortalCommand;
+use crate::decision::Decision;
+use crate::ledger::LedgerView;
+use crate::portal::PortalCommand;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -4,13 +4,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::commands::Step;
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::LedgerTime;
-use crate::domain::order::Order;
-use crate::domain::portal::{PortalName, Quota, QuotaHolder, QuotaSetting, QuotaTerms};
-use crate::planted::PortalBug;
+use stampede_base::planted::PortalBug;
+
+use crate::commands::Step;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::LedgerTime;
+use crate::order::Order;
+use crate::portal::{PortalName, Quota, QuotaHolder, QuotaSetting, QuotaTerms};
 
 pub(super) fn set<V: LedgerView>(
     view: &V,
@@ -30,7 +31,7 @@ pub(super) fn set<V: LedgerView>(
 }
 
 /// Counts a new order of `portal`, unless it would exceed a limit.
-pub(in crate::domain::commands) fn charge<V: LedgerView>(
+pub(in crate::commands) fn charge<V: LedgerView>(
     view: &V,
     portal: PortalName,
     order: &Order,
@@ -57,7 +58,7 @@ pub(in crate::domain::commands) fn charge<V: LedgerView>(
 }
 
 /// Adds the changes that stop counting `orders`, which awaited their payment until now.
-pub(in crate::domain::commands) fn release<V: LedgerView>(
+pub(in crate::commands) fn release<V: LedgerView>(
     view: &V,
     orders: &[Order],
     changes: &mut Vec<Change>,

@@ -5,15 +5,15 @@
 //! and is recorded as a reversal.
 
 use super::{Draft, Step};
-use crate::domain::caller::Caller;
-use crate::domain::commands::refund::settle::{other_payer, settle};
-use crate::domain::commands::{find_payment, policy_in_force, reverse_payment, void_order};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
-use crate::domain::payment::{Payment, ReversalKind, ReversedAmount};
-use crate::domain::recovery::RecoveryOutcome;
-use crate::domain::refund::RefundReason;
+use crate::caller::Caller;
+use crate::commands::refund::settle::{other_payer, settle};
+use crate::commands::{find_payment, policy_in_force, reverse_payment, void_order};
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::{PaymentName, Rupiah, SettlementReference};
+use crate::payment::{Payment, ReversalKind, ReversedAmount};
+use crate::recovery::RecoveryOutcome;
+use crate::refund::RefundReason;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

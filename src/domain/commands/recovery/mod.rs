@@ -7,12 +7,12 @@ mod restore_stamping;
 mod set_leases;
 
 use super::Step;
-use crate::domain::caller::Caller;
-use crate::domain::command::Command;
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::{LedgerView, Overlay};
-use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
-use crate::domain::recovery::{RecoveryCommand, RecoveryOutcome};
+use crate::caller::Caller;
+use crate::command::Command;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::{LedgerView, Overlay};
+use crate::recovery::{RecoveryCommand, RecoveryOutcome};
+use crate::refund::command::{RefundCommand, RefundStep};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -1,11 +1,11 @@
 //! `Begin`, `Resume` and `Finish`: the phases of a recovery.
 
 use super::{Step, done, set_leases};
-use crate::domain::commands::open_series::awaits_new_key;
-use crate::domain::decision::{Change, Decision, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::Rupiah;
-use crate::domain::recovery::{OpenRecovery, RecoveryTerms, SerialLeases};
+use crate::commands::open_series::awaits_new_key;
+use crate::decision::{Change, Decision, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::Rupiah;
+use crate::recovery::{OpenRecovery, RecoveryTerms, SerialLeases};
 
 pub(super) fn begin<V: LedgerView>(
     view: &V,

@@ -5,16 +5,16 @@
 //! was cancelled, a payment that the ledger lacks is recorded by the ordinary rules.
 
 use super::{Draft, Step, done};
-use crate::domain::commands::record_payment::{self, Report};
-use crate::domain::commands::{correct_entry, find_payment};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{AccountId, OrderId, PaymentName, Rupiah, StampNumber};
-use crate::domain::order::{Issue, Order, OrderState};
-use crate::domain::payment::{CorrectionReason, Payment, PaymentDetails, PaymentOutcome};
-use crate::domain::recovery::{LostSale, RecoveryOutcome, SaleEffects};
-use crate::domain::refund::Refund;
-use crate::domain::series::{SerialRange, Series};
+use crate::commands::record_payment::{self, Report};
+use crate::commands::{correct_entry, find_payment};
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::{AccountId, OrderId, PaymentName, Rupiah, StampNumber};
+use crate::order::{Issue, Order, OrderState};
+use crate::payment::{CorrectionReason, Payment, PaymentDetails, PaymentOutcome};
+use crate::recovery::{LostSale, RecoveryOutcome, SaleEffects};
+use crate::refund::Refund;
+use crate::series::{SerialRange, Series};
 
 /// The reason of the correction with which a refund becomes stamps. It is stored.
 const REASON: &str = "its order was lost in a restore";

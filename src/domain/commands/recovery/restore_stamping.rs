@@ -5,19 +5,20 @@
 //! document still verifies, and the stamp counts as a loss. If the document has been stamped again,
 //! it has already used a stamp, and keeps both codes.
 
+use stampede_base::planted::RestoreBug;
+
 use super::restore_sale::{Claim, claim};
 use super::{Step, done};
-use crate::domain::commands::series_of_order;
-use crate::domain::commands::stamping::record_seal;
-use crate::domain::decision::{Change, Decision, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::order::{Order, OrderState};
-use crate::domain::recovery::{LostStamping, RecoveryCounts};
-use crate::domain::series::SerialRange;
-use crate::domain::stamping::reference::stamping_key;
-use crate::domain::stamping::{Origin, SealedFile, Stamping, StampingRecovery};
+use crate::commands::series_of_order;
+use crate::commands::stamping::record_seal;
+use crate::decision::{Change, Decision, Refusal};
+use crate::ledger::LedgerView;
 use crate::limits;
-use crate::planted::RestoreBug;
+use crate::order::{Order, OrderState};
+use crate::recovery::{LostStamping, RecoveryCounts};
+use crate::series::SerialRange;
+use crate::stamping::reference::stamping_key;
+use crate::stamping::{Origin, SealedFile, Stamping, StampingRecovery};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

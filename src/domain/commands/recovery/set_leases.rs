@@ -1,10 +1,10 @@
 //! `SetLeases`: takes over the ceilings that the leader has recorded in the backup target.
 
 use super::{Step, done};
-use crate::domain::decision::{Change, Decision, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::recovery::{LeaseChange, SerialLeases};
-use crate::domain::series::Series;
+use crate::decision::{Change, Decision, Refusal};
+use crate::ledger::LedgerView;
+use crate::recovery::{LeaseChange, SerialLeases};
+use crate::series::Series;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

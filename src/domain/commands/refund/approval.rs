@@ -4,15 +4,15 @@
 //! result and an invalid entry its own refusal.
 
 use super::done;
-use crate::domain::caller::{Caller, Role};
-use crate::domain::command::Command;
-use crate::domain::commands::{Step, find_payment};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{PaymentName, Rupiah};
-use crate::domain::payment::Payment;
-use crate::domain::payment::approval::{Approval, ManualEntry};
-use crate::domain::payment::refund_command::RefundOutcome;
+use crate::caller::{Caller, Role};
+use crate::command::Command;
+use crate::commands::{Step, find_payment};
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::{PaymentName, Rupiah};
+use crate::payment::Payment;
+use crate::refund::approval::{Approval, ManualEntry};
+use crate::refund::command::RefundOutcome;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -41,7 +41,7 @@ pub(super) fn decide<V: LedgerView>(
 }
 
 /// Returns `decision`, which is that of `command`, unless it lacks an approval.
-pub(in crate::domain::commands) fn require<V: LedgerView>(
+pub(in crate::commands) fn require<V: LedgerView>(
     view: &V,
     step: Step,
     caller: &Caller,

@@ -4,14 +4,14 @@
 //! a leader that was deposed can neither send a request nor end its successor's attempt.
 
 use super::Owed;
-use crate::domain::decision::{Change, Decision, Refusal};
-use crate::domain::names::{Rupiah, SettlementReference};
-use crate::domain::payment::failure::FailedTransfer;
-use crate::domain::payment::obstacle::{Obstacle, Remedy};
-use crate::domain::payment::payout::{Attempt, AttemptState, Channel};
-use crate::domain::payment::refund_policy::day_of;
-use crate::domain::payment::status::Payer;
+use crate::decision::{Change, Decision, Refusal};
 use crate::limits;
+use crate::names::{Rupiah, SettlementReference};
+use crate::refund::failure::FailedTransfer;
+use crate::refund::obstacle::{Obstacle, Remedy};
+use crate::refund::payout::{Attempt, AttemptState, Channel};
+use crate::refund::policy::day_of;
+use crate::refund::status::Payer;
 
 impl Owed {
     pub(super) fn defer(mut self, attempts: u32, obstacle: Obstacle) -> Result<Decision, Refusal> {

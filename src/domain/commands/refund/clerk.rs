@@ -1,12 +1,12 @@
 //! A clerk's steps besides settling: `Claim`, `Unclaim`, `Retry` and `Abandon`.
 
 use super::Owed;
-use crate::domain::caller::Caller;
-use crate::domain::decision::{Decision, Refusal};
-use crate::domain::names::SettlementReference;
-use crate::domain::payment::obstacle::Obstacle;
-use crate::domain::payment::payout::{AttemptState, Claim, Payout};
+use crate::caller::Caller;
+use crate::decision::{Decision, Refusal};
 use crate::limits;
+use crate::names::SettlementReference;
+use crate::refund::obstacle::Obstacle;
+use crate::refund::payout::{AttemptState, Claim, Payout};
 
 impl Owed {
     pub(super) fn claim(

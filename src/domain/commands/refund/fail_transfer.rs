@@ -6,22 +6,22 @@
 //! the seller's again. A reference that names no transfer is only remembered.
 
 use super::done;
-use crate::domain::caller::{Caller, Role};
-use crate::domain::commands::Step;
-use crate::domain::commands::paid_records::PaidRecords;
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{Rupiah, SettlementReference};
-use crate::domain::order::OrderState;
-use crate::domain::payment::Payment;
-use crate::domain::payment::failure::{FailedTransfer, FailedTransferOf};
-use crate::domain::payment::key::attempt_of_key;
-use crate::domain::payment::obstacle::Obstacle;
-use crate::domain::payment::payout::PaidPart;
-use crate::domain::payment::refund_command::RefundOutcome;
-use crate::domain::policy::PolicyTerms;
-use crate::domain::refund::{Refund, RefundReason, Settlement};
+use crate::caller::{Caller, Role};
+use crate::commands::Step;
+use crate::commands::paid_records::PaidRecords;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
 use crate::limits;
+use crate::names::{Rupiah, SettlementReference};
+use crate::order::OrderState;
+use crate::payment::Payment;
+use crate::policy::PolicyTerms;
+use crate::refund::command::RefundOutcome;
+use crate::refund::failure::{FailedTransfer, FailedTransferOf};
+use crate::refund::key::attempt_of_key;
+use crate::refund::obstacle::Obstacle;
+use crate::refund::payout::PaidPart;
+use crate::refund::{Refund, RefundReason, Settlement};
 
 pub(super) fn open_dispute(
     step: Step,

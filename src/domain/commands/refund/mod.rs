@@ -9,16 +9,16 @@ pub(super) mod settle;
 
 use super::paid_records::PaidRecords;
 use super::{Step, find_payment};
-use crate::domain::caller::Caller;
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::Place;
-use crate::domain::payment::Payment;
-use crate::domain::payment::refund_command::{RefundCommand, RefundOutcome, RefundStep};
-use crate::domain::payment::refund_policy::RefundPolicy;
-use crate::domain::payment::status::RefundContext;
-use crate::domain::refund::Refund;
-use crate::domain::totals::Totals;
+use crate::caller::Caller;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::Place;
+use crate::payment::Payment;
+use crate::refund::Refund;
+use crate::refund::command::{RefundCommand, RefundOutcome, RefundStep};
+use crate::refund::policy::RefundPolicy;
+use crate::refund::status::RefundContext;
+use crate::totals::Totals;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -2,14 +2,14 @@
 //! policy refuses it. Money beyond what is due is a loss.
 
 use super::{done, settle};
-use crate::domain::commands::{Step, reverse_payment};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{Rupiah, SettlementReference};
-use crate::domain::payment::payout::AttemptState;
-use crate::domain::payment::refund_command::PaidOut;
-use crate::domain::payment::{Payment, ReversedAmount};
-use crate::domain::refund::Refund;
+use crate::commands::{Step, reverse_payment};
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::{Rupiah, SettlementReference};
+use crate::payment::{Payment, ReversedAmount};
+use crate::refund::Refund;
+use crate::refund::command::PaidOut;
+use crate::refund::payout::AttemptState;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

@@ -1,17 +1,18 @@
 //! `SettleRefund`: records, once, that a payment's refund was paid out. The request must state the
 //! amount, so that a refund cannot be settled for a different sum than is due.
 
-use crate::domain::caller::Caller;
-use crate::domain::commands::{Step, first_unequal};
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
-use crate::domain::payment::Payment;
-use crate::domain::payment::payout::PaidPart;
-use crate::domain::refund::{Refund, Settlement};
-use crate::planted::RestoreBug;
+use stampede_base::planted::RestoreBug;
 
-pub(in crate::domain::commands) fn decide<V: LedgerView>(
+use crate::caller::Caller;
+use crate::commands::{Step, first_unequal};
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::{PaymentName, Rupiah, SettlementReference};
+use crate::payment::Payment;
+use crate::refund::payout::PaidPart;
+use crate::refund::{Refund, Settlement};
+
+pub(in crate::commands) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
     caller: Option<&Caller>,
@@ -50,7 +51,7 @@ pub(in crate::domain::commands) fn decide<V: LedgerView>(
 }
 
 /// Returns why `caller` cannot record a payout of this refund: someone else may be paying it.
-pub(in crate::domain::commands) fn other_payer(
+pub(in crate::commands) fn other_payer(
     refund: &Refund,
     caller: Option<&Caller>,
 ) -> Option<Refusal> {
@@ -83,7 +84,7 @@ pub(super) fn settle_part<V: LedgerView>(
 }
 
 /// Settles whether or not the refund is held, claimed or in flight.
-pub(in crate::domain::commands) fn settle<V: LedgerView>(
+pub(in crate::commands) fn settle<V: LedgerView>(
     view: &V,
     step: Step,
     name: &PaymentName,

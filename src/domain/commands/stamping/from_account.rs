@@ -6,16 +6,17 @@
 //! stamp is never voided, so that reply stays true. A reference takes the place of the document in
 //! this, and is refused with another document.
 
-use super::next_stamp::use_next_stamp;
-use crate::domain::commands::Step;
-use crate::domain::decision::{Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::{AccountId, DocumentDigest};
-use crate::domain::stamping::reference::stamping_key;
-use crate::domain::stamping::{DocumentRef, Stamping};
-use crate::planted::{DocumentBug, RepeatBug};
+use stampede_base::planted::{DocumentBug, RepeatBug};
 
-pub(in crate::domain::commands) fn decide<V: LedgerView>(
+use super::next_stamp::use_next_stamp;
+use crate::commands::Step;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::{AccountId, DocumentDigest};
+use crate::stamping::reference::stamping_key;
+use crate::stamping::{DocumentRef, Stamping};
+
+pub(in crate::commands) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
     account: &AccountId,

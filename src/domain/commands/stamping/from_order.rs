@@ -4,18 +4,19 @@
 //! With a reference, the reference identifies the request within the order's account: a new one
 //! uses a stamp even on a stamped document, and a known one never does.
 
-use super::next_stamp::use_next_stamp;
-use crate::domain::commands::{Step, first_unequal};
-use crate::domain::decision::{Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::level::FeatureLevel;
-use crate::domain::names::{DocumentDigest, OrderId};
-use crate::domain::order::{Order, OrderState};
-use crate::domain::stamping::reference::{order_index_key, stamping_key};
-use crate::domain::stamping::{DocumentRef, Stamping};
-use crate::planted::DocumentBug;
+use stampede_base::planted::DocumentBug;
 
-pub(in crate::domain::commands) fn decide<V: LedgerView>(
+use super::next_stamp::use_next_stamp;
+use crate::commands::{Step, first_unequal};
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::level::FeatureLevel;
+use crate::names::{DocumentDigest, OrderId};
+use crate::order::{Order, OrderState};
+use crate::stamping::reference::{order_index_key, stamping_key};
+use crate::stamping::{DocumentRef, Stamping};
+
+pub(in crate::commands) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
     id: OrderId,

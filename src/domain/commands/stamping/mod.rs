@@ -6,10 +6,10 @@ mod next_stamp;
 pub(super) mod record_seal;
 
 use super::Step;
-use crate::domain::decision::Decision;
-use crate::domain::ledger::LedgerView;
-use crate::domain::stamping::{DocumentCommand, StampSource};
+use crate::decision::Decision;
+use crate::ledger::LedgerView;
 use crate::limits;
+use crate::stamping::{DocumentCommand, StampSource};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,

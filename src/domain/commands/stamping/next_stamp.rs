@@ -3,14 +3,15 @@
 //! An order that was sold before a restore gets a new serial for each stamp, because its own may be
 //! on lost documents.
 
-use crate::domain::commands::{Step, series_of_order};
-use crate::domain::decision::{Change, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::names::DocumentDigest;
-use crate::domain::order::{Order, OrderState};
-use crate::domain::series::Series;
-use crate::domain::stamping::{DocumentRef, Origin, Stamping, StampingRecovery};
-use crate::planted::RestoreBug;
+use stampede_base::planted::RestoreBug;
+
+use crate::commands::{Step, series_of_order};
+use crate::decision::{Change, Refusal};
+use crate::ledger::LedgerView;
+use crate::names::DocumentDigest;
+use crate::order::{Order, OrderState};
+use crate::series::Series;
+use crate::stamping::{DocumentRef, Origin, Stamping, StampingRecovery};
 
 type Stamped = Result<(Stamping, Vec<Change>), Refusal>;
 

@@ -3,13 +3,13 @@
 //! The ledger cannot see that the file was made from the document, so only a sealer may state it.
 //! Otherwise a portal could make one stamp verify on several documents.
 
-use crate::domain::commands::Step;
-use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
-use crate::domain::stamping::{Seal, SealedFile, Seals};
+use crate::commands::Step;
+use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::ledger::LedgerView;
+use crate::stamping::{Seal, SealedFile, Seals};
 
 /// `seals_max` is higher for a receipt, whose file exists whether or not the ledger has room.
-pub(in crate::domain::commands) fn decide<V: LedgerView>(
+pub(in crate::commands) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
     SealedFile { series, number, document, file }: SealedFile,

@@ -1,14 +1,18 @@
 //! Tests of the metrics that dashboards read during an outage or a drill.
 
 use super::*;
-use crate::operations::health::tests::member;
+use crate::health::tests::member;
 
 #[test]
 fn new_leader_reports_no_lag_for_a_peer_that_has_not_responded() {
     let lag = |matched, heard| {
-        let peer = crate::consensus::MemberStatus { matched, heard: Some(heard), ..member(3) };
+        let peer = stampede_consensus::MemberStatus { matched, heard: Some(heard), ..member(3) };
         consensus::replication_lag(
-            &NodeStatus { role: crate::consensus::Role::Leader, members: vec![peer], ..healthy() },
+            &NodeStatus {
+                role: stampede_consensus::Role::Leader,
+                members: vec![peer],
+                ..healthy()
+            },
             3,
         )
     };

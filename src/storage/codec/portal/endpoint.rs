@@ -2,18 +2,15 @@
 
 use bytes::Bytes;
 use prost::Message;
-
-use crate::domain::LedgerTime;
-use crate::domain::portal::{
+use stampede_domain::LedgerTime;
+use stampede_domain::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointChange, EndpointState,
     EndpointTarget, FailedDelivery, FeedPosition, PortalCommand, PortalName, SecretSeed,
 };
-use crate::proto::storage as proto;
-use crate::proto::storage::change_endpoint::Change as Kind;
-use crate::storage::StorageError;
-use crate::storage::codec::{
-    checked, corrupt, fixed_bytes, message, place, place_to_proto, required,
-};
+
+use crate::codec::{checked, corrupt, fixed_bytes, message, place, place_to_proto, required};
+use crate::proto::change_endpoint::Change as Kind;
+use crate::{StorageError, proto};
 
 /// Stored as their positions here, counted from 1.
 const STATES: [EndpointState; 4] =

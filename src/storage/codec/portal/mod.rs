@@ -3,18 +3,17 @@
 mod endpoint;
 
 use prost::Message;
+use stampede_domain::portal::{
+    Limit, PortalCommand, PortalName, Quota, QuotaHolder, QuotaSetting, QuotaTerms,
+};
+use stampede_domain::{AccountId, LedgerTime};
 
 pub(crate) use self::endpoint::{decode_endpoint, encode_endpoint};
 use super::{checked, corrupt, message, place, place_to_proto, required};
-use crate::domain::portal::{
-    Limit, PortalCommand, PortalName, Quota, QuotaHolder, QuotaSetting, QuotaTerms,
-};
-use crate::domain::{AccountId, LedgerTime};
-use crate::proto::storage as proto;
-use crate::proto::storage::portal_command::Command as Kind;
-use crate::proto::storage::quota_limit::Limit as LimitKind;
-use crate::proto::storage::quota_record::Holder;
-use crate::storage::StorageError;
+use crate::proto::portal_command::Command as Kind;
+use crate::proto::quota_limit::Limit as LimitKind;
+use crate::proto::quota_record::Holder;
+use crate::{StorageError, proto};
 
 pub(super) fn command_to_proto(command: &PortalCommand) -> proto::PortalCommand {
     let (portal, kind) = match command {

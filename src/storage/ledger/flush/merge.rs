@@ -7,7 +7,7 @@ use crate::limits;
 
 /// Merges one run of small neighbours, if there are more than `files_max` files. Blocks. As with
 /// any compaction, a failure changes nothing and is reported to the next flush.
-pub(in crate::storage::ledger) fn merge_small_files(db: &DB, files_max: usize) {
+pub(in crate::ledger) fn merge_small_files(db: &DB, files_max: usize) {
     let Some(mut files) = db.live_files().ok().filter(|files| files.len() > files_max) else {
         return;
     };
@@ -44,10 +44,10 @@ fn longest_run(files: &[LiveFile]) -> Option<&[LiveFile]> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::ledger::buffer::WriteBuffer;
-    use crate::storage::ledger::flush::flush;
-    use crate::storage::ledger::generation::Generation;
-    use crate::storage::{MemoryBudget, keys};
+    use crate::ledger::buffer::WriteBuffer;
+    use crate::ledger::flush::flush;
+    use crate::ledger::generation::Generation;
+    use crate::{MemoryBudget, keys};
 
     #[test]
     fn audit_files_skip_compaction_until_there_are_too_many() {

@@ -17,10 +17,9 @@ use rocksdb::{DB, IngestExternalFileOptions, SstFileWriter};
 
 use super::buffer::WriteBuffer;
 use super::generation::{Generation, file_options};
-use crate::limits;
-use crate::storage::files::{io, rocks};
-use crate::storage::keys::{self, Table};
-use crate::storage::{StorageError, StoreStats, crash_point};
+use crate::files::{io, rocks};
+use crate::keys::{self, Table};
+use crate::{StorageError, StoreStats, crash_point, limits};
 
 /// Adds the buffer's changes to the database. Blocks until they are on disk.
 pub(super) fn flush(generation: &Generation, buffer: &WriteBuffer) -> Result<(), StorageError> {
@@ -107,7 +106,7 @@ mod tests {
     use rocksdb::WaitForCompactOptions;
 
     use super::*;
-    use crate::storage::MemoryBudget;
+    use crate::MemoryBudget;
 
     #[test]
     fn tables_with_random_keys_are_compacted_in_turn() {

@@ -10,16 +10,16 @@ use std::fmt;
 use std::path::Path;
 
 use rocksdb::DB;
+use stampede_base::planted::{self, DiskBug};
 
 use super::derive::{Index, for_each_entry, for_each_row};
 use super::groups::GroupCheck;
 use super::rebuild;
-use crate::planted::{self, DiskBug};
-use crate::storage::keys::{self, Table};
-use crate::storage::ledger::scan::{LedgerScan, all_drills, open_checkpoint};
-use crate::storage::ledger::source::{ReadSource, Records};
-use crate::storage::ledger::view;
-use crate::storage::{StateDigest, StorageError};
+use crate::keys::{self, Table};
+use crate::ledger::scan::{LedgerScan, all_drills, open_checkpoint};
+use crate::ledger::source::{ReadSource, Records};
+use crate::ledger::view;
+use crate::{StateDigest, StorageError};
 
 /// Every index, with its name in messages.
 pub(super) const INDEXES: [(Table, &str); 10] = [
@@ -37,7 +37,7 @@ pub(super) const INDEXES: [(Table, &str); 10] = [
 
 /// An index that differs from the records.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct IndexFault {
+pub struct IndexFault {
     pub(super) index: Index,
     stored_entries: u64,
     expected_entries: u64,
@@ -78,15 +78,13 @@ struct Tally {
 
 impl LedgerScan {
     /// Checks the indexes of the real ledger and of every drill.
-    pub(crate) fn index_faults(&self) -> Result<Vec<IndexFault>, StorageError> {
+    pub fn index_faults(&self) -> Result<Vec<IndexFault>, StorageError> {
         faults(self.view().state())
     }
 }
 
 /// Checks the indexes of a snapshot without modifying `dir`.
-pub(in crate::storage) fn index_faults_of_checkpoint(
-    dir: &Path,
-) -> Result<Vec<IndexFault>, StorageError> {
+pub(crate) fn index_faults_of_checkpoint(dir: &Path) -> Result<Vec<IndexFault>, StorageError> {
     faults_of_database(&open_checkpoint(dir)?)
 }
 

@@ -1,15 +1,16 @@
 //! Derivation of every index from the records, for a check or a rebuild. It must agree with what
 //! `entry_writer` and `IndexWriter` leave after each entry.
 
+use stampede_domain::Order;
+
 use super::unused::Entry;
 use super::{holder_keys, stamping_without_order, unapplied_key};
-use crate::domain::Order;
-use crate::storage::StorageError;
-use crate::storage::codec::{decode_order, decode_payment, decode_refund, decode_stamping};
-use crate::storage::files::rocks;
-use crate::storage::keys::{self, Table};
-use crate::storage::ledger::source::{ReadSource, Records};
-use crate::storage::ledger::view;
+use crate::StorageError;
+use crate::codec::{decode_order, decode_payment, decode_refund, decode_stamping};
+use crate::files::rocks;
+use crate::keys::{self, Table};
+use crate::ledger::source::{ReadSource, Records};
+use crate::ledger::view;
 
 /// One index table, of the real ledger or of all drills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

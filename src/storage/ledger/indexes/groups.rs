@@ -15,9 +15,9 @@
 use super::derive::for_each_row;
 use super::rebuild::Writer;
 use super::unused::Entry;
-use crate::storage::StorageError;
-use crate::storage::keys::{self, PLACE_BYTES, Table};
-use crate::storage::ledger::source::{ReadSource, Records};
+use crate::StorageError;
+use crate::keys::{self, PLACE_BYTES, Table};
+use crate::ledger::source::{ReadSource, Records};
 
 pub(super) const GROUPED: [Table; 3] =
     [Table::UnappliedPayments, Table::UnusedOrders, Table::AccountDocuments];

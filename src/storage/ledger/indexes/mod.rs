@@ -17,17 +17,17 @@ mod unused;
 
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, next_unused};
-pub(crate) use stamps::{StampCursor, StampQuery, UsedStamp};
+use stampede_domain::ledger::Edit;
+use stampede_domain::{AccountId, Change, DrillId, Order, Payment, PaymentOutcome, Stamping};
+pub use stamps::{StampCursor, StampQuery, UsedStamp};
 
 use self::unused::{Entry, Queue};
 use super::buffer::WriteBuffer;
 use super::source::Records;
 use super::view;
 use super::write_behind::WriteBehind;
-use crate::domain::ledger::Edit;
-use crate::domain::{AccountId, Change, DrillId, Order, Payment, PaymentOutcome, Stamping};
-use crate::storage::codec::corrupt;
-use crate::storage::{StorageError, keys};
+use crate::codec::corrupt;
+use crate::{StorageError, keys};
 
 /// Updates the indexes with the edits of one entry.
 #[derive(Default)]

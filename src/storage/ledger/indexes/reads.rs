@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use super::unused::{self, Queue};
-use crate::domain::{
+use stampede_base::planted::Bug;
+use stampede_domain::{
     AccountId, DocumentDigest, LedgerView, Order, OrderId, Payment, Place, Refund, SeriesCode,
     Stamping,
 };
-use crate::limits;
-use crate::planted::Bug;
-use crate::storage::codec::{corrupt, decode_payment, decode_stamping};
-use crate::storage::files::rocks;
-use crate::storage::ledger::source::{ReadSource, Records};
-use crate::storage::ledger::view::{self, RocksView};
-use crate::storage::{StorageError, keys};
+
+use super::unused::{self, Queue};
+use crate::codec::{corrupt, decode_payment, decode_stamping};
+use crate::files::rocks;
+use crate::ledger::source::{ReadSource, Records};
+use crate::ledger::view::{self, RocksView};
+use crate::{StorageError, keys, limits};
 
 /// The payments that name one order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -46,7 +46,7 @@ impl RocksView {
     }
 
     /// Like [`Self::payments_of_order`], for a caller that has read the order.
-    pub(crate) fn payments_naming(
+    pub fn payments_naming(
         &self,
         id: OrderId,
         order: Option<&Order>,
@@ -63,7 +63,7 @@ impl RocksView {
         })
     }
 
-    pub(in crate::storage::ledger) fn oldest_payments(
+    pub(in crate::ledger) fn oldest_payments(
         &self,
         id: OrderId,
         order: Option<&Order>,
@@ -186,7 +186,7 @@ impl RocksView {
     }
 }
 
-pub(in crate::storage::ledger) fn next_unused(
+pub(in crate::ledger) fn next_unused(
     records: &Records<'_, impl ReadSource>,
     account: &AccountId,
     after: Option<Place>,
@@ -199,7 +199,7 @@ pub(in crate::storage::ledger) fn next_unused(
     order.map(Some).ok_or_else(|| unused::broken(&format!("differs from order {}", entry.order)))
 }
 
-pub(in crate::storage::ledger) fn account_stamping(
+pub(in crate::ledger) fn account_stamping(
     records: &Records<'_, impl ReadSource>,
     account: &AccountId,
     document: DocumentDigest,

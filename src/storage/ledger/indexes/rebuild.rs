@@ -12,19 +12,19 @@ use rocksdb::DB;
 use super::check::INDEXES;
 use super::derive::{Index, for_each_entry, for_each_row};
 use super::groups::{self, GROUPED};
-use crate::storage::keys::{self, Table};
-use crate::storage::ledger::buffer::WriteBuffer;
-use crate::storage::ledger::flush::flush;
-use crate::storage::ledger::generation::Generation;
-use crate::storage::ledger::scan::all_drills;
-use crate::storage::ledger::source::{ReadSource, Records};
-use crate::storage::{LedgerMeta, StorageError};
+use crate::keys::{self, Table};
+use crate::ledger::buffer::WriteBuffer;
+use crate::ledger::flush::flush;
+use crate::ledger::generation::Generation;
+use crate::ledger::scan::all_drills;
+use crate::ledger::source::{ReadSource, Records};
+use crate::{LedgerMeta, StorageError};
 
 /// The indexes that only release 0.2.0 has.
 pub(super) const RETIRED: [Table; 3] =
     [Table::Accounts, Table::IssuedOrders, Table::AccountStampings];
 
-pub(in crate::storage::ledger) fn mark_complete(buffer: &WriteBuffer, meta: &LedgerMeta) {
+pub(in crate::ledger) fn mark_complete(buffer: &WriteBuffer, meta: &LedgerMeta) {
     if let Some(applied) = meta.applied {
         buffer.put(keys::INDEXED_THROUGH, &applied.index.to_be_bytes());
     }
@@ -39,7 +39,7 @@ pub(super) fn is_complete(db: &DB, meta: &LedgerMeta) -> Result<bool, StorageErr
 }
 
 /// Blocks for a scan of the records if the indexes are incomplete.
-pub(in crate::storage::ledger) fn complete(
+pub(in crate::ledger) fn complete(
     generation: &Generation,
     meta: &LedgerMeta,
 ) -> Result<(), StorageError> {

@@ -12,17 +12,15 @@ use rocksdb::checkpoint::Checkpoint;
 
 use super::check::{IndexFault, faults_of_database};
 use super::rebuild::rebuild;
-use crate::storage::codec::corrupt;
-use crate::storage::files::{io, remove_dir, rocks};
-use crate::storage::ledger::generation::Generation;
-use crate::storage::ledger::scan::{digest_of_database, open_checkpoint};
-use crate::storage::ledger::view;
-use crate::storage::{MemoryBudget, StorageError};
+use crate::codec::corrupt;
+use crate::files::{io, remove_dir, rocks};
+use crate::ledger::generation::Generation;
+use crate::ledger::scan::{digest_of_database, open_checkpoint};
+use crate::ledger::view;
+use crate::{MemoryBudget, StorageError};
 
 /// Verifies the records and checks the indexes, without modifying `ledger_dir`.
-pub(in crate::storage) fn examine_indexes(
-    ledger_dir: &Path,
-) -> Result<Vec<IndexFault>, StorageError> {
+pub(crate) fn examine_indexes(ledger_dir: &Path) -> Result<Vec<IndexFault>, StorageError> {
     examine(&open_checkpoint(&Generation::current_path(ledger_dir)?)?)
 }
 
@@ -40,7 +38,7 @@ fn examine(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
 
 /// Rebuilds the indexes that [`examine_indexes`] found faulty. `scratch` is an unused path on the
 /// same volume, which a starting node removes.
-pub(in crate::storage) fn rebuild_indexes(
+pub(crate) fn rebuild_indexes(
     ledger_dir: &Path,
     scratch: &Path,
     faults: &[IndexFault],

@@ -5,56 +5,56 @@
 
 use std::cmp::Reverse;
 
-use crate::domain::stamping::DocumentRef;
-use crate::domain::{
+use stampede_domain::stamping::DocumentRef;
+use stampede_domain::{
     AccountId, DocumentDigest, LedgerView, Place, SeriesCode, StampNumber, Stamping,
 };
-use crate::limits;
-use crate::storage::codec::corrupt;
-use crate::storage::files::rocks;
-use crate::storage::ledger::view::RocksView;
-use crate::storage::{StorageError, keys};
+
+use crate::codec::corrupt;
+use crate::files::rocks;
+use crate::ledger::view::RocksView;
+use crate::{StorageError, keys, limits};
 
 /// One serial of a stamping.
 #[derive(Debug)]
-pub(crate) struct UsedStamp {
-    pub(crate) stamping: Stamping,
-    pub(crate) series: SeriesCode,
-    pub(crate) number: StampNumber,
+pub struct UsedStamp {
+    pub stamping: Stamping,
+    pub series: SeriesCode,
+    pub number: StampNumber,
     /// The digests of its sealed files, oldest first.
-    pub(crate) sealed: Vec<DocumentDigest>,
+    pub sealed: Vec<DocumentDigest>,
 }
 
 /// A stamp's position in a list. It is the same on every node, and never changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct StampCursor {
+pub struct StampCursor {
     /// Where its order was placed. A filtered list ignores this.
-    pub(crate) order: Place,
-    pub(crate) stamping: Place,
+    pub order: Place,
+    pub stamping: Place,
     /// How many of the stamping's serials come before it.
-    pub(crate) serial: usize,
+    pub serial: usize,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct StampPage {
-    pub(crate) stamps: Vec<UsedStamp>,
+pub struct StampPage {
+    pub stamps: Vec<UsedStamp>,
     /// Where the next page starts, or `None` after the last.
-    pub(crate) next: Option<StampCursor>,
+    pub next: Option<StampCursor>,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct StampQuery {
-    pub(crate) account: AccountId,
-    pub(crate) document: Option<DocumentDigest>,
-    pub(crate) reference: Option<DocumentRef>,
-    pub(crate) from: Option<StampCursor>,
-    pub(crate) size: usize,
+pub struct StampQuery {
+    pub account: AccountId,
+    pub document: Option<DocumentDigest>,
+    pub reference: Option<DocumentRef>,
+    pub from: Option<StampCursor>,
+    pub size: usize,
 }
 
 impl RocksView {
     /// Returns a page of an account's used stamps. It reads up to
     /// [`limits::LIST_RECORDS_EXAMINED_MAX`] records, and then only the rest of one order.
-    pub(crate) fn stamps_page(&self, query: &StampQuery) -> Result<StampPage, StorageError> {
+    pub fn stamps_page(&self, query: &StampQuery) -> Result<StampPage, StorageError> {
         match query.reference.map(DocumentRef::index_key).or(query.document) {
             Some(key) => self.stamps_under(key, query),
             None => self.stamps_by_order(query),

@@ -4,12 +4,13 @@
 //! and voiding each take a few point look-ups, however many orders the account has had. A range
 //! read would have to visit every level-0 file, and step over the tombstones of spent orders.
 
-use crate::domain::{AccountId, Order, OrderId, Place, SeriesCode};
-use crate::storage::StorageError;
-use crate::storage::codec::corrupt;
-use crate::storage::keys::{self, PLACE_BYTES};
-use crate::storage::ledger::buffer::WriteBuffer;
-use crate::storage::ledger::source::{ReadSource, Records};
+use stampede_domain::{AccountId, Order, OrderId, Place, SeriesCode};
+
+use crate::StorageError;
+use crate::codec::corrupt;
+use crate::keys::{self, PLACE_BYTES};
+use crate::ledger::buffer::WriteBuffer;
+use crate::ledger::source::{ReadSource, Records};
 
 const ENTRY_BYTES: usize = 3 * PLACE_BYTES + 23;
 

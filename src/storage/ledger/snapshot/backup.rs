@@ -11,20 +11,17 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rocksdb::DB;
+use stampede_domain::{KeyCheck, LedgerTime, serial_keys};
 
 use super::super::source::{ReadSource as _, Records};
-use super::super::view;
 use super::super::worker::Job;
-use super::super::{RocksLedger, generation, history, scan};
+use super::super::{RocksLedger, generation, history, scan, view};
 use super::{hash_file, validate_manifest};
-use crate::domain::{KeyCheck, LedgerTime, serial_keys};
-use crate::limits;
-use crate::proto::storage::{SnapshotFile, SnapshotManifest};
-use crate::storage::codec::{corrupt, decode_meta};
-use crate::storage::files::{io, list_dir, remove_dir, rocks, spawn_blocking_or_run};
-use crate::storage::format::format_of;
-use crate::storage::keys;
-use crate::storage::{AuditHash, LedgerMeta, StateDigest, StorageError};
+use crate::codec::{corrupt, decode_meta};
+use crate::files::{io, list_dir, remove_dir, rocks, spawn_blocking_or_run};
+use crate::format::format_of;
+use crate::proto::{SnapshotFile, SnapshotManifest};
+use crate::{AuditHash, LedgerMeta, StateDigest, StorageError, keys, limits};
 
 /// The facts about one state of the ledger that a backup records.
 #[derive(Debug, Clone, PartialEq)]
@@ -202,7 +199,7 @@ impl OfflineLedger {
     }
 
     /// Returns the hash of one audit record, or `None` beyond the last.
-    pub(crate) fn audit_hash(&self, index: u64) -> Result<Option<AuditHash>, StorageError> {
+    pub fn audit_hash(&self, index: u64) -> Result<Option<AuditHash>, StorageError> {
         self.0.find(&keys::audit(index), AuditHash::of)
     }
 }

@@ -39,20 +39,18 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
 use prost::Message;
-
 pub use receive::SnapshotReceiver;
 pub use scrub::Scrubber;
+use stampede_base::planted::Bug;
 
 use self::resume::{RECEIVED_TABLES, ReceivedTables};
-use crate::limits;
-use crate::planted::Bug;
-use crate::proto::storage::{SnapshotFile, SnapshotManifest};
-use crate::storage::codec::{corrupt, meta_from_proto, meta_to_proto};
-use crate::storage::files::{
+use crate::codec::{corrupt, meta_from_proto, meta_to_proto};
+use crate::files::{
     create_dir, io, list_dir, read_file, remove_dir, replace_file, spawn_blocking_or_run, sync_dir,
 };
-use crate::storage::format::{check_format, format_of};
-use crate::storage::{LedgerMeta, StorageError, crash_point};
+use crate::format::{check_format, format_of};
+use crate::proto::{SnapshotFile, SnapshotManifest};
+use crate::{LedgerMeta, StorageError, crash_point, limits};
 
 const MANIFEST: &str = "stampede-manifest";
 const BUILDING: &str = "building-";
@@ -265,13 +263,13 @@ impl Snapshots {
     }
 
     /// Returns the names of the complete snapshots in `dir`, and changes nothing.
-    pub(in crate::storage) fn names_in(dir: &Path) -> Result<Vec<String>, StorageError> {
+    pub(crate) fn names_in(dir: &Path) -> Result<Vec<String>, StorageError> {
         let names = if dir.exists() { list_dir(dir)? } else { Vec::new() };
         Ok(names.into_iter().filter(|name| !is_temporary(name)).collect())
     }
 
     /// Removes the snapshots of a stopped node, oldest first, so that a crash leaves the newest.
-    pub(in crate::storage) fn remove_all(self) -> Result<(), StorageError> {
+    pub(crate) fn remove_all(self) -> Result<(), StorageError> {
         for snapshot in self.kept.into_inner() {
             let aside = self.dir.join(format!("{REMOVING}{}", snapshot.name()));
             fs::rename(snapshot.dir(), &aside).map_err(io("rename a snapshot"))?;

@@ -13,11 +13,10 @@ use bytesize::ByteSize;
 
 use super::resume::ReceivedTables;
 use super::{INCOMING, RocksSnapshot, Snapshots, is_table, validate_manifest};
-use crate::limits;
-use crate::proto::storage::{SnapshotFile, SnapshotManifest};
-use crate::storage::codec::corrupt;
-use crate::storage::files::{create_dir, io, sync_dir};
-use crate::storage::{DiskStats, RocksLedger, StorageError, crash_point};
+use crate::codec::corrupt;
+use crate::files::{create_dir, io, sync_dir};
+use crate::proto::{SnapshotFile, SnapshotManifest};
+use crate::{DiskStats, RocksLedger, StorageError, crash_point, limits};
 
 impl RocksLedger {
     /// Like [`Self::receive_snapshot`], but expects only [`SnapshotReceiver::missing_files`], and

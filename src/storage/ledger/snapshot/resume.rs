@@ -13,10 +13,9 @@ use std::time::Instant;
 use parking_lot::Mutex;
 
 use super::{RocksSnapshot, hash_file, is_table, remove};
-use crate::limits;
-use crate::proto::storage::SnapshotFile;
-use crate::storage::StorageError;
-use crate::storage::files::{create_dir, io, list_dir};
+use crate::files::{create_dir, io, list_dir};
+use crate::proto::SnapshotFile;
+use crate::{StorageError, limits};
 
 /// Release 0.1.0 removes a directory with this prefix at start-up, and refuses an unknown one.
 pub(super) const RECEIVED_TABLES: &str = "incoming-tables";

@@ -8,8 +8,7 @@ use std::time::Instant;
 
 use super::Snapshots;
 use super::verify::VerifyingReader;
-use crate::limits;
-use crate::storage::{RocksLedger, StorageError};
+use crate::{RocksLedger, StorageError, limits};
 
 /// The position of a scrub. It keeps neither the ledger open nor an old snapshot on disk.
 pub struct Scrubber {

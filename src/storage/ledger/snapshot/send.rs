@@ -11,9 +11,8 @@ use tokio_stream::wrappers::ReceiverStream;
 
 use super::RocksSnapshot;
 use super::verify::VerifyingReader;
-use crate::limits;
-use crate::proto::storage::SnapshotFile;
-use crate::storage::StorageError;
+use crate::proto::SnapshotFile;
+use crate::{StorageError, limits};
 
 impl RocksSnapshot {
     /// Streams all files, and verifies the records before the last chunk: a wrong digest stops a

@@ -7,12 +7,11 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 
 use super::{RocksSnapshot, lock};
-use crate::limits;
-use crate::proto::storage::SnapshotFile;
-use crate::storage::StorageError;
-use crate::storage::codec::corrupt;
-use crate::storage::files::io;
-use crate::storage::ledger::{digest_of_checkpoint, index_faults_of_checkpoint};
+use crate::codec::corrupt;
+use crate::files::io;
+use crate::ledger::{digest_of_checkpoint, index_faults_of_checkpoint};
+use crate::proto::SnapshotFile;
+use crate::{StorageError, limits};
 
 impl RocksSnapshot {
     /// Verifies the files, the state digest and the indexes, each once per snapshot. The files of a

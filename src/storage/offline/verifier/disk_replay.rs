@@ -8,18 +8,18 @@ use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::thread::{self, JoinHandle};
 
+use stampede_domain::FeatureLevel;
+use stampede_domain::invariants::Violation;
+
 use super::VerifyError;
 use super::tables::violations_on_disk;
-use crate::domain::FeatureLevel;
-use crate::domain::invariants::Violation;
-use crate::limits;
-use crate::storage::audit::{AuditRecord, ReplayError, difference};
-use crate::storage::codec::{corrupt, decode_audit_record};
-use crate::storage::files::io;
-use crate::storage::ledger::snapshot::backup::adopt_checkpoint;
-use crate::storage::{
+use crate::audit::{AuditRecord, ReplayError, difference};
+use crate::codec::{corrupt, decode_audit_record};
+use crate::files::io;
+use crate::ledger::snapshot::backup::adopt_checkpoint;
+use crate::{
     AuditHash, ClusterCommand, CommittedEntry, EntryBody, LedgerStore as _, MemoryBudget,
-    RocksLedger, StorageError,
+    RocksLedger, StorageError, limits,
 };
 
 pub(super) struct DiskReplay {

@@ -6,21 +6,22 @@
 //! earlier run ended. No verdict is reused: each run checks the invariants on the whole ledger.
 
 mod disk_replay;
+pub(super) mod failure;
 mod sort;
 mod state_dir;
 mod tables;
 
 use std::path::Path;
 
+use stampede_domain::invariants::Violation;
+use stampede_domain::{KeyCheck, LedgerView, Totals, serial_keys};
 pub use tables::violations_on_disk;
 
 use self::disk_replay::DiskReplay;
 use self::state_dir::{Head, StateDir};
 use super::ScratchDir;
-use crate::domain::invariants::Violation;
-use crate::domain::{KeyCheck, LedgerView, Totals, serial_keys};
-use crate::storage::audit::{AuditRecord, Chain, Replay, ReplayError};
-use crate::storage::{LedgerMeta, LedgerStore as _, StorageError};
+use crate::audit::{AuditRecord, Chain, Replay, ReplayError};
+use crate::{LedgerMeta, LedgerStore as _, StorageError};
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum VerifyError {
@@ -116,7 +117,7 @@ impl Verifier {
 
     /// Like [`Self::temporary`], but continues after the state in `checkpoint`, which it takes
     /// over. The caller must know that a replay leads to that state.
-    pub(crate) fn starting_at(checkpoint: &Path, parent: &Path) -> Result<Self, VerifyError> {
+    pub fn starting_at(checkpoint: &Path, parent: &Path) -> Result<Self, VerifyError> {
         let scratch = ScratchDir::create(parent)?;
         let replay = DiskReplay::adopt(checkpoint, scratch.path())?;
         let LedgerMeta { applied, audit_head, .. } = replay.ledger.meta();

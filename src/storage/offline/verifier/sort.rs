@@ -6,11 +6,10 @@ use std::iter::{from_fn, once};
 use std::path::Path;
 
 use grenad::{ChunkCreator, MergeFunction, SorterBuilder};
+use stampede_domain::invariants::Rows;
 
-use crate::domain::invariants::Rows;
-use crate::limits;
-use crate::storage::StorageError;
-use crate::storage::files::io;
+use crate::files::io;
+use crate::{StorageError, limits};
 
 const SORT: &str = "sort records";
 

@@ -11,10 +11,10 @@ use std::fs::{self, DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::storage::codec::corrupt;
-use crate::storage::data_dir::lock;
-use crate::storage::files::{io, list_dir, read_file, remove_dir, replace_file, sync_dir};
-use crate::storage::{AuditHash, LedgerMeta, StorageError};
+use crate::codec::corrupt;
+use crate::data_dir::lock;
+use crate::files::{io, list_dir, read_file, remove_dir, replace_file, sync_dir};
+use crate::{AuditHash, LedgerMeta, StorageError};
 
 const VERIFIED: &str = "STAMPEDE-VERIFIED";
 const DISCARDED: &str = "discarded";

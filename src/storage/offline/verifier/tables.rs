@@ -3,21 +3,22 @@
 
 use std::path::Path;
 
-use super::sort::{Insert, sorted};
-use crate::domain::invariants::{Rows, Tables, Violation, violations_in};
-use crate::domain::portal::{Quota, QuotaHolder};
-use crate::domain::stamping::Seals;
-use crate::domain::{
+use stampede_domain::invariants::{Rows, Tables, Violation, violations_in};
+use stampede_domain::portal::{Quota, QuotaHolder};
+use stampede_domain::stamping::Seals;
+use stampede_domain::{
     AccountId, Correction, Gateway, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
     Policy, Quantity, Refund, SerialRange, Series, SeriesCode, StampNumber, Stamping,
 };
-use crate::limits::VERIFY_VIOLATIONS_MAX;
-use crate::storage::codec::{
+
+use super::sort::{Insert, sorted};
+use crate::codec::{
     corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_quota,
     decode_refund, decode_seals, decode_series, decode_stamping, encode_quota, encode_stamping,
 };
-use crate::storage::keys::{self, Table};
-use crate::storage::{LedgerScan, StorageError};
+use crate::keys::{self, Table};
+use crate::limits::VERIFY_VIOLATIONS_MAX;
+use crate::{LedgerScan, StorageError};
 
 /// Checks every invariant on the real ledger and on each drill's, and returns at most
 /// [`VERIFY_VIOLATIONS_MAX`] violations. Sorts in `dir`, and blocks.

@@ -5,8 +5,8 @@
 
 use prost_reflect::FieldDescriptor;
 use serde_json::{Value, json};
+use stampede_domain::payment::method::PaymentMethod;
 
-use crate::domain::payment::method::PaymentMethod;
 use crate::limits;
 
 /// Fields that a body must have, in whichever request they occur.
@@ -69,40 +69,44 @@ pub(super) fn of(field: &FieldDescriptor) -> Value {
     match field.name() {
         "order_id" => json!({ "format": "uuid", "examples": [ORDER] }),
         "account_id" => {
-            json!({ "pattern": id(1, limits::ACCOUNT_ID_CHARS_MAX), "examples": ["shop.buyer-1"] })
+            json!({ "pattern": id(1, stampede_domain::limits::ACCOUNT_ID_CHARS_MAX), "examples": ["shop.buyer-1"] })
         }
         "series_code" => {
             json!({ "pattern": or_empty("[0-9A-HJKMNP-TV-Z]{3}"), "examples": ["CPN"] })
         }
         "quantity" => {
-            json!({ "minimum": 1, "maximum": limits::ORDER_QUANTITY_MAX, "examples": [2] })
+            json!({ "minimum": 1, "maximum": stampede_domain::limits::ORDER_QUANTITY_MAX, "examples": [2] })
         }
         "gateway" => {
-            json!({ "pattern": format!("^[a-z0-9-]{{1,{}}}$", limits::GATEWAY_CHARS_MAX), "examples": ["manual"] })
+            json!({ "pattern": format!("^[a-z0-9-]{{1,{}}}$", stampede_domain::limits::GATEWAY_CHARS_MAX), "examples": ["manual"] })
         }
         "payment_id" => {
-            json!({ "pattern": id(1, limits::PAYMENT_ID_CHARS_MAX), "examples": ["p-1"] })
+            json!({ "pattern": id(1, stampede_domain::limits::PAYMENT_ID_CHARS_MAX), "examples": ["p-1"] })
         }
-        "exclusive_id" => json!({ "pattern": id(0, limits::PAYMENT_ID_CHARS_MAX) }),
+        "exclusive_id" => {
+            json!({ "pattern": id(0, stampede_domain::limits::PAYMENT_ID_CHARS_MAX) })
+        }
         "other_ids" => {
-            json!({ "items": { "type": "string", "pattern": id(1, limits::PAYMENT_ID_CHARS_MAX) } })
+            json!({ "items": { "type": "string", "pattern": id(1, stampede_domain::limits::PAYMENT_ID_CHARS_MAX) } })
         }
         "amount_idr" => {
-            json!({ "minimum": 1, "maximum": limits::PAYMENT_AMOUNT_IDR_MAX, "examples": [20_000] })
+            json!({ "minimum": 1, "maximum": stampede_domain::limits::PAYMENT_AMOUNT_IDR_MAX, "examples": [20_000] })
         }
-        "fee_idr" => json!({ "minimum": 0, "maximum": limits::PAYMENT_AMOUNT_IDR_MAX }),
+        "fee_idr" => {
+            json!({ "minimum": 0, "maximum": stampede_domain::limits::PAYMENT_AMOUNT_IDR_MAX })
+        }
         "document_sha256" | "sealed_sha256" => {
             json!({ "pattern": or_empty("[0-9a-fA-F]{64}"), "examples": [DIGEST] })
         }
         "document_ref" => {
-            json!({ "pattern": format!("^[A-Za-z0-9._:/-]{{0,{}}}$", limits::DOCUMENT_REF_CHARS_MAX) })
+            json!({ "pattern": format!("^[A-Za-z0-9._:/-]{{0,{}}}$", stampede_domain::limits::DOCUMENT_REF_CHARS_MAX) })
         }
         "method" => {
             json!({ "pattern": or_empty(&PaymentMethod::ALL.map(PaymentMethod::name).join("|")) })
         }
         "email" => json!({ "format": "email", "examples": ["buyer@example.com"] }),
         "commands" => {
-            json!({ "minItems": 1, "maxItems": limits::BATCH_COMMANDS_MAX, "examples": [[{ "cancel_order": { "order_id": ORDER } }]] })
+            json!({ "minItems": 1, "maxItems": stampede_domain::limits::BATCH_COMMANDS_MAX, "examples": [[{ "cancel_order": { "order_id": ORDER } }]] })
         }
         "page_size" => json!({ "maximum": limits::PAGE_SIZE_MAX }),
         _ => json!({}),

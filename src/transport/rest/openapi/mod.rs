@@ -12,19 +12,19 @@ mod topics;
 
 use bytes::Bytes;
 use hyper::Response;
+use prose::comment;
 use prost_reflect::{DescriptorPool, FieldDescriptor};
+use schemas::{Form, Schemas};
 use serde_json::{Map, Value, json};
+use stampede_consensus::limits;
 use tonic::body::Body;
 
 use super::request::TIMEOUT_HEADER;
 use super::routes::{Operation, Router};
 use super::{JSON, OPENAPI_PATH, RELEASED_OPENAPI_PATH, problem};
-use crate::limits;
-use crate::transport::errors::Effect;
-use crate::transport::methods::{Allowed, Output};
-use crate::transport::web;
-use prose::comment;
-use schemas::{Form, Schemas};
+use crate::errors::Effect;
+use crate::methods::{Allowed, Output};
+use crate::web;
 
 const INTRODUCTION: &str = "Sells and issues serial-numbered electronic stamps. Every node \
                             accepts every request. Send an API key as `Authorization: Bearer KEY`.
@@ -242,7 +242,7 @@ fn webhooks(pool: &DescriptorPool, schemas: &mut Schemas) -> Option<Value> {
     } } }))
 }
 
-pub(crate) fn id_header() -> Value {
+pub fn id_header() -> Value {
     json!({ "X-Request-Id": { "description": "The id by which the log knows this request.", "schema": { "type": "string" } } })
 }
 
@@ -260,7 +260,7 @@ fn parameter(field: &FieldDescriptor, place: &str, schemas: &mut Schemas) -> Val
     described
 }
 
-pub(crate) fn error(status: u16, meaning: &str) -> Value {
+pub fn error(status: u16, meaning: &str) -> Value {
     let content =
         json!({ problem::CONTENT_TYPE: { "schema": { "$ref": "#/components/schemas/Problem" } } });
     let mut described =
@@ -272,7 +272,7 @@ pub(crate) fn error(status: u16, meaning: &str) -> Value {
     described
 }
 
-pub(crate) fn problem_schema() -> Value {
+pub fn problem_schema() -> Value {
     let text = |description: &str| json!({ "type": "string", "description": description });
     json!({
         "type": "object",

@@ -3,13 +3,13 @@
 use serde_json::{Map, Value};
 
 use super::topics::TOPICS;
-use crate::transport::rest::{JSON, OPENAPI_PATH};
+use crate::rest::{JSON, OPENAPI_PATH};
 
-pub(in crate::transport::rest) const PATH: &str = "/docs";
-pub(in crate::transport::rest) const STYLE_PATH: &str = "/docs/reference.css";
-pub(in crate::transport::rest) const STYLE: &str = include_str!("reference.css");
+pub(in crate::rest) const PATH: &str = "/docs";
+pub(in crate::rest) const STYLE_PATH: &str = "/docs/reference.css";
+pub(in crate::rest) const STYLE: &str = include_str!("reference.css");
 
-pub(in crate::transport::rest) fn render(document: &Value) -> String {
+pub(in crate::rest) fn render(document: &Value) -> String {
     let mut contents = String::new();
     let mut main = String::new();
     for (tag, description, listed) in TOPICS {

@@ -3,9 +3,9 @@
 
 use prost_reflect::{DescriptorPool, FileDescriptor};
 
-use crate::transport::errors::Reason;
-use crate::transport::rest::problem::http_status;
-use crate::transport::rest::to_json::enum_names;
+use crate::errors::Reason;
+use crate::rest::problem::http_status;
+use crate::rest::to_json::enum_names;
 
 const PHRASES: [(&str, &str); 3] = [
     ("32 bytes", "64 hexadecimal digits"),

@@ -5,7 +5,7 @@ use serde_json::{Map, Value, json};
 
 use super::hints;
 use super::prose::comment;
-use crate::transport::rest::to_json::enum_names;
+use crate::rest::to_json::enum_names;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Direction {

@@ -11,7 +11,7 @@
 
 /** The browser hashes a file in one piece, which must fit a phone's memory. text.js states it. */
 const FILE_BYTES_MAX = 100 * 1024 * 1024;
-/** As in src/limits. A stamp costs one digest and two requests. text.js states it. */
+/** As in src/pdf/limits.rs. A stamp costs one digest and two requests. text.js states it. */
 export const STAMPS_PER_FILE_MAX = 10;
 /** Twice what a sealer writes between a code and its signature. */
 const RANGE_BYTES_MAX = 128;

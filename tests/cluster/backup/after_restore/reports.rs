@@ -1,7 +1,7 @@
 //! The console's reports on a restored cluster, whose receipts place, pay and void orders too.
 
-use stampede::proto::admin::report_service_client::ReportServiceClient;
-use stampede::proto::admin::{GetNodesRequest, GetSalesRequest, ListNewestRequest};
+use stampede_proto::admin::report_service_client::ReportServiceClient;
+use stampede_proto::admin::{GetNodesRequest, GetSalesRequest, ListNewestRequest};
 
 use crate::harness::Cluster;
 

@@ -3,13 +3,14 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use stampede::proto::admin::console_service_client::ConsoleServiceClient;
-use stampede::proto::admin::{SearchRequest, order_event::Event};
-use stampede::proto::v1::document_service_client::DocumentServiceClient;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede::proto::v1::receipt_service_client::ReceiptServiceClient;
-use stampede::proto::v1::stamp_service_client::StampServiceClient;
-use stampede::proto::v1::{self, SerialStatus};
+use stampede_proto::admin::SearchRequest;
+use stampede_proto::admin::console_service_client::ConsoleServiceClient;
+use stampede_proto::admin::order_event::Event;
+use stampede_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::receipt_service_client::ReceiptServiceClient;
+use stampede_proto::v1::stamp_service_client::StampServiceClient;
+use stampede_proto::v1::{self, SerialStatus};
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 

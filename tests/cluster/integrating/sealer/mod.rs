@@ -14,7 +14,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
-use stampede::testing::MetricsPage;
+use stampede_input::metrics_page::MetricsPage;
 
 use self::http::Reply;
 use crate::harness::{Cluster, free_port, until};

@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use stampede::proto::admin::MemberContact::{self, Responded, Unreachable};
-use stampede::proto::admin::{
+use stampede_proto::admin::MemberContact::{self, Responded, Unreachable};
+use stampede_proto::admin::{
     GetClusterRequest, GetClusterResponse, GetNodesRequest, NodeDetails, NodeRole,
 };
 

@@ -7,9 +7,10 @@ mod refunds;
 mod reports;
 mod search;
 
-use stampede::proto::admin::console_service_client::ConsoleServiceClient;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede::proto::v1::{self, command::Command};
+use stampede_proto::admin::console_service_client::ConsoleServiceClient;
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 

@@ -1,8 +1,8 @@
 //! `GetMoney`: refunds due by reason and by age, and stock.
 
-use stampede::limits::{CONSOLE_REFUNDS_AGED_MAX, CONSOLE_REFUNDS_LISTED_MAX};
-use stampede::proto::admin::{DueSum, GetMoneyRequest, GetMoneyResponse};
-use stampede::proto::v1::RefundReason;
+use stampede_admin::limits::{CONSOLE_REFUNDS_AGED_MAX, CONSOLE_REFUNDS_LISTED_MAX};
+use stampede_proto::admin::{DueSum, GetMoneyRequest, GetMoneyResponse};
+use stampede_proto::v1::RefundReason;
 
 use super::{console, correct, one_node, order_id, pay, place, run, submit};
 use crate::harness::Cluster;

@@ -1,11 +1,11 @@
 //! The progress of refunds, as the console and the metrics show it.
 
-use stampede::proto::admin::refund_service_client::RefundServiceClient;
-use stampede::proto::admin::{
+use stampede_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_proto::admin::{
     ClaimRefundRequest, GetMoneyRequest, RefundPolicy, SetRefundPolicyRequest, TransferRequest,
 };
-use stampede::proto::v1::command::Command;
-use stampede::proto::v1::{self, RefundPayer, RefundState};
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::{self, RefundPayer, RefundState};
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 

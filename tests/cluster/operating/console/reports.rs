@@ -1,11 +1,12 @@
 //! `ReportService`: the lists, an account, the search and the sales.
 
-use stampede::proto::admin::report_service_client::ReportServiceClient;
-use stampede::proto::admin::{
+use stampede_proto::admin::report_service_client::ReportServiceClient;
+use stampede_proto::admin::{
     FindRequest, FindResponse, GetAccountRequest, GetSalesRequest, GetSalesResponse,
     ListNewestRequest, ListNewestResponse, ListedRecord, MentionKind, Sales, SalesReport,
 };
-use stampede::proto::v1::{self, command::Command};
+use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
@@ -316,8 +317,8 @@ fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
 #[cfg(feature = "drill-controls")]
 #[test]
 fn period_has_whole_jakarta_days_and_a_void_lowers_the_day_of_the_sale() {
-    use stampede::proto::drill::SetClockRequest;
-    use stampede::proto::drill::drill_service_client::DrillServiceClient;
+    use stampede_proto::drill::SetClockRequest;
+    use stampede_proto::drill::drill_service_client::DrillServiceClient;
 
     let cluster = one_node();
     let set_clock = |ahead_ms| {

@@ -1,12 +1,12 @@
 //! `Search`: what a query finds, and the history of its order.
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use stampede::limits::{SEARCH_GATEWAYS_MAX, SEARCH_PAYMENTS_MAX, SEARCH_QUERY_BYTES_MAX};
-use stampede::proto::admin::order_event::Event;
-use stampede::proto::admin::{OrderChange, SearchRequest, SearchResponse};
-use stampede::proto::v1::command::Command;
-use stampede::proto::v1::document_service_client::DocumentServiceClient;
-use stampede::proto::v1::{self, SerialStatus};
+use stampede_admin::limits::{SEARCH_GATEWAYS_MAX, SEARCH_PAYMENTS_MAX, SEARCH_QUERY_BYTES_MAX};
+use stampede_proto::admin::order_event::Event;
+use stampede_proto::admin::{OrderChange, SearchRequest, SearchResponse};
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_proto::v1::{self, SerialStatus};
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 

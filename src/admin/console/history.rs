@@ -1,0 +1,225 @@
+//! History of one order, rebuilt from the ledger's records of it.
+//!
+//! The audit trail has every command, but no index by order. The records keep the position and the
+//! time of each step, with exceptions: a late payment overwrites its order's expiry, a failed
+//! transfer removes the settlement that it undoes, and a refund keeps only its last attempt.
+
+use stampede_domain::refund::failure::FailedTransferOf;
+use stampede_domain::{
+    Correction, LedgerTime, LedgerView as _, Order, OrderId, OrderState, Payment, PaymentOutcome,
+    Place, Refund, RefundReason, ReversalKind, ReversedPayment, Rupiah, Stamping,
+};
+use stampede_proto::admin::order_event::Event;
+use stampede_proto::admin::{self, OrderChange, OrderEvent};
+use stampede_proto::v1;
+use stampede_storage::{RocksView, StorageError};
+use stampede_transport::wire;
+
+use crate::limits;
+
+pub(super) struct History {
+    pub(super) id: OrderId,
+    /// `None` if payments name an order that was never placed.
+    pub(super) order: Option<Order>,
+    pub(super) events: Vec<OrderEvent>,
+    pub(super) refunds: Vec<v1::Refund>,
+    /// The time of the refunds' statuses.
+    pub(super) now: LedgerTime,
+    /// A limit was reached, so events may be missing.
+    pub(super) is_incomplete: bool,
+}
+
+type Timed = (Place, LedgerTime, Event);
+
+/// Returns `None` if no record names the order.
+pub(super) fn read(
+    view: &RocksView,
+    id: OrderId,
+    shows_documents: bool,
+) -> Result<Option<History>, StorageError> {
+    let order = view.order(id)?;
+    let paid = view.payments_of_order(id, limits::SEARCH_PAYMENTS_MAX)?;
+    let corrections =
+        view.corrections_page(limits::SEARCH_CORRECTIONS_MAX, |correction| correction.order == id)?;
+    let mut events = Vec::new();
+    let mut refunds = Vec::new();
+    let context = wire::refund_context(&view.totals()?);
+    let stampings = order
+        .as_ref()
+        .map_or(Ok(Vec::new()), |order| view.stampings_of_order(order, usize::MAX))?;
+    let seals = seals_of(view, &stampings, shows_documents)?;
+    let is_incomplete =
+        paid.has_more || corrections.next.is_some() || seals.len() > limits::SEARCH_SEALS_MAX;
+    events.extend(order.iter().flat_map(changes));
+    events.extend(stampings.iter().map(|stamping| of_stamping(stamping, shows_documents)));
+    events.extend(seals.into_iter().take(limits::SEARCH_SEALS_MAX));
+    for (payment, refund) in &paid.payments {
+        events.extend(of_payment(payment));
+        events.extend(refund.iter().flat_map(|refund| of_refund(refund, payment, order.as_ref())));
+        refunds.extend(
+            refund.iter().map(|refund| wire::refund_with_status(refund, payment, &context)),
+        );
+    }
+    for correction in &corrections.records {
+        events.extend(of_correction(view, correction)?);
+    }
+    events.sort_by_key(|(place, _, event)| (*place, rank(event)));
+    let to_wire = |(place, at, event): Timed| OrderEvent {
+        position: Some(wire::position(place)),
+        at_ms: wire::ms(at.0),
+        event: Some(event),
+    };
+    let history = History {
+        id,
+        order,
+        events: events.into_iter().map(to_wire).collect(),
+        refunds,
+        now: context.now,
+        is_incomplete,
+    };
+    Ok(Some(history).filter(|history| !history.events.is_empty()))
+}
+
+/// Orders the events of one command: the cause, then the change of the order, then the refund.
+const fn rank(event: &Event) -> u8 {
+    match event {
+        Event::Payment(_)
+        | Event::WrongEntry(_)
+        | Event::Stamping(_)
+        | Event::Seal(_)
+        | Event::Reversal(_)
+        | Event::Correction(_)
+        | Event::TransferFailed(_)
+        | Event::DisputeWon(_) => 0,
+        Event::Change(_) => 1,
+        Event::RefundDue(_) | Event::RefundSettled(_) | Event::RefundPartPaid(_) => 2,
+    }
+}
+
+fn changes(order: &Order) -> impl Iterator<Item = Timed> {
+    let issued = order.issue().map(|issue| (issue.place, issue.at, OrderChange::Issued));
+    let ended = match order.state {
+        OrderState::Cancelled { place, at } => Some((place, at, OrderChange::Cancelled)),
+        OrderState::Expired { place, at } => Some((place, at, OrderChange::Expired)),
+        OrderState::Voided { place, at, .. } => Some((place, at, OrderChange::Voided)),
+        OrderState::AwaitingPayment | OrderState::Issued { .. } => None,
+    };
+    let all = [Some((order.placed, order.placed_at, OrderChange::Placed)), issued, ended];
+    all.into_iter().flatten().map(|(place, at, change)| (place, at, Event::Change(change.into())))
+}
+
+fn of_stamping(stamping: &Stamping, shows_documents: bool) -> Timed {
+    let mut shown = wire::stamping(stamping);
+    if !shows_documents {
+        shown =
+            admin::Stamping { document_sha256: Vec::new(), document_ref: String::new(), ..shown };
+    }
+    (stamping.place, stamping.at, Event::Stamping(shown))
+}
+
+/// Stops reading once it has more than [`limits::SEARCH_SEALS_MAX`].
+fn seals_of(
+    view: &RocksView,
+    stampings: &[Stamping],
+    shows_documents: bool,
+) -> Result<Vec<Timed>, StorageError> {
+    let mut events = Vec::new();
+    for (series, number) in stampings.iter().flat_map(Stamping::serials) {
+        let Some(seals) = view.seals(series, number)? else { continue };
+        for (seal, whole) in seals.files.iter().zip(wire::seals(&seals).files) {
+            let shown = if shows_documents {
+                whole
+            } else {
+                admin::Seal { sealed_sha256: Vec::new(), ..whole }
+            };
+            events.push((seal.place, seal.at, Event::Seal(shown)));
+        }
+        if events.len() > limits::SEARCH_SEALS_MAX {
+            break;
+        }
+    }
+    Ok(events)
+}
+
+fn of_payment(payment: &Payment) -> Vec<Timed> {
+    let recorded = v1::Payment {
+        reversals: Vec::new(),
+        failed_transfers: Vec::new(),
+        ..wire::payment(payment, None)
+    };
+    let reversals = payment.reversals.iter().chain(payment.undone_reversals()).map(|reversal| {
+        let reversed = ReversedPayment {
+            payment: payment.name.clone(),
+            order: payment.order,
+            reversal: reversal.clone(),
+        };
+        (reversal.place, reversal.at, Event::Reversal(wire::reversed_payment(&reversed)))
+    });
+    let failures = payment.failures.iter().map(|failure| {
+        let failed = FailedTransferOf {
+            payment: payment.name.clone(),
+            order: payment.order,
+            failure: failure.clone(),
+        };
+        let was_chargeback = failure
+            .reversal
+            .as_ref()
+            .is_some_and(|reversal| reversal.kind == ReversalKind::Chargeback);
+        let is_dispute = was_chargeback || payment.disputes.contains(&failure.reference);
+        let event = if is_dispute { Event::DisputeWon } else { Event::TransferFailed };
+        (failure.place, failure.at, event(wire::transfer_failed(&failed)))
+    });
+    [(payment.recorded, payment.recorded_at, Event::Payment(recorded))]
+        .into_iter()
+        .chain(reversals)
+        .chain(failures)
+        .collect()
+}
+
+fn of_refund(refund: &Refund, payment: &Payment, order: Option<&Order>) -> Vec<Timed> {
+    // Undoing a settlement moves `refund.due`, so the first position comes from its cause.
+    let cause = match (refund.reason, &payment.outcome) {
+        (RefundReason::ReversalUndone, _) => {
+            payment.failures.iter().find(|it| it.made_due > Rupiah::ZERO).map(|it| it.place)
+        }
+        (_, PaymentOutcome::Applied(_)) => order.and_then(Order::settled).map(|(voided, _)| voided),
+        _ => Some(payment.recorded),
+    };
+    let whole = wire::refund(refund);
+    let bare = v1::Refund {
+        returned_idr: 0,
+        settled: None,
+        attempt: None,
+        claim: None,
+        parts: Vec::new(),
+        ..whole.clone()
+    };
+    let due =
+        Event::RefundDue(v1::Refund { amount_idr: wire::idr(refund.total()), ..bare.clone() });
+    let mut events = vec![(cause.unwrap_or(refund.due), refund.due_at, due)];
+    for (part, shown) in refund.payout.parts.iter().zip(&whole.parts) {
+        let paid = v1::Refund {
+            amount_idr: shown.amount_idr,
+            settled: shown.settlement.clone(),
+            ..bare.clone()
+        };
+        events.push((part.settlement.place, part.settlement.at, Event::RefundPartPaid(paid)));
+    }
+    events.extend(
+        refund
+            .settled
+            .as_ref()
+            .map(|settled| (settled.place, settled.at, Event::RefundSettled(whole))),
+    );
+    events
+}
+
+/// The wrong entry has left the ledger, so its time comes from the audit trail.
+fn of_correction(view: &RocksView, correction: &Correction) -> Result<[Timed; 2], StorageError> {
+    let entered_at = view.ledger_time_at(correction.entry.log_index)?;
+    let shown = wire::correction(correction);
+    Ok([
+        (correction.entry, entered_at, Event::WrongEntry(shown.clone())),
+        (correction.place, correction.at, Event::Correction(shown)),
+    ])
+}

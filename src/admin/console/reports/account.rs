@@ -1,0 +1,64 @@
+//! Summary of one account: its unused stamps, and its unpaid ones with their limit.
+
+use std::collections::BTreeMap;
+
+use stampede_domain::portal::QuotaHolder;
+use stampede_domain::{AccountId, FeatureLevel, LedgerView as _, SeriesCode};
+use stampede_proto::admin::GetAccountResponse;
+use stampede_proto::v1::SeriesBalance;
+use stampede_storage::{RocksView, StorageError};
+use stampede_transport::errors::Failure;
+use stampede_transport::wire::validate;
+use tokio::time::Instant;
+
+use super::pacer::Pacer;
+use super::portal_of;
+
+pub(super) async fn read(
+    pacer: &Pacer,
+    account: &str,
+    deadline: Instant,
+) -> Result<GetAccountResponse, Failure> {
+    let account = validate::account_id(account.trim())?;
+    let (mark, view) = pacer.view(deadline).await?;
+    let mut unused = BTreeMap::<SeriesCode, u64>::new();
+    let mut from = None;
+    loop {
+        let view = view.clone();
+        let account = account.clone();
+        let page = pacer.read(deadline, move || view.balance_page(&account, from)).await?;
+        page.unused
+            .into_iter()
+            .for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);
+        from = page.next;
+        if from.is_none() {
+            break;
+        }
+    }
+    let of_series = |(series, unused): (&SeriesCode, &u64)| SeriesBalance {
+        series_code: series.to_string(),
+        unused: *unused,
+    };
+    Ok(GetAccountResponse {
+        mark: Some(mark),
+        unused: unused.values().sum(),
+        series: unused.iter().map(of_series).collect(),
+        ..pacer.read(deadline, move || quota(&view, account)).await?
+    })
+}
+
+fn quota(view: &RocksView, account: AccountId) -> Result<GetAccountResponse, StorageError> {
+    let (newest, _) = view.newest_orders_page(&account, None, 1, |_| true)?;
+    let Some(portal) = newest.first().map(portal_of) else {
+        return Ok(GetAccountResponse::default());
+    };
+    let limit_of = |holder| view.quota_or_unused(holder).map(|quota| quota.terms().account);
+    let unpaid = view.quota_or_unused(QuotaHolder::Account(account))?.unpaid;
+    Ok(GetAccountResponse {
+        portal: portal.to_string(),
+        unpaid_stamps: (view.meta().cluster.level >= FeatureLevel::TWO).then_some(unpaid),
+        unpaid_stamps_max: limit_of(QuotaHolder::Portal(portal))?
+            .or(limit_of(QuotaHolder::Default)?),
+        ..GetAccountResponse::default()
+    })
+}

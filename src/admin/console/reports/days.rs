@@ -1,0 +1,95 @@
+//! Calendar days, which end at midnight in Jakarta.
+
+use std::fmt;
+use std::ops::RangeInclusive;
+
+use chrono::{Datelike as _, NaiveDate};
+use stampede_domain::LedgerTime;
+use stampede_domain::refund::policy::{day_of, start_of_day};
+use stampede_transport::errors::Failure;
+
+/// The number that `chrono` gives to 1970-01-01.
+const EPOCH_DAYS_FROM_CE: i32 = 719_163;
+
+/// Counted from 1970-01-01.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Day(u32);
+
+impl Day {
+    const FIRST: Self = Self(0);
+    /// 9999-12-31.
+    const LAST: Self = Self(2_932_896);
+
+    pub(super) fn of(time: LedgerTime) -> Self {
+        u32::try_from(day_of(time)).map_or(Self::LAST, Self).min(Self::LAST)
+    }
+
+    fn parse(field: &str, text: &str, unset: Self) -> Result<Self, Failure> {
+        if text.trim().is_empty() {
+            return Ok(unset);
+        }
+        let date = text.trim().parse::<NaiveDate>().ok();
+        let day = date
+            .and_then(|date| u32::try_from(date.num_days_from_ce() - EPOCH_DAYS_FROM_CE).ok())
+            .map(Self);
+        day.filter(|day| *day <= Self::LAST)
+            .ok_or_else(|| Failure::invalid(field, "must be a day such as 2024-09-02"))
+    }
+
+    pub(super) const fn start(self) -> LedgerTime {
+        start_of_day(self.0 as u64)
+    }
+
+    /// The start of the next day.
+    pub(super) const fn end(self) -> LedgerTime {
+        start_of_day(self.0 as u64 + 1)
+    }
+}
+
+impl fmt::Display for Day {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let date = NaiveDate::from_num_days_from_ce_opt(self.0.cast_signed() + EPOCH_DAYS_FROM_CE);
+        date.expect("every day up to the last has a date").fmt(f)
+    }
+}
+
+/// Parses the fields `first_day` and `last_day` of a request. An empty one sets no bound.
+pub(super) fn period(first: &str, last: &str) -> Result<RangeInclusive<Day>, Failure> {
+    let days =
+        Day::parse("first_day", first, Day::FIRST)?..=Day::parse("last_day", last, Day::LAST)?;
+    if days.is_empty() {
+        return Err(Failure::invalid("last_day", "must not be before first_day"));
+    }
+    Ok(days)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn day_ends_at_midnight_in_jakarta() {
+        // 2024-09-01T17:00:00Z.
+        let midnight = LedgerTime(1_725_210_000_000);
+        let days = [LedgerTime(midnight.0 - 1), midnight].map(Day::of);
+        assert_eq!(days.map(|day| day.to_string()), ["2024-09-01", "2024-09-02"]);
+        assert_eq!([days[0].end(), days[1].start()], [midnight; 2]);
+        assert_eq!(period("2024-09-01", " 2024-09-02 ").unwrap(), days[0]..=days[1]);
+        assert_eq!(
+            [0, u64::MAX].map(|ms| Day::of(LedgerTime(ms)).to_string()),
+            ["1970-01-01", "9999-12-31"]
+        );
+    }
+
+    #[test]
+    fn impossible_period_is_refused() {
+        for (first, last) in [
+            ("2024-02-30", ""),
+            ("02/09/2024", ""),
+            ("", "1969-12-31"),
+            ("2024-09-02", "2024-09-01"),
+        ] {
+            assert!(period(first, last).is_err(), "{first} to {last}");
+        }
+    }
+}

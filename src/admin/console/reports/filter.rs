@@ -1,0 +1,112 @@
+//! Validated filters of the console's lists.
+
+use std::fmt::Display;
+use std::ops::RangeInclusive;
+
+use stampede_domain::portal::PortalName;
+use stampede_domain::{AccountId, Gateway, LedgerTime, Order, SeriesCode};
+use stampede_proto::admin::{ListNewestRequest, PaymentState};
+use stampede_proto::v1::{OrderState, RefundState};
+use stampede_transport::errors::Failure;
+
+use super::days::{self, Day};
+use super::portal_of;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum List {
+    Orders,
+    Payments,
+    Refunds,
+}
+
+impl List {
+    /// Returns the number and the name of each state that its records can have.
+    fn states(self) -> Vec<(i32, String)> {
+        let name = |number: i32| match self {
+            Self::Orders => OrderState::try_from(number).ok().map(|state| state.as_str_name()),
+            Self::Payments => PaymentState::try_from(number).ok().map(|state| state.as_str_name()),
+            Self::Refunds => RefundState::try_from(number).ok().map(|state| state.as_str_name()),
+        };
+        (1..)
+            .map_while(|number| {
+                Some((number, name(number)?.split_once("_STATE_")?.1.to_ascii_lowercase()))
+            })
+            .collect()
+    }
+}
+
+pub(super) struct Filter {
+    pub(super) days: RangeInclusive<Day>,
+    /// Numbers of the list's enum. Empty matches all.
+    states: Vec<i32>,
+    gateway: Option<Gateway>,
+    portal: Option<PortalName>,
+    series: Option<SeriesCode>,
+    pub(super) account: Option<AccountId>,
+}
+
+/// Treats blank text as absent.
+pub(super) fn optional<T, E: Display>(
+    field: &str,
+    text: &str,
+    parse: impl Fn(&str) -> Result<T, E>,
+) -> Result<Option<T>, Failure> {
+    Some(text.trim())
+        .filter(|text| !text.is_empty())
+        .map(parse)
+        .transpose()
+        .map_err(|limit| Failure::invalid(field, limit))
+}
+
+impl Filter {
+    pub(super) fn new(list: List, request: &ListNewestRequest) -> Result<Self, Failure> {
+        let known = list.states();
+        let asked = |name: &String| {
+            request.states.iter().any(|state| state.trim().eq_ignore_ascii_case(name))
+        };
+        let is_known =
+            |state: &String| known.iter().any(|(_, name)| state.trim().eq_ignore_ascii_case(name));
+        if request.states.iter().any(|state| !state.trim().is_empty() && !is_known(state)) {
+            let names: Vec<_> = known.iter().map(|(_, name)| name.as_str()).collect();
+            return Err(Failure::invalid("states", format!("must be among {}", names.join(", "))));
+        }
+        Ok(Self {
+            days: days::period(&request.first_day, &request.last_day)?,
+            states: known
+                .iter()
+                .filter(|(_, name)| asked(name))
+                .map(|(number, _)| *number)
+                .collect(),
+            gateway: optional("gateway", &request.gateway.to_ascii_lowercase(), Gateway::new)?,
+            portal: optional("portal", &request.portal.to_ascii_lowercase(), PortalName::new)?,
+            series: optional(
+                "series_code",
+                &request.series_code.to_ascii_uppercase(),
+                SeriesCode::new,
+            )?,
+            account: optional("account_id", &request.account_id, AccountId::new)?,
+        })
+    }
+
+    pub(super) fn has_time(&self, at: LedgerTime) -> bool {
+        self.days.contains(&Day::of(at))
+    }
+
+    pub(super) fn has_state(&self, state: impl Into<i32>) -> bool {
+        self.states.is_empty() || self.states.contains(&state.into())
+    }
+
+    pub(super) fn has_gateway(&self, gateway: Option<&Gateway>) -> bool {
+        self.gateway.as_ref().is_none_or(|wanted| Some(wanted) == gateway)
+    }
+
+    /// Checks the portal, the series and the account. An unknown order has none of them.
+    pub(super) fn has_order(&self, order: Option<&Order>) -> bool {
+        self.portal.is_none_or(|portal| order.is_some_and(|order| portal_of(order) == portal))
+            && self.series.is_none_or(|series| order.is_some_and(|order| order.series == series))
+            && self
+                .account
+                .as_ref()
+                .is_none_or(|account| order.is_some_and(|order| order.account == *account))
+    }
+}

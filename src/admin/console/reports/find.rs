@@ -1,0 +1,202 @@
+//! Search by the start of an id, by the reference of a transfer and by the digest of a document.
+
+use std::ops::ControlFlow;
+
+use stampede_domain::recovery::RecoveryCommand;
+use stampede_domain::refund::command::{RefundCommand, RefundStep};
+use stampede_domain::stamping::{DocumentCommand, SealedFile, StampSource};
+use stampede_domain::{
+    AccountId, Command, DocumentDigest, LedgerTime, LedgerView as _, OrderId, Outcome,
+    SettlementReference,
+};
+use stampede_proto::admin::{FindRequest, FindResponse, Mention, MentionKind};
+use stampede_storage::{RocksView, StorageError, keys};
+use stampede_transport::errors::Failure;
+use stampede_transport::security::Rights;
+use stampede_transport::wire::{self, validate};
+use tokio::time::Instant;
+
+use super::super::search::{cleaned, shows_documents};
+use super::pacer::Pacer;
+use super::trail::{self, Executed};
+use crate::limits;
+
+/// The readings of one query.
+#[derive(Debug, Default)]
+struct Query {
+    account: Option<AccountId>,
+    /// Lower-case hexadecimal digits.
+    order_prefix: Option<String>,
+    reference: Option<SettlementReference>,
+    digest: Option<DocumentDigest>,
+}
+
+impl Query {
+    fn parse(text: &str) -> Self {
+        let digits = text.trim_end_matches('.').replace('-', "").to_ascii_lowercase();
+        let is_prefix = (limits::SEARCH_ORDER_DIGITS_MIN..=2 * size_of::<OrderId>())
+            .contains(&digits.len())
+            && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
+        Self {
+            account: AccountId::new(text).ok(),
+            reference: SettlementReference::new(text).ok(),
+            digest: hex::decode(&digits).ok().and_then(|bytes| DocumentDigest::new(&bytes).ok()),
+            order_prefix: is_prefix.then_some(digits),
+        }
+    }
+}
+
+pub(super) async fn page(
+    pacer: &Pacer,
+    request: &FindRequest,
+    rights: &Rights,
+    deadline: Instant,
+) -> Result<FindResponse, Failure> {
+    let mut query = Query::parse(cleaned(&request.query)?);
+    let from = validate::page_after(&request.page_token)?;
+    let digest_withheld = query.digest.take_if(|_| !shows_documents(rights)).is_some();
+    let (mark, view) = pacer.view(deadline).await?;
+    let read = move || {
+        let found =
+            if from.is_none() { by_prefix(&view, &query)? } else { FindResponse::default() };
+        let mut mentions = Vec::new();
+        let mut next = None;
+        if query.reference.is_some() || query.digest.is_some() {
+            next = trail::walk_back(
+                &view,
+                from.unwrap_or(trail::end_of(u64::MAX)),
+                LedgerTime(0),
+                |command| {
+                    let Some((kind, order)) = mention(&view, &query, command)? else {
+                        return Ok(ControlFlow::Continue(()));
+                    };
+                    if mentions.len() == limits::SEARCH_MATCHES_MAX {
+                        return Ok(ControlFlow::Break(()));
+                    }
+                    mentions.push(Mention {
+                        kind: kind.into(),
+                        order_id: order.to_string(),
+                        at_ms: wire::ms(command.at.0),
+                    });
+                    Ok(ControlFlow::Continue(()))
+                },
+            )?;
+        }
+        let (next_page_token, next_at_ms) = trail::to_wire(next);
+        Ok(FindResponse {
+            mark: Some(mark),
+            mentions,
+            next_page_token,
+            next_at_ms,
+            digest_withheld,
+            ..found
+        })
+    };
+    pacer.read(deadline, read).await
+}
+
+fn by_prefix(view: &RocksView, query: &Query) -> Result<FindResponse, StorageError> {
+    let max = limits::SEARCH_MATCHES_MAX;
+    let mut accounts = query
+        .account
+        .as_ref()
+        .map_or(Ok(Vec::new()), |prefix| view.accounts_starting_with(prefix, max + 1))?;
+    let mut orders = Vec::new();
+    if let Some(prefix) = &query.order_prefix {
+        let mut lowest = [0; 16];
+        hex::decode_to_slice(format!("{prefix:0<32}"), &mut lowest)
+            .expect("the prefix has at most 32 digits");
+        orders =
+            view.orders_page(&keys::order(OrderId::from_bytes(lowest)), max + 1, |_| true)?.records;
+        orders.retain(|order| hex::encode(order.id.as_bytes()).starts_with(prefix));
+    }
+    let has_more_ids = accounts.len() > max || orders.len() > max;
+    // In the index, `shop.a-1` comes before `shop.a`, so the whole id may be beyond the limit.
+    if let Some(whole) = query.account.as_ref().filter(|whole| !accounts.contains(whole))
+        && !view.newest_orders_page(whole, None, 1, |_| true)?.0.is_empty()
+    {
+        accounts.push(whole.clone());
+    }
+    accounts.sort();
+    Ok(FindResponse {
+        account_ids: accounts.iter().take(max).map(ToString::to_string).collect(),
+        orders: orders.iter().take(max).map(|order| wire::order(order, Vec::new())).collect(),
+        has_more_ids,
+        ..FindResponse::default()
+    })
+}
+
+fn mention(
+    view: &RocksView,
+    query: &Query,
+    executed: &Executed<'_>,
+) -> Result<Option<(MentionKind, OrderId)>, StorageError> {
+    if let Some((kind, _)) =
+        reference_of(executed.command).filter(|(_, it)| query.reference.as_ref() == Some(*it))
+    {
+        return Ok(executed.affected_order(view)?.map(|order| (kind, order)));
+    }
+    let Some(digest) = query.digest else { return Ok(None) };
+    if let Some(seal) = seal_of(executed.command).filter(|seal| seal.file == digest) {
+        return Ok(view
+            .holder(seal.series, seal.number)?
+            .map(|order| (MentionKind::SealedFile, order)));
+    }
+    Ok(stamping_of(executed)
+        .filter(|(_, document)| *document == digest)
+        .map(|(order, _)| (MentionKind::Document, order)))
+}
+
+fn reference_of(command: &Command) -> Option<(MentionKind, &SettlementReference)> {
+    match command {
+        Command::ReversePayment { reference, .. } => Some((MentionKind::Reversal, reference)),
+        Command::SettleRefund { reference, .. } => Some((MentionKind::Settlement, reference)),
+        Command::Recovery(command) => match &**command {
+            RecoveryCommand::RecordLostPayout { reference, .. } => {
+                Some((MentionKind::Settlement, reference))
+            }
+            _ => None,
+        },
+        Command::Refund(command) => match &**command {
+            RefundCommand::Of(_, RefundStep::OpenDispute { reference }) => {
+                Some((MentionKind::Dispute, reference))
+            }
+            RefundCommand::Of(
+                _,
+                RefundStep::FailTransfer { reference }
+                | RefundStep::Accept { reference, .. }
+                | RefundStep::Fail { reference: Some(reference), .. }
+                | RefundStep::RecordPayout { reference, .. },
+            ) => Some((MentionKind::Transfer, reference)),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+fn seal_of(command: &Command) -> Option<&SealedFile> {
+    match command {
+        Command::Document(command) => match &**command {
+            DocumentCommand::RecordSeal(seal) => Some(seal),
+            DocumentCommand::Stamp { .. } => None,
+        },
+        Command::Recovery(command) => match &**command {
+            RecoveryCommand::RestoreSeal(seal) => Some(seal),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+fn stamping_of(executed: &Executed<'_>) -> Option<(OrderId, DocumentDigest)> {
+    if let Command::Recovery(command) = executed.command
+        && let RecoveryCommand::RestoreStamping(lost) = &**command
+    {
+        return Some((lost.order, lost.document));
+    }
+    match (executed.command.as_stamp()?, executed.outcome) {
+        ((_, document, _), Outcome::StampedFromAccount { order, .. }) => Some((*order, document)),
+        ((StampSource::Order(order), document, _), _) => Some((order, document)),
+        ((StampSource::Account(_), ..), _) => None,
+    }
+}

@@ -1,0 +1,261 @@
+//! Lists of orders, payments and refunds, newest first.
+//!
+//! Each record is listed at the position of the command that created it. That never changes and is
+//! the same on every node, so it is the page token. A page comes from the audit trail, unless the
+//! account's index or a short table of refunds gives the same records with less work.
+
+use std::cmp::Reverse;
+use std::ops::ControlFlow;
+
+use stampede_domain::refund::status::RefundContext;
+use stampede_domain::{
+    AccountId, LedgerTime, LedgerView as _, Order, Payment, PaymentOutcome, Place, Refund,
+    RefundReason, Rupiah,
+};
+use stampede_proto::admin::{ListNewestRequest, ListNewestResponse, ListedRecord};
+use stampede_proto::v1::RefundState;
+use stampede_storage::{RocksView, StorageError};
+use stampede_transport::errors::Failure;
+use stampede_transport::wire::{self, validate};
+use tokio::time::Instant;
+
+use super::filter::{Filter, List};
+use super::pacer::Pacer;
+use super::portal_of;
+use super::trail::{self, Executed, Next};
+use crate::limits;
+use crate::recovery::holds_refunds;
+
+pub(super) async fn page(
+    pacer: &Pacer,
+    list: List,
+    request: &ListNewestRequest,
+    deadline: Instant,
+) -> Result<ListNewestResponse, Failure> {
+    let filter = Filter::new(list, request)?;
+    let size = validate::page_size(request.page_size)?;
+    let from = validate::page_after(&request.page_token)?;
+    let (mark, view) = pacer.view(deadline).await?;
+    let read = move || {
+        let totals = view.totals()?;
+        let context = wire::refund_context(&totals);
+        let (records, next) =
+            Reader { view: &view, filter: &filter, context, size }.page(list, from)?;
+        let (next_page_token, next_at_ms) = trail::to_wire(next);
+        Ok(ListNewestResponse {
+            mark: Some(mark),
+            records,
+            next_page_token,
+            next_at_ms,
+            gateways: view
+                .gateways(limits::SEARCH_GATEWAYS_MAX)?
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+            series_codes: view.all_series()?.iter().map(|series| series.code.to_string()).collect(),
+            now_ms: wire::ms(context.now.0),
+            refunds_held: holds_refunds(&totals),
+        })
+    };
+    pacer.read(deadline, read).await
+}
+
+struct Reader<'a> {
+    view: &'a RocksView,
+    filter: &'a Filter,
+    context: RefundContext,
+    size: usize,
+}
+
+type Page = (Vec<ListedRecord>, Next);
+
+impl Reader<'_> {
+    fn page(&self, list: List, from: Option<Place>) -> Result<Page, StorageError> {
+        let from = match from {
+            Some(from) => from,
+            None => match self.view.audit_index_at(self.filter.days.end().end())?.checked_sub(1) {
+                Some(last) => trail::end_of(last),
+                None => return Ok(Page::default()),
+            },
+        };
+        if let (List::Orders, Some(account)) = (list, &self.filter.account) {
+            return self.orders_of(account, from);
+        }
+        if list == List::Refunds
+            && let Some(refunds) = self.few_refunds()?
+        {
+            return self.sorted_refunds(&refunds, from);
+        }
+        let mut records = Vec::new();
+        let next =
+            trail::walk_back(self.view, from, self.filter.days.start().start(), |command| {
+                let Some(record) = self.created_by(list, command)? else {
+                    return Ok(ControlFlow::Continue(()));
+                };
+                if records.len() == self.size {
+                    return Ok(ControlFlow::Break(()));
+                }
+                records.push(record);
+                Ok(ControlFlow::Continue(()))
+            })?;
+        Ok((records, next))
+    }
+
+    /// Returns the record that `command` created, if it still exists and matches.
+    fn created_by(
+        &self,
+        list: List,
+        command: &Executed<'_>,
+    ) -> Result<Option<ListedRecord>, StorageError> {
+        let view = self.view;
+        match (list, command.recorded()) {
+            (List::Orders, _) => {
+                match command.placed().map(|id| view.order(id)).transpose()?.flatten() {
+                    Some(order) if self.is_wanted(&order) => self.order_record(&order).map(Some),
+                    _ => Ok(None),
+                }
+            }
+            (List::Payments, Some((name, ..))) if self.filter.has_gateway(Some(&name.gateway)) => {
+                // After a correction, the name is free or belongs to a later payment.
+                let payment =
+                    view.payment(name)?.filter(|payment| payment.recorded == command.place);
+                payment.map_or(Ok(None), |payment| self.payment_record(payment))
+            }
+            (List::Payments, _) | (List::Refunds, Some((_, _, true))) => Ok(None),
+            (List::Refunds, recorded) => {
+                let payment = match recorded {
+                    Some((name, ..)) => view.payment(name)?,
+                    None => command.affected_payment(view)?,
+                };
+                let Some(payment) = payment else { return Ok(None) };
+                let Some(refund) = view.refund(&payment.name)? else { return Ok(None) };
+                Ok(self
+                    .refund_record(refund, payment)?
+                    .filter(|(place, _)| *place == command.place)
+                    .map(|(_, record)| record))
+            }
+        }
+    }
+
+    fn is_wanted(&self, order: &Order) -> bool {
+        self.filter.has_time(order.placed_at)
+            && self.filter.has_state(wire::order_state(&order.state))
+            && self.filter.has_gateway(order.issue().map(|issue| &issue.paid_by.gateway))
+            && self.filter.has_order(Some(order))
+    }
+
+    fn orders_of(&self, account: &AccountId, from: Place) -> Result<Page, StorageError> {
+        let (orders, next) =
+            self.view.newest_orders_page(account, Some(from), self.size, |order| {
+                self.is_wanted(order)
+            })?;
+        let next = next
+            .map(|place| self.view.ledger_time_at(place.log_index).map(|at| (place, at)))
+            .transpose()?;
+        let records =
+            orders.iter().map(|order| self.order_record(order)).collect::<Result<_, _>>()?;
+        Ok((records, next.filter(|(_, at)| *at >= self.filter.days.start().start())))
+    }
+
+    /// Returns every refund that can match, unless there are too many to sort in one call.
+    fn few_refunds(&self) -> Result<Option<Vec<Refund>>, StorageError> {
+        let totals = self.view.totals()?;
+        let max = limits::CONSOLE_REFUNDS_SORTED_MAX;
+        if !self.filter.has_state(RefundState::Paid) && totals.refunds_due() <= max as u64 {
+            return self.view.refunds_due(None, max).map(Some);
+        }
+        // The count includes every refund that the ledger has, and some of them twice.
+        (totals.refunds <= max as u64).then(|| self.view.first_refunds(max)).transpose()
+    }
+
+    fn sorted_refunds(&self, refunds: &[Refund], from: Place) -> Result<Page, StorageError> {
+        let mut found = Vec::new();
+        for refund in refunds {
+            // A refund without its payment is a finding of `check invariants`.
+            let Some(payment) = self.view.payment(&refund.payment)? else { continue };
+            found.extend(
+                self.refund_record(refund.clone(), payment)?.filter(|(place, _)| *place <= from),
+            );
+        }
+        found.sort_by_key(|(place, _)| Reverse(*place));
+        let next = found
+            .get(self.size)
+            .map(|(place, record)| (*place, LedgerTime(record.at_ms.unsigned_abs())));
+        Ok((found.into_iter().take(self.size).map(|(_, record)| record).collect(), next))
+    }
+
+    fn order_record(&self, order: &Order) -> Result<ListedRecord, StorageError> {
+        let payment = match order.issue() {
+            Some(issue) => {
+                self.view.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place)
+            }
+            None => None,
+        };
+        let paid = payment
+            .map(|payment| self.view.refund(&payment.name).map(|refund| (payment, refund)))
+            .transpose()?;
+        Ok(self.record(order.placed_at, Some(order), paid.as_ref()))
+    }
+
+    fn payment_record(&self, payment: Payment) -> Result<Option<ListedRecord>, StorageError> {
+        let refund = self.view.refund(&payment.name)?;
+        if !self.filter.has_time(payment.recorded_at)
+            || !self.filter.has_state(wire::payment_state_of(&payment, refund.as_ref()))
+        {
+            return Ok(None);
+        }
+        let order = self.view.order(payment.order)?;
+        let is_wanted = self.filter.has_order(order.as_ref());
+        Ok(is_wanted
+            .then(|| self.record(payment.recorded_at, order.as_ref(), Some(&(payment, refund)))))
+    }
+
+    /// Returns a refund that matches, with its position in the list.
+    fn refund_record(
+        &self,
+        refund: Refund,
+        payment: Payment,
+    ) -> Result<Option<(Place, ListedRecord)>, StorageError> {
+        let state = wire::refund_state(self.context.status(&refund, &payment).state);
+        if !self.filter.has_state(state) || !self.filter.has_gateway(Some(&payment.name.gateway)) {
+            return Ok(None);
+        }
+        let order = self.view.order(payment.order)?;
+        let (place, at) = first_due(&refund, &payment, order.as_ref());
+        let is_wanted = self.filter.has_time(at) && self.filter.has_order(order.as_ref());
+        Ok(is_wanted
+            .then(|| (place, self.record(at, order.as_ref(), Some(&(payment, Some(refund)))))))
+    }
+
+    fn record(
+        &self,
+        at: LedgerTime,
+        order: Option<&Order>,
+        paid: Option<&(Payment, Option<Refund>)>,
+    ) -> ListedRecord {
+        ListedRecord {
+            at_ms: wire::ms(at.0),
+            order: order.map(|order| wire::order(order, Vec::new())),
+            portal: order.map(|order| portal_of(order).to_string()).unwrap_or_default(),
+            payment: paid.map(|paid| wire::payment_with_refund(paid, &self.context)),
+            payment_state: paid.map_or(0, |(payment, refund)| {
+                wire::payment_state_of(payment, refund.as_ref()).into()
+            }),
+        }
+    }
+}
+
+/// Returns when a refund first fell due. Its own `due` moves whenever it falls due again.
+fn first_due(refund: &Refund, payment: &Payment, order: Option<&Order>) -> (Place, LedgerTime) {
+    if !matches!(payment.outcome, PaymentOutcome::Applied(_)) {
+        return (payment.recorded, payment.recorded_at);
+    }
+    let undone = payment
+        .failures
+        .iter()
+        .find(|failure| failure.made_due > Rupiah::ZERO)
+        .map(|it| (it.place, it.at));
+    let voided =
+        order.and_then(Order::settled).filter(|_| refund.reason != RefundReason::ReversalUndone);
+    undone.into_iter().chain(voided).min().unwrap_or((refund.due, refund.due_at))
+}

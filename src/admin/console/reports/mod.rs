@@ -1,0 +1,191 @@
+//! `stampede.admin.v1.ReportService`: the console's lists, accounts, sales and node details.
+//!
+//! No index orders the records by time, because every write would pay for it. The audit trail is in
+//! that order already, so the lists and the search read it backwards ([`trail`]), and the sales
+//! follow it forwards ([`tally`]). All of these reads take turns ([`pacer`]).
+
+mod account;
+mod days;
+mod filter;
+mod find;
+mod lists;
+mod pacer;
+mod sales;
+mod tally;
+mod trail;
+
+use std::sync::Arc;
+
+use filter::List;
+use pacer::Pacer;
+use sales::SalesCounter;
+use stampede_domain::portal::PortalName;
+use stampede_domain::{Command, LedgerView as _, Order};
+use stampede_proto::admin::report_service_server::ReportService;
+use stampede_proto::{admin, v1};
+use stampede_storage::codec::decode_audit_record;
+use stampede_storage::{LedgerStore as _, RocksView, StorageError};
+use stampede_transport::issuance::Issuance;
+use stampede_transport::metrics::MethodCalls;
+use stampede_transport::security::Rights;
+use stampede_transport::wire::{self, deadline};
+use tokio::time::Instant;
+use tonic::{Request, Response, Status};
+
+use super::Console;
+use crate::limits;
+
+pub(crate) struct Reports {
+    console: Console,
+    pacer: Pacer,
+    sales: Arc<SalesCounter>,
+}
+
+impl Console {
+    /// Creates the `ReportService` of the same port.
+    pub(crate) fn reports(&self) -> Reports {
+        let pacer = Pacer::new(self.admin.handler.clone());
+        let sales = Arc::new(SalesCounter::new(pacer.clone(), self.admin.stop.clone()));
+        Reports { console: self.clone(), pacer, sales }
+    }
+}
+
+/// An order from below feature level 2 does not record its portal.
+fn portal_of(order: &Order) -> PortalName {
+    order.portal.unwrap_or_else(|| PortalName::of(None, &order.account))
+}
+
+fn deadline_of<T>(request: &Request<T>) -> Instant {
+    Instant::now() + deadline::budget(request.metadata())
+}
+
+fn restored_at_ms(view: &RocksView, log_index: u64) -> Result<u64, StorageError> {
+    let record =
+        view.audit_record(log_index)?.map(|bytes| decode_audit_record(&bytes)).transpose()?;
+    let mut commands =
+        record.iter().flat_map(|record| record.body.commands()).map(|it| it.command.action());
+    Ok(commands
+        .find_map(
+            |it| if let Command::RecordRestore { at_ms, .. } = it { Some(*at_ms) } else { None },
+        )
+        .unwrap_or(0))
+}
+
+impl Reports {
+    async fn list(
+        &self,
+        calls: &Arc<MethodCalls>,
+        list: List,
+        request: Request<admin::ListNewestRequest>,
+    ) -> Result<Response<admin::ListNewestResponse>, Status> {
+        let deadline = deadline_of(&request);
+        calls
+            .count(async {
+                Ok(Response::new(
+                    lists::page(&self.pacer, list, request.get_ref(), deadline).await?,
+                ))
+            })
+            .await
+    }
+
+    /// A slow disk must not hide the state of the nodes, so the time may stay unknown.
+    async fn restored_at_ms(&self) -> Option<i64> {
+        let admin = &self.console.admin;
+        let view = admin.node().ledger().view();
+        let log_index = view.totals().ok().filter(|totals| totals.is_restored())?.restored_at_index;
+        let deadline = Instant::now() + limits::CONSOLE_PEER_TIMEOUT;
+        Some(
+            admin
+                .handler
+                .look_up_page(deadline, move || restored_at_ms(&view, log_index))
+                .await
+                .map_or(0, wire::ms),
+        )
+    }
+}
+
+#[tonic::async_trait]
+impl ReportService for Reports {
+    async fn list_newest_orders(
+        &self,
+        request: Request<admin::ListNewestRequest>,
+    ) -> Result<Response<admin::ListNewestResponse>, Status> {
+        self.list(&self.console.admin.calls.list_newest_orders, List::Orders, request).await
+    }
+
+    async fn list_newest_payments(
+        &self,
+        request: Request<admin::ListNewestRequest>,
+    ) -> Result<Response<admin::ListNewestResponse>, Status> {
+        self.list(&self.console.admin.calls.list_newest_payments, List::Payments, request).await
+    }
+
+    async fn list_newest_refunds(
+        &self,
+        request: Request<admin::ListNewestRequest>,
+    ) -> Result<Response<admin::ListNewestResponse>, Status> {
+        self.list(&self.console.admin.calls.list_newest_refunds, List::Refunds, request).await
+    }
+
+    async fn get_account(
+        &self,
+        request: Request<admin::GetAccountRequest>,
+    ) -> Result<Response<admin::GetAccountResponse>, Status> {
+        let deadline = deadline_of(&request);
+        let respond = async {
+            Ok(Response::new(
+                account::read(&self.pacer, &request.get_ref().account_id, deadline).await?,
+            ))
+        };
+        self.console.admin.calls.get_account.count(respond).await
+    }
+
+    async fn list_used_stamps(
+        &self,
+        request: Request<v1::ListAccountStampsRequest>,
+    ) -> Result<Response<v1::ListAccountStampsResponse>, Status> {
+        let admin = &self.console.admin;
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
+        let issuance =
+            Issuance::new(admin.handler.clone(), admin.calls.clone(), admin.stop.clone());
+        let respond = async {
+            Ok(Response::new(issuance.account_stamps(request.get_ref(), &rights, within).await?))
+        };
+        admin.calls.list_used_stamps.count(respond).await
+    }
+
+    async fn find(
+        &self,
+        request: Request<admin::FindRequest>,
+    ) -> Result<Response<admin::FindResponse>, Status> {
+        let rights = Rights::of(&request);
+        let deadline = deadline_of(&request);
+        let respond = async {
+            Ok(Response::new(find::page(&self.pacer, request.get_ref(), &rights, deadline).await?))
+        };
+        self.console.admin.calls.find_records.count(respond).await
+    }
+
+    async fn get_sales(
+        &self,
+        request: Request<admin::GetSalesRequest>,
+    ) -> Result<Response<admin::GetSalesResponse>, Status> {
+        let deadline = deadline_of(&request);
+        let respond =
+            async { Ok(Response::new(self.sales.report(request.get_ref(), deadline).await?)) };
+        self.console.admin.calls.get_sales.count(respond).await
+    }
+
+    async fn get_nodes(
+        &self,
+        _request: Request<admin::GetNodesRequest>,
+    ) -> Result<Response<admin::GetNodesResponse>, Status> {
+        let respond = async {
+            let ((_, nodes), restored_at_ms) =
+                tokio::join!(self.console.surveyed(), self.restored_at_ms());
+            Ok(Response::new(admin::GetNodesResponse { nodes, restored_at_ms }))
+        };
+        self.console.admin.calls.get_nodes.count(respond).await
+    }
+}

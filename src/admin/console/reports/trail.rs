@@ -1,0 +1,165 @@
+//! Bounded reads of the commands that changed the real ledger, from the audit trail.
+
+use std::ops::ControlFlow;
+
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::recovery::{RecoveryCommand, RecoveryOutcome};
+use stampede_domain::refund::command::RefundCommand;
+use stampede_domain::{
+    Command, LedgerTime, LedgerView as _, OrderId, Outcome, Payment, PaymentName, PaymentOutcome,
+    Place,
+};
+use stampede_storage::audit::AuditRecord;
+use stampede_storage::{RocksView, StorageError};
+use stampede_transport::wire;
+
+use crate::limits;
+
+/// A command that took effect.
+pub(super) struct Executed<'a> {
+    pub(super) command: &'a Command,
+    pub(super) outcome: &'a Outcome,
+    pub(super) place: Place,
+    pub(super) at: LedgerTime,
+}
+
+/// Returns the commands of a record, without refusals, replays and those of drills.
+pub(super) fn executed(record: &AuditRecord) -> impl DoubleEndedIterator<Item = Executed<'_>> {
+    record.body.commands().iter().filter_map(|audited| {
+        let (drill, command) = audited.command.in_ledger();
+        let reply = &audited.reply;
+        let has_effect =
+            drill.is_none() && !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
+        has_effect.then_some(Executed {
+            command,
+            outcome: &reply.outcome,
+            place: reply.place,
+            at: record.ledger_time,
+        })
+    })
+}
+
+/// The work of reading a record, in commands.
+pub(super) fn cost(record: &AuditRecord) -> usize {
+    1 + record.body.commands().len()
+}
+
+impl Executed<'_> {
+    /// The order that it placed, or that it may have put back after a restore.
+    pub(super) fn placed(&self) -> Option<OrderId> {
+        match (self.command, self.outcome) {
+            (Command::PlaceOrder { order, .. }, _) => Some(*order),
+            (_, Outcome::Recovery(outcome)) => match &**outcome {
+                RecoveryOutcome::Sold(sale) => sale.placed.map(|_| sale.order),
+                RecoveryOutcome::Done | RecoveryOutcome::VoidedAndSettled { .. } => None,
+            },
+            _ => None,
+        }
+    }
+
+    /// The payment that it recorded, with its order and whether it issued that.
+    pub(super) fn recorded(&self) -> Option<(&PaymentName, OrderId, bool)> {
+        let (name, order, outcome) = match (self.command, self.outcome) {
+            (
+                Command::RecordPayment { payment, order, .. }
+                | Command::RecordDetailedPayment { payment, order, .. },
+                Outcome::PaymentRecorded(outcome),
+            ) => (payment, *order, outcome),
+            (_, Outcome::Recovery(outcome)) => {
+                let RecoveryOutcome::Sold(sale) = &**outcome else { return None };
+                let (name, _, _, outcome) = sale.recorded.as_ref()?;
+                (name, sale.order, outcome)
+            }
+            _ => return None,
+        };
+        Some((name, order, matches!(outcome, PaymentOutcome::Applied(_))))
+    }
+
+    /// The payment whose money it may have returned or made due, as the ledger has it now.
+    pub(super) fn affected_payment(
+        &self,
+        view: &RocksView,
+    ) -> Result<Option<Payment>, StorageError> {
+        let name = match self.command {
+            Command::VoidOrder { order } | Command::VoidForSellerFault { order } => {
+                let order = view.order(*order)?;
+                return order
+                    .as_ref()
+                    .and_then(|it| it.issue())
+                    .map_or(Ok(None), |issue| view.payment(&issue.paid_by));
+            }
+            Command::SettleRefund { payment, .. } | Command::ReversePayment { payment, .. } => {
+                payment
+            }
+            Command::Refund(command) => {
+                let RefundCommand::Of(payment, _) = &**command else { return Ok(None) };
+                payment
+            }
+            Command::Recovery(command) => {
+                let RecoveryCommand::RecordLostPayout { payment, .. } = &**command else {
+                    return Ok(None);
+                };
+                payment
+            }
+            _ => return Ok(None),
+        };
+        payment_ids::find(view, name)
+    }
+
+    /// The order whose stamps it may have voided, or whose money it moved.
+    pub(super) fn affected_order(&self, view: &RocksView) -> Result<Option<OrderId>, StorageError> {
+        // A payment may have been corrected since, so what the record itself says comes first.
+        match (self.command, self.outcome) {
+            (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, _) => {
+                Ok(Some(*order))
+            }
+            (_, Outcome::PaymentReversed(reversed)) => Ok(Some(reversed.order)),
+            (_, Outcome::EntryCorrected(correction)) => Ok(Some(correction.order)),
+            _ => Ok(self.affected_payment(view)?.map(|payment| payment.order)),
+        }
+    }
+}
+
+/// The position and the time at which a list continues.
+pub(super) type Next = Option<(Place, LedgerTime)>;
+
+/// Returns the fields `next_page_token` and `next_at_ms`.
+pub(super) fn to_wire(next: Next) -> (String, i64) {
+    let fields = |(place, at): (Place, LedgerTime)| {
+        (format!("{}.{}", place.log_index, place.offset), wire::ms(at.0))
+    };
+    next.map(fields).unwrap_or_default()
+}
+
+/// The highest place in a log entry.
+pub(super) const fn end_of(log_index: u64) -> Place {
+    Place { log_index, offset: u32::MAX }
+}
+
+/// Visits the commands at or before `from` and not before the time `since`, newest first, until
+/// `visit` breaks or the work reaches [`limits::CONSOLE_COMMANDS_EXAMINED_MAX`]. The command at
+/// which it breaks is the next one.
+pub(super) fn walk_back(
+    view: &RocksView,
+    from: Place,
+    since: LedgerTime,
+    mut visit: impl FnMut(&Executed<'_>) -> Result<ControlFlow<()>, StorageError>,
+) -> Result<Next, StorageError> {
+    let mut examined = 0;
+    for record in view.audit_records_back_from(from.log_index) {
+        let record = record?;
+        if record.ledger_time < since {
+            break;
+        }
+        if examined >= limits::CONSOLE_COMMANDS_EXAMINED_MAX {
+            return Ok(Some((end_of(record.position.index), record.ledger_time)));
+        }
+        examined += cost(&record);
+        for command in executed(&record).rev().filter(|command| command.place <= from) {
+            if visit(&command)?.is_break() {
+                return Ok(Some((command.place, command.at)));
+            }
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,32 @@
+//! `stampede.admin.v1.DrillLedgerService`: what a drill needs besides the usual services.
+
+use std::time::Instant;
+
+use stampede_proto::admin::drill_ledger_service_server::DrillLedgerService;
+use stampede_proto::admin::{GetWebhookSecretRequest, GetWebhookSecretResponse};
+use stampede_transport::drill_ledger::{METADATA_KEY, webhook_secrets};
+use stampede_transport::errors::Failure;
+use stampede_transport::wire::deadline;
+use tonic::{Request, Response, Status};
+
+use super::Admin;
+
+#[tonic::async_trait]
+impl DrillLedgerService for Admin {
+    async fn get_webhook_secret(
+        &self,
+        request: Request<GetWebhookSecretRequest>,
+    ) -> Result<Response<GetWebhookSecretResponse>, Status> {
+        let secret = async {
+            let drill =
+                self.handler.drill().ok_or_else(|| Failure::invalid(METADATA_KEY, "is missing"))?;
+            let real = self.handler.of_ledger(None);
+            let key = real.presumed_original_key();
+            real.check_original_key(key, Instant::now() + deadline::budget(request.metadata()))
+                .await?;
+            let [secret, _] = webhook_secrets(key, drill);
+            Ok(Response::new(GetWebhookSecretResponse { secret }))
+        };
+        self.calls.get_webhook_secret.count(secret).await
+    }
+}

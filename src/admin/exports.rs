@@ -1,0 +1,177 @@
+//! Record-by-record exports of one ledger state and of the retained log, for auditors and drills.
+//!
+//! The `streaming` module limits their duration and concurrency.
+
+use std::ops::ControlFlow;
+
+use futures_util::StreamExt;
+use futures_util::stream::{self, BoxStream};
+use stampede_consensus::ExportError;
+use stampede_domain::{Change, Command, Totals};
+use stampede_proto::admin;
+use stampede_proto::admin::scan_ledger_response::Item;
+use stampede_storage::codec::decode_audit_record;
+use stampede_storage::{CommittedEntry, EntryBody, LedgerScan, StorageError};
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::handler::Handler;
+use stampede_transport::ledger_node::ClusterNode;
+use stampede_transport::wire;
+use tonic::Status;
+
+use super::audit_stream;
+use crate::limits;
+use crate::streaming::ResponseSender;
+
+/// Sends the header and then every record. The inner error says why the scan ended early.
+pub(crate) fn send_scan(
+    scan: &LedgerScan,
+    node_id: u64,
+    sender: &ResponseSender<admin::ScanLedgerResponse>,
+) -> Result<Result<(), Status>, StorageError> {
+    let send = |item| sender.send_blocking(admin::ScanLedgerResponse { item: Some(item) });
+    let meta = scan.meta();
+    let scanned_digest = scan.digest()?;
+    // Only intact records say what the indexes should hold. A drill's digest covers too few.
+    let index_faults = (scanned_digest == meta.digest).then(|| scan.index_faults()).transpose()?;
+    let totals =
+        Totals { ledger_time: scan.of_ledger(None).totals()?.ledger_time, ..scan.totals()? };
+    let header = Item::Header(admin::ScanHeader {
+        node_id,
+        applied_index: meta.applied.map_or(0, |applied| applied.index),
+        digest: meta.digest.to_string(),
+        scanned_digest: scanned_digest.to_string(),
+        totals: Some(wire::totals(&totals)),
+        index_check: index_faults.map(|faults| admin::IndexCheck {
+            faults: faults.iter().map(ToString::to_string).collect(),
+        }),
+    });
+    let mut sent = send(header);
+    if sent.is_err() {
+        return Ok(sent);
+    }
+    // By the ledger's own time, so that every node's scan of one state is the same.
+    let context = totals.refund_context(totals.ledger_time);
+    let mut unread = Ok(());
+    scan.visit(|record| {
+        let item = match record {
+            Change::Series(series) => Item::Series(wire::series(&series)),
+            Change::Order(order) => Item::Order(wire::order(&order, Vec::new())),
+            Change::Payment(payment) => Item::Payment(wire::payment(&payment, None)),
+            Change::Refund(refund) => match scan.payment(&refund.payment) {
+                Ok(Some(payment)) => {
+                    Item::Refund(wire::refund_with_status(&refund, &payment, &context))
+                }
+                // The reader's invariants report this.
+                Ok(None) => Item::Refund(wire::refund(&refund)),
+                Err(error) => {
+                    unread = Err(error);
+                    return ControlFlow::Break(());
+                }
+            },
+            Change::Approval(approval) => Item::Approval(wire::approval(&approval)),
+            Change::Stamping(stamping) => Item::Stamping(wire::stamping(&stamping)),
+            Change::Seals(seals) => Item::Seals(wire::seals(&seals)),
+            Change::Policy(policy) => Item::Policy(wire::policy(Some(&policy))),
+            Change::Correction(correction) => Item::Correction(wire::correction(&correction)),
+            // The reader can count unpaid stamps from the orders, and `ListQuotas` has the limits.
+            Change::Quota(_) | Change::QuotaRemoved(_) => return ControlFlow::Continue(()),
+            // `ListEndpoints` has these.
+            Change::Endpoint(_) => return ControlFlow::Continue(()),
+            // The header already has the totals, and a scan has the records of one ledger.
+            Change::Totals(_)
+            | Change::PaymentRemoved(_)
+            | Change::RefundRemoved(_)
+            | Change::Drill(_) => {
+                return ControlFlow::Continue(());
+            }
+        };
+        sent = send(item);
+        if sent.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    unread.map(|()| sent)
+}
+
+/// Streams the log page by page, up to and including index `until`.
+pub(crate) fn export(
+    handler: Handler<ClusterNode>,
+    first: Vec<CommittedEntry>,
+    until: u64,
+) -> BoxStream<'static, Result<admin::ExportLogResponse, Status>> {
+    let next_page = move |page: Option<Vec<CommittedEntry>>| {
+        let handler = handler.clone();
+        async move {
+            let page = page?;
+            let last = page.last()?.position.index;
+            let rest = if last >= until {
+                Ok(None)
+            } else {
+                handler.node().export_log(last + 1, limits::EXPORT_ENTRIES_PAGE).await.map(Some)
+            };
+            let mut responses: Vec<_> = page
+                .into_iter()
+                .filter(|entry| entry.position.index <= until)
+                .map(|entry| Ok(export_response(entry, logged_command)))
+                .collect();
+            match rest {
+                Ok(rest) => Some((stream::iter(responses), rest)),
+                Err(error) => {
+                    responses.push(Err(export_failure(&handler, error).status()));
+                    Some((stream::iter(responses), None))
+                }
+            }
+        }
+    };
+    stream::unfold(Some(first), next_page).flatten().boxed()
+}
+
+/// Streams the entries in `from..end` from the audit trail, with only the commands of the handler's
+/// drill.
+pub(crate) fn export_of_drill(
+    handler: Handler<ClusterNode>,
+    from: u64,
+    end: u64,
+) -> BoxStream<'static, Result<admin::ExportLogResponse, Status>> {
+    let drill = handler.drill();
+    let records = audit_stream::export(handler.clone(), from, end);
+    let own = move |command: &Command| match command.in_ledger() {
+        (ledger, command) if ledger == drill => logged_command(command),
+        _ => admin::LoggedCommand::default(),
+    };
+    let convert = move |stored: admin::ExportAuditResponse| {
+        let record = decode_audit_record(&stored.record)
+            .map_err(|error| handler.stop_for(error).status())?;
+        Ok(export_response(record.entry(), own))
+    };
+    records.map(move |stored| stored.and_then(&convert)).boxed()
+}
+
+pub(crate) fn export_failure(handler: &Handler<ClusterNode>, error: ExportError) -> Failure {
+    match error {
+        ExportError::Purged { first_index } => {
+            Failure::new(Reason::LogPurged, error.to_string()).with("first_index", first_index)
+        }
+        ExportError::Storage(error) => handler.stop_for(error),
+    }
+}
+
+fn export_response(
+    entry: CommittedEntry,
+    convert: impl Fn(&Command) -> admin::LoggedCommand,
+) -> admin::ExportLogResponse {
+    let (proposed_at_ms, commands) = match entry.body {
+        EntryBody::Commands(batch) => {
+            (wire::ms(batch.proposed_at.0), batch.commands.iter().map(convert).collect())
+        }
+        EntryBody::Blank | EntryBody::Membership(_) => (0, Vec::new()),
+    };
+    admin::ExportLogResponse {
+        log_index: entry.position.index,
+        term: entry.position.term,
+        proposed_at_ms,
+        commands,
+    }
+}
+
+fn logged_command(command: &Command) -> admin::LoggedCommand {
+    admin::LoggedCommand { command: Some(wire::logged_command(command)) }
+}

@@ -1,0 +1,254 @@
+//! `stampede.admin.v1.KeyService` and `CredentialService`: API keys and revocations, on the admin
+//! port.
+
+use std::sync::Arc;
+
+use rustls::pki_types::CertificateDer;
+use stampede_base::clock;
+use stampede_consensus::{Consistency, MemberError};
+use stampede_domain::limits::REVOKED_NAME_MARGIN_MS;
+use stampede_domain::{Caller, Credential, FeatureLevel, LedgerTime, Role};
+use stampede_proto::admin;
+use stampede_proto::admin::credential_service_server::CredentialService;
+use stampede_proto::admin::key_service_server::KeyService;
+use stampede_storage::RocksView;
+use stampede_storage::access::life_cycle::{LifeCycleChange, RevokedName};
+use stampede_storage::access::{AccessChange, KeyId, RevokedCertificate};
+use stampede_transport::errors::Failure;
+use stampede_transport::handler::Handler;
+use stampede_transport::ledger_node::ClusterNode;
+use stampede_transport::metrics::CallMetrics;
+use stampede_transport::peers::{GrpcPeers, node_keys};
+use stampede_transport::security::{Certificate, Holder, Rights};
+use stampede_transport::wire::{self, deadline, validate};
+use tonic::{Request, Response, Status};
+
+use super::Admin;
+use crate::limits::CERTIFICATE_LIFETIME_MAX;
+
+/// The start of the name of each CA that `stampede cert` creates.
+const OWN_ISSUER: &str = "CN=stampede CA ";
+
+pub struct Keys {
+    handler: Handler<ClusterNode>,
+    peers: GrpcPeers,
+    calls: Arc<CallMetrics>,
+}
+
+impl Admin {
+    /// Creates the `KeyService` or the `CredentialService` of the same port.
+    pub fn keys(&self) -> Keys {
+        Keys { handler: self.handler.clone(), peers: self.peers.clone(), calls: self.calls.clone() }
+    }
+}
+
+impl Keys {
+    async fn change<Q: Sync, A: Default>(
+        &self,
+        request: &Request<Q>,
+        change: AccessChange,
+    ) -> Result<Response<A>, Status> {
+        let node = self.handler.node();
+        let within = deadline::budget(request.metadata());
+        // The leader may be of an earlier release, and know neither the call nor the role.
+        if change.level() > FeatureLevel::ONE {
+            node.require_level(change.level(), within)
+                .await
+                .map_err(|error| Failure::from(&error))?;
+        }
+        node.change_access(change, Rights::of(request).audited_caller(), within).await.map_err(
+            |error| {
+                let leader =
+                    if let MemberError::NotLeader { leader } = &error { *leader } else { None };
+                self.handler.with_leader(error.into(), leader)
+            },
+        )?;
+        Ok(Response::new(A::default()))
+    }
+
+    async fn revoke_presented(
+        &self,
+        request: Request<admin::RevokeCertificateRequest>,
+    ) -> Result<Response<admin::RevokeCertificateResponse>, Status> {
+        let admin::RevokeCertificateRequest { certificate: der, intermediates } = request.get_ref();
+        let invalid = |problem| Failure::invalid("certificate", problem);
+        let certificate = Certificate::parse(der).map_err(invalid)?;
+        let mut chain = Vec::new();
+        if intermediates.is_some() || certificate.issuer.starts_with(OWN_ISSUER) {
+            let rest = intermediates.iter().flat_map(|intermediates| &intermediates.certificates);
+            chain.extend([der].into_iter().chain(rest).map(|der| CertificateDer::from(&der[..])));
+        }
+        let Holder::Client(holder) =
+            Rights::of(&request).holder_of(&certificate, &chain).map_err(invalid)?
+        else {
+            let node = self.handler.node();
+            let within = deadline::budget(request.metadata());
+            let revoked = node_keys::revoke(
+                node,
+                &self.peers,
+                &certificate,
+                Rights::of(&request).audited_caller(),
+                within,
+            )
+            .await;
+            revoked.map_err(|failure| self.handler.with_leader(failure, node.status().leader))?;
+            return Ok(Response::new(admin::RevokeCertificateResponse::default()));
+        };
+        let expires_at = node_keys::expiry_of(&certificate);
+        let revoked = RevokedCertificate { holder, expires_at };
+        self.change(
+            &request,
+            AccessChange::RevokeCertificate { public_key: certificate.public_key, revoked },
+        )
+        .await
+    }
+
+    async fn revoke_all(
+        &self,
+        request: Request<admin::RevokeNameRequest>,
+    ) -> Result<Response<admin::RevokedName>, Status> {
+        let admin::RevokeNameRequest { role, name } = request.get_ref();
+        let role = Role::named(role).map_err(|limit| Failure::invalid("role", limit))?;
+        let holder = Caller::new(role, name, Credential::Certificate)
+            .map_err(|limit| Failure::invalid("name", limit))?;
+        let asked = RevokedName {
+            holder,
+            valid_from_until: LedgerTime(clock::unix_ms() + REVOKED_NAME_MARGIN_MS),
+        };
+        self.change::<_, ()>(&request, LifeCycleChange::RevokeName(asked).into()).await?;
+        let valid_from_until = self.handler.node().ledger().access().0.name_revoked_until(&holder);
+        let valid_from_until = valid_from_until.unwrap_or(asked.valid_from_until);
+        Ok(Response::new(revoked_name(&RevokedName { holder, valid_from_until })))
+    }
+}
+
+fn new_key(request: &admin::CreateKeyRequest) -> Result<(KeyId, [u8; 32], Caller), Failure> {
+    let admin::KeyHolder { role, name, accounts } = request.holder.clone().unwrap_or_default();
+    let role = Role::named(&role).map_err(|limit| Failure::invalid("holder.role", limit))?;
+    if accounts.is_some() && role != Role::Portal {
+        return Err(Failure::invalid("holder.accounts", "is only for a portal"));
+    }
+    let holder = Caller::new(role, &name, Credential::ApiKey)
+        .map_err(|limit| Failure::invalid("holder.name", limit))?;
+    Ok((
+        validate::fixed_bytes("key_id", &request.key_id)?,
+        validate::fixed_bytes("secret_blake3", &request.secret_blake3)?,
+        holder
+            .with_accounts(accounts.as_deref())
+            .map_err(|limit| Failure::invalid("holder.accounts", limit))?,
+    ))
+}
+
+fn expiring_key(request: &admin::CreateExpiringKeyRequest) -> Result<AccessChange, Failure> {
+    let (id, secret, holder) =
+        new_key(request.key.as_ref().ok_or_else(|| Failure::invalid("key", "is required"))?)?;
+    let now = clock::unix_ms();
+    let is_ahead =
+        |at: &u64| *at > now && u128::from(at - now) <= CERTIFICATE_LIFETIME_MAX.as_millis();
+    let expires_at = u64::try_from(request.expires_at_ms).ok().filter(is_ahead).map(LedgerTime);
+    let expires_at = expires_at.ok_or_else(|| {
+        Failure::invalid("expires_at_ms", "must be in the next 100 years, by the node's clock")
+    })?;
+    Ok(LifeCycleChange::CreateExpiringKey { id, secret, holder, expires_at }.into())
+}
+
+fn revoked_name(revoked: &RevokedName) -> admin::RevokedName {
+    admin::RevokedName {
+        holder: holder(&revoked.holder),
+        valid_from_until_ms: wire::ms(revoked.valid_from_until.0),
+    }
+}
+
+fn holder(caller: &Caller) -> Option<admin::KeyHolder> {
+    let role = caller.role.name().to_owned();
+    let name = caller.name().to_owned();
+    Some(admin::KeyHolder { role, name, accounts: caller.accounts().map(str::to_owned) })
+}
+
+fn list(view: &RocksView) -> admin::ListKeysResponse {
+    let access = &view.meta().cluster.access;
+    let keys = access.keys.iter().map(|(id, key)| admin::ApiKey {
+        key_id: id.to_vec(),
+        holder: holder(&key.holder),
+        created_at_ms: wire::ms(key.created_at.0),
+        revoked_at_ms: key.revoked_at.map(|at| wire::ms(at.0)),
+        expires_at_ms: access.expiry_of(id).map(|at| wire::ms(at.0)),
+        last_used_at_ms: access.last_use_of(id).map(|at| wire::ms(at.0)),
+    });
+    let revoked =
+        access.revoked_certificates.iter().map(|(public_key, revoked)| admin::RevokedCertificate {
+            public_key_blake3: public_key.to_vec(),
+            holder: holder(&revoked.holder),
+            expires_at_ms: wire::ms(revoked.expires_at.0),
+        });
+    let revoked_names = access.life_cycles.revoked_names.iter().map(revoked_name).collect();
+    admin::ListKeysResponse {
+        keys: keys.collect(),
+        revoked_certificates: revoked.collect(),
+        revoked_names,
+    }
+}
+
+#[tonic::async_trait]
+impl KeyService for Keys {
+    async fn create_key(
+        &self,
+        request: Request<admin::CreateKeyRequest>,
+    ) -> Result<Response<admin::CreateKeyResponse>, Status> {
+        let created = async {
+            let (id, secret, holder) = new_key(request.get_ref())?;
+            self.change(&request, AccessChange::CreateKey { id, secret, holder }).await
+        };
+        self.calls.create_key.count(created).await
+    }
+
+    async fn list_keys(
+        &self,
+        request: Request<admin::ListKeysRequest>,
+    ) -> Result<Response<admin::ListKeysResponse>, Status> {
+        let read = self.handler.read(
+            Consistency::Linearizable,
+            deadline::budget(request.metadata()),
+            |view| Ok(list(view)),
+        );
+        self.calls.list_keys.count(async { Ok(Response::new(read.await?.1)) }).await
+    }
+
+    async fn revoke_key(
+        &self,
+        request: Request<admin::RevokeKeyRequest>,
+    ) -> Result<Response<admin::RevokeKeyResponse>, Status> {
+        let revoked = async {
+            let id = validate::fixed_bytes("key_id", &request.get_ref().key_id)?;
+            self.change(&request, AccessChange::RevokeKey { id }).await
+        };
+        self.calls.revoke_key.count(revoked).await
+    }
+
+    async fn revoke_certificate(
+        &self,
+        request: Request<admin::RevokeCertificateRequest>,
+    ) -> Result<Response<admin::RevokeCertificateResponse>, Status> {
+        self.calls.revoke_certificate.count(self.revoke_presented(request)).await
+    }
+}
+
+#[tonic::async_trait]
+impl CredentialService for Keys {
+    async fn create_expiring_key(
+        &self,
+        request: Request<admin::CreateExpiringKeyRequest>,
+    ) -> Result<Response<admin::CreateKeyResponse>, Status> {
+        self.calls
+            .create_expiring_key
+            .count(async { self.change(&request, expiring_key(request.get_ref())?).await })
+            .await
+    }
+
+    async fn revoke_name(
+        &self,
+        request: Request<admin::RevokeNameRequest>,
+    ) -> Result<Response<admin::RevokedName>, Status> {
+        self.calls.revoke_name.count(self.revoke_all(request)).await
+    }
+}

@@ -1,0 +1,170 @@
+//! `stampede.admin.v1.LeaseService`, and the part that serial leases have in opening a series.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use stampede_consensus::Consistency;
+use stampede_domain::recovery::{LeaseChange, RecoveryCommand, RecoveryOutcome};
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{Command, FeatureLevel, LedgerView as _, Outcome, SeriesCode};
+use stampede_proto::admin::lease_service_server::LeaseService;
+use stampede_proto::admin::{AbandonLeasesRequest, AbandonLeasesResponse};
+use stampede_storage::RocksView;
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::security::Rights;
+use stampede_transport::wire::deadline;
+use tonic::{Request, Response, Status};
+
+use super::Admin;
+use crate::limits::{LEASE_FIRST_WAIT, LEASE_TICK};
+
+/// The knowledge that the layer above has of the backup target.
+#[derive(Debug, Default)]
+pub struct LeaseHints {
+    /// This node's settings ask for leases.
+    pub is_enabled: AtomicBool,
+    /// This node has started, and still waits for its first comparison with the target.
+    pub is_held: AtomicBool,
+    /// If the target has another cluster's backups, and its series are not known: the check values
+    /// of its serial keys, in hexadecimal.
+    pub foreign_keys: Mutex<BTreeSet<String>>,
+    /// If the target has another cluster's leases: its series, each with its ceiling.
+    pub foreign_series: Mutex<Vec<(SeriesTerms, u64)>>,
+}
+
+impl Admin {
+    pub fn with_leases(self, leases: Arc<LeaseHints>) -> Self {
+        Self { leases, ..self }
+    }
+
+    /// Refuses to open a series whose codes the cluster in the backup target may have issued, as
+    /// after an `init` on empty disks in place of a restore.
+    pub(super) async fn check_not_issued_by_another(
+        &self,
+        command: &Command,
+        deadline: Instant,
+    ) -> Result<(), Failure> {
+        let Command::OpenSeries(terms) = command else { return Ok(()) };
+        while self.leases.is_held.load(Ordering::Acquire) {
+            if Instant::now() + LEASE_TICK >= deadline {
+                return Err(Failure::new(
+                    Reason::NotInTime,
+                    "this node is still comparing its history with the backup target",
+                ));
+            }
+            tokio::time::sleep(LEASE_TICK / 5).await;
+        }
+        let has_foreign_key =
+            self.leases.foreign_keys.lock().contains(&hex::encode(terms.key_check()));
+        if has_foreign_key && terms.floor().is_none() {
+            // A restored ledger has its own rule for floors.
+            let is_restored = |view: &RocksView| Ok(view.totals()?.is_restored());
+            if !self
+                .handler
+                .read(
+                    Consistency::Stale,
+                    deadline.saturating_duration_since(Instant::now()),
+                    is_restored,
+                )
+                .await?
+                .1
+            {
+                let message = "backup.target holds another cluster with this serial key, which \
+                               may have issued this series: restore that cluster instead, or give \
+                               a floor above every number that it issued";
+                return Err(Failure::new(Reason::FloorRequired, message)
+                    .about("series", terms.code().to_string()));
+            }
+        }
+        let first = terms.floor().unwrap_or(terms.first_number().get());
+        let overlaps = |(other, ceiling): &&(SeriesTerms, u64)| {
+            // Ceilings and ends are exclusive.
+            let has_common_numbers =
+                first < *ceiling && other.first_number().get() < terms.end_number();
+            (other.code(), other.key_check()) == (terms.code(), terms.key_check())
+                && has_common_numbers
+        };
+        let Some(ceiling) =
+            self.leases.foreign_series.lock().iter().find(overlaps).map(|(_, ceiling)| *ceiling)
+        else {
+            return Ok(());
+        };
+        let message = format!(
+            "backup.target shows that another cluster with this serial key may have issued this \
+             series below {ceiling}: restore that cluster instead, or choose another code"
+        );
+        Err(Failure::new(Reason::FloorRequired, message).about("series", terms.code().to_string()))
+    }
+
+    /// Waits until the series can be sold, or a short time has passed. It is open either way.
+    pub(super) async fn wait_for_first_lease(&self, code: SeriesCode, within: Duration) {
+        let is_due = self.leases.is_enabled.load(Ordering::Relaxed)
+            && self.node().status().level >= FeatureLevel::TWO;
+        let is_covered = move |view: &RocksView| {
+            let recovery = view.totals()?.recovery;
+            let is_pending =
+                is_due && recovery.leases.target.is_none() && !recovery.terms.is_rehearsal;
+            let series = view.series(code)?;
+            Ok(!is_pending
+                && series
+                    .is_some_and(|series| series.free() == 0 || recovery.lease_covers(&series, 1)))
+        };
+        let deadline = Instant::now() + LEASE_FIRST_WAIT.min(within * 3 / 4);
+        while Instant::now() < deadline
+            && matches!(
+                self.handler.read(Consistency::Stale, within / 4, is_covered).await,
+                Ok((_, false))
+            )
+        {
+            tokio::time::sleep(LEASE_TICK / 5).await;
+        }
+    }
+
+    async fn abandon(
+        &self,
+        request: &Request<AbandonLeasesRequest>,
+    ) -> Result<AbandonLeasesResponse, Failure> {
+        let within = deadline::budget(request.metadata());
+        let named = &request.get_ref().target;
+        let read = |view: &RocksView| Ok(view.totals()?.recovery.leases);
+        let (_, leases) = self.handler.read(Consistency::Linearizable, within / 2, read).await?;
+        match leases.target.as_deref() {
+            None => return Ok(AbandonLeasesResponse { receipt: None }),
+            Some(target) if target != named => {
+                return Err(Failure::invalid("target", format!("must be {target}")));
+            }
+            Some(_) => {}
+        }
+        let change = LeaseChange {
+            revision: leases.revision,
+            target: None,
+            record: 0,
+            ceilings: Vec::new(),
+        };
+        let command = Rights::of(request).attribute(RecoveryCommand::SetLeases(change).into())?;
+        let done = Outcome::Recovery(Box::new(RecoveryOutcome::Done));
+        let receipt = self.execute(command, &done, ("target", named.clone()), within / 2).await?;
+        tracing::warn!(
+            event = "leases_abandoned",
+            location = named,
+            "never restore from this target: it has false ceilings"
+        );
+        Ok(AbandonLeasesResponse { receipt: Some(receipt) })
+    }
+}
+
+#[tonic::async_trait]
+impl LeaseService for Admin {
+    async fn abandon_leases(
+        &self,
+        request: Request<AbandonLeasesRequest>,
+    ) -> Result<Response<AbandonLeasesResponse>, Status> {
+        self.calls
+            .abandon_leases
+            .count(async { Ok(Response::new(self.abandon(&request).await?)) })
+            .await
+    }
+}

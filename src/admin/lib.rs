@@ -1,0 +1,197 @@
+//! Services of the admin port, which is separate from the client port.
+//!
+//! [`Admin`] implements `stampede.admin.v1.AdminService` for operators, auditors and drills.
+
+pub(crate) mod audit_stream;
+pub mod backup;
+pub mod console;
+#[cfg(feature = "drill-controls")]
+pub(crate) mod drill;
+mod drill_ledger;
+pub(crate) mod exports;
+mod keys;
+pub mod leases;
+pub mod limits;
+pub mod members;
+pub mod pagination;
+mod payments;
+pub mod port;
+mod quotas;
+pub mod recovery;
+mod refunds;
+mod serial_keys;
+mod service;
+pub(crate) mod status;
+pub(crate) mod streaming;
+pub mod support;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use members::Members;
+use pagination::Paginator;
+use stampede_domain::{Command, DrillId, Outcome};
+use stampede_proto::admin::GetStatusResponse;
+use stampede_proto::v1;
+use stampede_storage::proto::MemberNode;
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::handler::{Handler, unexpected_reply};
+use stampede_transport::ledger_node::ClusterNode;
+use stampede_transport::metrics::CallMetrics;
+use stampede_transport::peers::{self, ClusterIdentity, DialOverrides, GrpcPeers};
+use stampede_webhooks::endpoints::Endpoints;
+use streaming::ResponseStreamLimiter;
+use support::{Diagnostics, Support};
+use tokio::sync::watch;
+
+use crate::quotas::Quotas;
+
+#[derive(Clone)]
+pub struct Admin {
+    handler: Handler<ClusterNode>,
+    identity: ClusterIdentity,
+    peers: GrpcPeers,
+    /// The configured members, from which `Init` creates the cluster.
+    members: Vec<MemberNode>,
+    calls: Arc<CallMetrics>,
+    exports: ResponseStreamLimiter,
+    watches: ResponseStreamLimiter,
+    stop: watch::Receiver<bool>,
+    lists: Paginator,
+    started: Instant,
+    encrypts_backups: bool,
+    leases: Arc<leases::LeaseHints>,
+    complete_status: Arc<dyn Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync>,
+}
+
+impl Admin {
+    #[must_use]
+    pub fn new(
+        handler: Handler<ClusterNode>,
+        identity: ClusterIdentity,
+        members: Vec<MemberNode>,
+        calls: Arc<CallMetrics>,
+        started: Instant,
+        stop: watch::Receiver<bool>,
+    ) -> Self {
+        let exports = ResponseStreamLimiter::exports(stop.clone());
+        let watches = ResponseStreamLimiter::watches(stop.clone());
+        let complete_status = Arc::new(|status| status);
+        Self {
+            handler,
+            peers: GrpcPeers::new(identity.clone(), DialOverrides::default()),
+            identity,
+            members,
+            calls,
+            exports,
+            watches,
+            stop,
+            lists: Paginator::default(),
+            started,
+            encrypts_backups: false,
+            leases: Arc::default(),
+            complete_status,
+        }
+    }
+
+    /// Reaches the other members as consensus does.
+    #[must_use]
+    pub fn with_peers(self, peers: GrpcPeers) -> Self {
+        Self { peers, ..self }
+    }
+
+    /// Lets the layer above add what only it knows to each status.
+    #[must_use]
+    pub fn completing_status(
+        self,
+        with: impl Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync + 'static,
+    ) -> Self {
+        Self { complete_status: Arc::new(with), ..self }
+    }
+
+    /// Returns the same service for the ledger of a drill.
+    pub(crate) fn of_drill(&self, drill: DrillId) -> Self {
+        Self {
+            handler: self.handler.of_ledger(Some(drill)),
+            calls: self.calls.of_drills().clone(),
+            ..self.clone()
+        }
+    }
+
+    /// Creates the `MemberService` of the same port.
+    pub fn members(&self) -> Members {
+        Members::new(self.handler.clone(), self.identity.clone(), self.calls.clone())
+            .with_peers(self.peers.clone())
+    }
+
+    /// Creates the `EndpointService` of the same port.
+    pub(crate) fn endpoints(&self) -> Endpoints {
+        Endpoints { handler: self.handler.clone(), calls: self.calls.clone() }
+    }
+
+    /// Creates the `QuotaService` of the same port.
+    pub fn quotas(&self) -> Quotas {
+        Quotas { handler: self.handler.clone(), calls: self.calls.clone() }
+    }
+
+    /// Creates the `SupportService` of the same port. `node` supplies the diagnostics.
+    pub(crate) fn support(&self, node: Arc<dyn Diagnostics>) -> Support {
+        Support::new(node, self.calls.clone(), self.stop.clone())
+    }
+
+    fn node(&self) -> &ClusterNode {
+        self.handler.node()
+    }
+
+    /// Creates the cluster and returns its id.
+    ///
+    /// Every member's identity is durable before the first log entry is written. After a crash or a
+    /// failure between the two steps, the same call at any member completes the job.
+    async fn initialize(&self, cluster_name: String) -> Result<String, Failure> {
+        if self.node().status().initialized {
+            return Err(Failure::new(
+                Reason::AlreadyInitialized,
+                "the cluster is already initialised",
+            ));
+        }
+        let members = self.node().restored_members().unwrap_or_else(|| self.members.clone());
+        let cluster = peers::choose_cluster(&self.identity, &members, cluster_name).await?;
+        peers::join_members(&self.identity, &members, &cluster, |error| {
+            self.handler.stop_for(error)
+        })
+        .await?;
+        self.node().initialize(members).await?;
+        Ok(cluster.id)
+    }
+
+    /// Raises the new cluster's feature level, and waits for that until `deadline`. A failure does
+    /// not fail `Init`: the cluster exists and works at level 0.
+    async fn raise_initial_level(&self, deadline: tokio::time::Instant) {
+        let node = self.node().clone();
+        // Its own task, so that the level does not depend on how long the caller waits.
+        let raising = tokio::spawn(async move {
+            if let Err(error) = node.raise_initial_level(limits::INITIAL_LEVEL_TIMEOUT).await {
+                tracing::warn!(event = "level_not_raised", %error, "the new cluster may be at level 0: run `stampede upgrade finalize`");
+            }
+        });
+        let _reported_by_the_task = tokio::time::timeout_at(deadline, raising).await;
+    }
+
+    /// Executes a command whose only successful outcome is `done`. A refusal names the resource in
+    /// `about`.
+    async fn execute(
+        &self,
+        command: Command,
+        done: &Outcome,
+        about: (&'static str, String),
+        within: Duration,
+    ) -> Result<v1::Receipt, Failure> {
+        match self.handler.execute(command, within).await? {
+            (receipt, outcome) if outcome == *done => Ok(receipt),
+            (receipt, Outcome::Refused(refusal)) => {
+                Err(Failure::refused(refusal, Some(receipt)).about(about.0, about.1))
+            }
+            _ => Err(unexpected_reply()),
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+use std::time::Duration;
+
+// Limits of backups and of the audit archive.
+
+/// Concurrent backup calls on one node. Each keeps compacted tables on the node's disk.
+pub const BACKUP_CALLS_MAX: usize = 2;
+/// Largest read of a backup call. It is well below gRPC's default message limit of 4 MiB.
+pub const BACKUP_READ_BYTES_MAX: u64 = 1024 * 1024;
+/// Longest silence on a backup call. It outlasts the wait for a prune and a retried upload.
+pub const BACKUP_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+/// Segments that are read, and log indexes that a node is asked for, to compare histories. Their
+/// hashes fit into one header.
+pub const BACKUP_HISTORY_POINTS_MAX: usize = 32;
+
+// Failure detection
+
+/// How long the node that initialised a cluster tries to raise its level. It covers several
+/// elections, and is too short for an operator to change the members' programs in between.
+pub const INITIAL_LEVEL_TIMEOUT: Duration = Duration::from_secs(10);
+
+// Limits of the web console's service.
+
+/// Time for which all callers share one survey of the members, so that open consoles do not
+/// multiply the calls to peers.
+pub const CONSOLE_CLUSTER_MAX_AGE: Duration = Duration::from_secs(1);
+/// Time that a member has to report on itself. It delays the whole page, so it is short.
+pub const CONSOLE_PEER_TIMEOUT: Duration = Duration::from_secs(1);
+/// Span of the order rate and the latencies: short enough to be live, long enough for a p99.
+pub const CONSOLE_RATE_WINDOW: Duration = Duration::from_secs(10);
+/// Time for which all callers share one summary of the money.
+pub const CONSOLE_MONEY_MAX_AGE: Duration = Duration::from_secs(2);
+/// Refunds that are read to group them by age and status. Each is two look-ups.
+pub const CONSOLE_REFUNDS_AGED_MAX: usize = 10_000;
+/// Oldest refunds in each list: a screenful.
+pub const CONSOLE_REFUNDS_LISTED_MAX: usize = 20;
+/// Lower bounds of the age groups of refunds, in hours, oldest first.
+pub const CONSOLE_REFUND_AGES_HOURS: [u64; 5] = [30 * 24, 7 * 24, 24, 1, 0];
+/// Length of a search query. The longest useful one is the address in a QR image.
+pub const SEARCH_QUERY_BYTES_MAX: usize = 512;
+/// Gateways at which a payment id without a gateway is looked up. A seller has a handful.
+pub const SEARCH_GATEWAYS_MAX: usize = 64;
+/// Corrections in the history of one order. Each costs a read of the audit trail.
+pub const SEARCH_CORRECTIONS_MAX: usize = 100;
+/// Payments in the history of one order. Nothing limits how many name it.
+pub const SEARCH_PAYMENTS_MAX: usize = 1_000;
+/// Repairs of one node that the console lists: enough to show that a disk keeps failing.
+pub(crate) const CONSOLE_REPAIRS_MAX: usize = 5;
+/// Seals in the history of one order. Its stamps may have more than one response can hold.
+pub(crate) const SEARCH_SEALS_MAX: usize = 1_000;
+/// Commands of the audit trail, or orders, that one read of a list, a search or the sales examines.
+/// With a look-up for each, that takes tens of milliseconds.
+pub(crate) const CONSOLE_COMMANDS_EXAMINED_MAX: usize = 10_000;
+/// Refunds that one call sorts in memory. Each is three look-ups. With more, their list is read
+/// from the audit trail.
+pub(crate) const CONSOLE_REFUNDS_SORTED_MAX: usize = 3_000;
+/// Portals whose sales are counted apart. Without roles, any account id can name a new one.
+pub(crate) const CONSOLE_SALES_PORTALS_MAX: usize = 200;
+/// Hexadecimal digits from which a query is taken as the start of an order id: its first group.
+pub(crate) const SEARCH_ORDER_DIGITS_MIN: usize = 8;
+/// Accounts, orders and mentions of each kind in one page of a search: a screenful.
+pub(crate) const SEARCH_MATCHES_MAX: usize = 20;
+/// Time between two samples of a node's load.
+pub(crate) const CONSOLE_LOAD_INTERVAL: Duration = Duration::from_secs(5);
+/// Samples that a node keeps for the charts: ten minutes, in about 5 KiB.
+pub(crate) const CONSOLE_LOAD_SAMPLES_MAX: usize = 120;
+/// Notable events that a node keeps: those of several elections.
+pub const CONSOLE_EVENTS_MAX: usize = 50;
+/// Characters of one field of such an event, which is enough for a change of membership.
+pub const CONSOLE_EVENT_FIELD_CHARS_MAX: usize = 200;
+
+// Limits of serial leases, and of the comparison of a cluster's history with its backup target.
+
+/// Interval at which the leader looks whether a lease is due. It reads only its own ledger.
+pub const LEASE_TICK: Duration = Duration::from_millis(50);
+/// Longest wait of `series open` for the first lease. It is below a call's default deadline.
+pub(crate) const LEASE_FIRST_WAIT: Duration = Duration::from_secs(3);
+
+// Debug bundles
+
+/// Bytes in one message of a bundle.
+pub const DEBUG_CHUNK_BYTES: usize = 256 * 1024;
+/// Messages of a bundle that are prepared ahead of the network.
+pub const DEBUG_CHUNKS_AHEAD: usize = 4;
+/// Bundles that a node builds concurrently.
+pub const DEBUG_BUNDLES_MAX: usize = 2;
+/// Longest validity of a new certificate: 100 years.
+pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);
+
+// Webhooks.
+
+/// Bytes of a request that sets an endpoint. A whole system's CAs fit, and so get a clear error.
+pub(crate) const ENDPOINT_REQUEST_BYTES_MAX: usize = 1 << 20;
+
+// Quotas.
+
+/// Portals in one list of quotas. Without roles, every prefix of an account id counts as a portal.
+pub const QUOTAS_LISTED_MAX: usize = 1_000;
+
+// Limits of recovery receipts, and of the work after a restore.
+
+/// Refunds since a restore among which one call looks for payments that lack their order. It is
+/// about a second of reading.
+pub(crate) const RECOVERY_REFUNDS_EXAMINED_MAX: usize = 100_000;
+
+// Limits of automatic refunds and payout links.
+
+/// Refunds examined for one page of a list, most of which its filter may skip. Each takes two
+/// look-ups, so this is some tens of milliseconds of a read thread.
+pub(crate) const REFUNDS_EXAMINED_PER_PAGE_MAX: usize = 5_000;
+
+// Reads, lists and streaming responses
+
+/// Concurrent ledger scans and log exports. A tool runs one of each. A scan occupies one of the 512
+/// blocking threads, which log reads need too, and pins a ledger snapshot, which keeps old records
+/// on disk.
+pub const STREAMING_RESPONSES_MAX: usize = 8;
+/// Records of a scan or an export that are read ahead of the network.
+pub const STREAMING_RECORDS_AHEAD: usize = 64;
+/// How long a streaming response waits for its client to read more. The network may stall, and the
+/// client may be processing what it has received.
+pub const STREAMING_READ_TIMEOUT: Duration = Duration::from_secs(30);
+/// Concurrent event watches. Each buffers a few responses but pins no ledger state.
+pub const WATCHES_MAX: usize = 16;
+/// Log entries read ahead for a watch or an audit export: under 3 MiB even with full batches.
+pub const HISTORY_ENTRIES_AHEAD: usize = 8;
+/// Interval of progress messages on an idle watch.
+pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+/// Paginated lists that are open at a time. Each pins a ledger state, with its old records and
+/// files.
+pub const OPEN_LISTS_MAX: usize = 16;
+/// How long a list must be idle before a new list may evict it.
+pub const LIST_IDLE_BEFORE_EVICTION: Duration = Duration::from_secs(5);
+/// How long a list's state is kept after its latest page was read.
+pub const LIST_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// Log entries in one read of an export.
+pub const EXPORT_ENTRIES_PAGE: usize = 256;
+/// Digests in one `ListDigests` response.
+pub const DIGESTS_LISTED_MAX: usize = 4_096;
+
+// Payment gateways
+
+/// How long a member has to say which serial keys it holds. It includes opening a connection.
+pub const SERIAL_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);

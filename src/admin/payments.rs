@@ -1,0 +1,105 @@
+//! `stampede.admin.v1.PaymentService`: reversals, corrections and voids for the seller's fault.
+
+use std::sync::Arc;
+
+use stampede_domain::{Command, Outcome};
+use stampede_proto::admin::payment_service_server::PaymentService;
+use stampede_proto::{admin, v1};
+use stampede_transport::errors::Failure;
+use stampede_transport::handler::{Handler, unexpected_reply};
+use stampede_transport::ledger_node::ClusterNode;
+use stampede_transport::metrics::CallMetrics;
+use stampede_transport::security::Rights;
+use stampede_transport::wire::validate::{self, BadField};
+use stampede_transport::wire::{self, deadline};
+use tonic::{Request, Response, Status};
+
+use super::Admin;
+
+pub(crate) struct Payments {
+    handler: Handler<ClusterNode>,
+    calls: Arc<CallMetrics>,
+}
+
+impl Admin {
+    /// Creates the `PaymentService` of the same port.
+    pub(crate) fn payments(&self) -> Payments {
+        Payments { handler: self.handler.clone(), calls: self.calls.clone() }
+    }
+}
+
+impl Payments {
+    /// Executes a request. `respond` returns `None` for the outcome of another command.
+    async fn execute<Q, A>(
+        &self,
+        request: Request<Q>,
+        validate: fn(&Q) -> Result<Command, BadField>,
+        respond: fn(Option<v1::Receipt>, Outcome, Option<v1::PresentState>) -> Option<A>,
+    ) -> Result<Response<A>, Status> {
+        let command = validate(request.get_ref()).map_err(Failure::from)?;
+        let within = deadline::budget(request.metadata());
+        match self.handler.execute_with_state(command, &Rights::of(&request), within).await? {
+            (receipt, Outcome::Refused(refusal), _) => {
+                Err(Failure::refused(refusal, Some(receipt)).status())
+            }
+            (receipt, outcome, present) => Ok(Response::new(
+                respond(Some(receipt), outcome, present).ok_or_else(unexpected_reply)?,
+            )),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl PaymentService for Payments {
+    async fn reverse_payment(
+        &self,
+        request: Request<admin::ReversePaymentRequest>,
+    ) -> Result<Response<admin::ReversePaymentResponse>, Status> {
+        let respond = |receipt, outcome, present| match outcome {
+            Outcome::PaymentReversed(reversed) => Some(admin::ReversePaymentResponse {
+                receipt,
+                present,
+                reversed: Some(wire::reversed_payment(&reversed)),
+            }),
+            _ => None,
+        };
+        self.calls
+            .reverse_payment
+            .count(self.execute(request, validate::reverse_payment, respond))
+            .await
+    }
+
+    async fn correct_entry(
+        &self,
+        request: Request<admin::CorrectEntryRequest>,
+    ) -> Result<Response<admin::CorrectEntryResponse>, Status> {
+        let respond = |receipt, outcome, present| match outcome {
+            Outcome::EntryCorrected(correction) => Some(admin::CorrectEntryResponse {
+                receipt,
+                present,
+                correction: Some(wire::correction(&correction)),
+            }),
+            _ => None,
+        };
+        self.calls
+            .correct_entry
+            .count(self.execute(request, validate::correct_entry, respond))
+            .await
+    }
+
+    async fn void_for_seller_fault(
+        &self,
+        request: Request<v1::VoidOrderRequest>,
+    ) -> Result<Response<v1::VoidOrderResponse>, Status> {
+        let respond = |receipt, outcome, present| match outcome {
+            Outcome::OrderVoided { refund } => {
+                Some(v1::VoidOrderResponse { receipt, present, refund_idr: wire::idr(refund) })
+            }
+            _ => None,
+        };
+        self.calls
+            .void_for_seller_fault
+            .count(self.execute(request, validate::void_for_seller_fault, respond))
+            .await
+    }
+}

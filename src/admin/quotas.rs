@@ -1,0 +1,133 @@
+//! `stampede.admin.v1.QuotaService`: sets and lists the limits on unpaid stamps.
+
+use std::sync::Arc;
+
+use stampede_consensus::Consistency;
+use stampede_domain::portal::{Limit, PortalCommand, PortalName, Quota, QuotaHolder, QuotaTerms};
+use stampede_domain::{LedgerView as _, Outcome};
+use stampede_proto::admin;
+use stampede_proto::admin::quota_limit::Limit as WireLimit;
+use stampede_proto::admin::quota_service_server::QuotaService;
+use stampede_storage::{RocksView, StorageError};
+use stampede_transport::errors::Failure;
+use stampede_transport::handler::{Handler, unexpected_reply};
+use stampede_transport::ledger_node::ClusterNode;
+use stampede_transport::metrics::CallMetrics;
+use stampede_transport::security::Rights;
+use stampede_transport::wire::deadline;
+use stampede_transport::wire::portals::quota_terms;
+use tonic::{Request, Response, Status};
+
+use crate::limits;
+
+pub struct Quotas {
+    pub(crate) handler: Handler<ClusterNode>,
+    pub calls: Arc<CallMetrics>,
+}
+
+fn portal(name: &str) -> Result<Option<PortalName>, Failure> {
+    (!name.is_empty())
+        .then(|| PortalName::new(name))
+        .transpose()
+        .map_err(|limit| Failure::invalid("portal", limit))
+}
+
+fn limit(field: &str, limit: Option<admin::QuotaLimit>) -> Result<Limit, Failure> {
+    match limit.and_then(|limit| limit.limit) {
+        None => Ok(Limit::Inherited),
+        Some(WireLimit::Unlimited(true)) => Ok(Limit::Unlimited),
+        Some(WireLimit::Unlimited(false)) => {
+            Err(Failure::invalid(format!("{field}.unlimited"), "must be true, or left out"))
+        }
+        Some(WireLimit::Stamps(stamps)) => {
+            Limit::of(stamps).map_err(|limit| Failure::invalid(format!("{field}.stamps"), limit))
+        }
+    }
+}
+
+fn command(request: &admin::SetQuotaRequest) -> Result<PortalCommand, Failure> {
+    let admin::QuotaTerms { version, portal_limit, account_limit } =
+        request.terms.unwrap_or_default();
+    if version == 0 {
+        return Err(Failure::invalid(
+            "terms.version",
+            "must be one higher than the version in force, is 0",
+        ));
+    }
+    let of_portal = limit("terms.portal_limit", portal_limit)?;
+    let account = limit("terms.account_limit", account_limit)?;
+    Ok(PortalCommand::SetQuota {
+        portal: portal(&request.portal)?,
+        terms: QuotaTerms { version, portal: of_portal, account },
+    })
+}
+
+fn list(
+    view: &RocksView,
+    only: Option<PortalName>,
+) -> Result<admin::ListQuotasResponse, StorageError> {
+    let default = view.quota_or_unused(QuotaHolder::Default)?.terms();
+    let mut quotas = match only {
+        Some(portal) => vec![view.quota_or_unused(QuotaHolder::Portal(portal))?],
+        None => view.portal_quotas(limits::QUOTAS_LISTED_MAX + 1)?,
+    };
+    let incomplete = quotas.len() > limits::QUOTAS_LISTED_MAX;
+    quotas.truncate(limits::QUOTAS_LISTED_MAX);
+    let listed = |quota: Quota| {
+        let (QuotaHolder::Portal(portal), own) = (&quota.holder, quota.terms()) else {
+            return None;
+        };
+        Some(admin::PortalQuota {
+            portal: portal.to_string(),
+            terms: Some(quota_terms(own)),
+            portal_stamps_max: own.portal.or(default.portal),
+            account_stamps_max: own.account.or(default.account),
+            unpaid_stamps: quota.unpaid,
+        })
+    };
+    let portals = quotas.into_iter().filter_map(listed).collect();
+    Ok(admin::ListQuotasResponse {
+        mark: None,
+        default_terms: Some(quota_terms(default)),
+        portals,
+        incomplete,
+    })
+}
+
+#[tonic::async_trait]
+impl QuotaService for Quotas {
+    async fn set_quota(
+        &self,
+        request: Request<admin::SetQuotaRequest>,
+    ) -> Result<Response<admin::SetQuotaResponse>, Status> {
+        let set = async {
+            let command = Rights::of(&request).attribute(command(request.get_ref())?.into())?;
+            match self.handler.execute(command, deadline::budget(request.metadata())).await? {
+                (receipt, Outcome::PortalUpdated) => {
+                    Ok(Response::new(admin::SetQuotaResponse { receipt: Some(receipt) }))
+                }
+                (receipt, Outcome::Refused(refusal)) => {
+                    Err(Failure::refused(refusal, Some(receipt)).into())
+                }
+                _ => Err(unexpected_reply().into()),
+            }
+        };
+        self.calls.set_quota.count(set).await
+    }
+
+    async fn list_quotas(
+        &self,
+        request: Request<admin::ListQuotasRequest>,
+    ) -> Result<Response<admin::ListQuotasResponse>, Status> {
+        let listed = async {
+            let only = portal(&request.get_ref().portal)?;
+            let within = deadline::budget(request.metadata());
+            let (mark, listed) = self
+                .handler
+                .read(Consistency::Linearizable, within, move |view| list(view, only))
+                .await?;
+            Ok(Response::new(admin::ListQuotasResponse { mark: Some(mark), ..listed }))
+        };
+        self.calls.list_quotas.count(listed).await
+    }
+}

@@ -1,0 +1,252 @@
+//! `stampede.admin.v1.RecoveryService`: the steps after a restore, and the sums of what it lost.
+//!
+//! The lost history may have paid out any refund, so an open recovery holds them all. The ledger
+//! refuses to settle one, but a payout script pays before it settles. The list of refunds due
+//! therefore withholds them too.
+
+use stampede_base::planted::RestoreBug;
+use stampede_consensus::Consistency;
+use stampede_domain::recovery::{RecoveryCommand, RecoveryOutcome};
+use stampede_domain::{
+    Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Rupiah, Series,
+    Totals,
+};
+use stampede_proto::admin::PayoutEffect;
+use stampede_proto::admin::recovery_service_server::RecoveryService;
+use stampede_proto::{admin, v1};
+use stampede_storage::{RocksView, StorageError};
+use stampede_transport::errors::Failure;
+use stampede_transport::handler::unexpected_reply;
+use stampede_transport::security::Rights;
+use stampede_transport::wire::{self, deadline, validate};
+use tokio::time::Instant;
+use tonic::{Request, Response, Status};
+
+use super::Admin;
+use super::refunds::Listed;
+use crate::limits;
+
+pub(super) fn holds_refunds(totals: &Totals) -> bool {
+    (totals.recovery.open.is_some() || totals.recovery.terms.is_rehearsal)
+        && !RestoreBug::SettleWhileOpen.is_active()
+}
+
+/// Returns `None` if the ledger was never restored.
+pub(super) fn state(totals: &Totals) -> Option<admin::RecoveryState> {
+    let recovery = &totals.recovery;
+    let has_new_key =
+        totals.key_rotations.last().is_some_and(|it| it.place.log_index > recovery.began_at_index);
+    totals.is_restored().then(|| admin::RecoveryState {
+        restored_at_index: totals.restored_at_index,
+        open: recovery.open.is_some(),
+        recovery_point_ms: recovery.open.map_or(0, |open| wire::ms(open.since.0)),
+        traffic_held: recovery.terms.holds_traffic,
+        rehearsal: recovery.terms.is_rehearsal,
+        needs_floor: !recovery.terms.knows_all_series,
+        needs_new_key: recovery.terms.needs_new_key && !has_new_key,
+        void_delay_ms: wire::ms(recovery.void_delay_ms),
+        finished_at_ms: wire::ms(recovery.finished_at.0),
+    })
+}
+
+/// Returns the number and the value of the serials in gaps that no receipt accounts for.
+pub fn unexplained_gaps(all: &[Series]) -> (u64, Rupiah) {
+    all.iter().fold((0, Rupiah::ZERO), |(count, value), series| {
+        let serials = series.skipped().saturating_sub(series.recovery.restored);
+        (
+            count + serials,
+            value.plus(Rupiah::from_idr(series.face_value.as_idr().saturating_mul(serials))),
+        )
+    })
+}
+
+/// Returns the number and the sum of the payments after log index `since` that wait for an order.
+fn waiting_payments(view: &RocksView, since: u64) -> Result<(u64, Rupiah), StorageError> {
+    let mut after = Place { log_index: since, offset: 0 };
+    let mut count = 0;
+    let mut sum = Rupiah::ZERO;
+    for _ in
+        0..limits::RECOVERY_REFUNDS_EXAMINED_MAX / stampede_storage::limits::REFUNDS_COUNT_PAGE_SIZE
+    {
+        let page =
+            view.refunds_due(Some(after), stampede_storage::limits::REFUNDS_COUNT_PAGE_SIZE)?;
+        let Some(last) = page.last() else { break };
+        after = last.due;
+        for refund in page.iter().filter(|refund| refund.reason == RefundReason::OrderUnknown) {
+            let can_be_paid = |order: Order| {
+                matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. })
+            };
+            if view.order(refund.order)?.is_none_or(can_be_paid) {
+                count = count + 1;
+                sum = sum.plus(refund.amount);
+            }
+        }
+    }
+    Ok((count, sum))
+}
+
+fn summarize(view: &RocksView) -> Result<admin::GetRecoveryResponse, StorageError> {
+    let totals = view.totals()?;
+    let counts = totals.recovery.counts;
+    let (gap_serials, gap_value) = unexplained_gaps(&view.all_series()?);
+    let (held, held_sum) = if holds_refunds(&totals) {
+        (totals.refunds_due(), totals.refund_due())
+    } else {
+        (0, Rupiah::ZERO)
+    };
+    let waiting =
+        totals.recovery.open.map(|open| waiting_payments(view, open.since_index)).transpose()?;
+    let (payments_waiting, waiting_sum) = waiting.unwrap_or((0, Rupiah::ZERO));
+    Ok(admin::GetRecoveryResponse {
+        mark: None,
+        state: state(&totals),
+        refunds_held: held,
+        refunds_held_idr: wire::idr(held_sum),
+        payments_waiting,
+        payments_waiting_idr: wire::idr(waiting_sum),
+        sales_restored: counts.sales_restored,
+        stampings_restored: counts.stampings_restored,
+        payments_reapplied: counts.payments_reapplied,
+        lost_payouts: counts.lost_payouts,
+        surplus_stamps: counts.surplus_stamps,
+        surplus_idr: wire::idr(counts.surplus_value),
+        unconfirmed_stamps: counts.unconfirmed_stamps,
+        unconfirmed_idr: wire::idr(counts.unconfirmed_value),
+        gap_serials,
+        gap_idr: wire::idr(gap_value),
+    })
+}
+
+impl Admin {
+    /// Executes a command that only changes the state of the recovery.
+    async fn take_step<Q: Sync>(
+        &self,
+        request: &Request<Q>,
+        step: RecoveryCommand,
+    ) -> Result<v1::Receipt, Failure> {
+        let command = Rights::of(request).attribute(step.into())?;
+        match self.handler.execute(command, deadline::budget(request.metadata())).await? {
+            (receipt, Outcome::Recovery(_)) => Ok(receipt),
+            (receipt, Outcome::Refused(refusal)) => Err(Failure::refused(refusal, Some(receipt))),
+            _ => Err(unexpected_reply()),
+        }
+    }
+
+    async fn record_payout(
+        &self,
+        request: Request<admin::RecordLostPayoutRequest>,
+    ) -> Result<admin::RecordLostPayoutResponse, Failure> {
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
+        let admin::RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference } =
+            request.into_inner();
+        let settlement = admin::SettleRefundRequest { gateway, payment_id, amount_idr, reference };
+        let Command::SettleRefund { payment, amount, reference } =
+            validate::settle_refund(&settlement)?
+        else {
+            unreachable!("a valid request is a settlement");
+        };
+        let command = RecoveryCommand::RecordLostPayout { payment, amount, reference }.into();
+        let (receipt, outcome, present) =
+            self.handler.execute_with_state(command, &rights, within).await?;
+        let (effect, loss) = match outcome {
+            Outcome::RefundSettled => (PayoutEffect::Settled, Rupiah::ZERO),
+            Outcome::Recovery(outcome)
+                if matches!(*outcome, RecoveryOutcome::VoidedAndSettled { .. }) =>
+            {
+                (PayoutEffect::VoidedAndSettled, Rupiah::ZERO)
+            }
+            Outcome::PaymentReversed(reversed) => (PayoutEffect::Reversed, reversed.reversal.loss),
+            Outcome::Refused(refusal) => {
+                return Err(Failure::refused(refusal, Some(receipt))
+                    .about("payment", settlement.payment_id));
+            }
+            _ => return Err(unexpected_reply()),
+        };
+        Ok(admin::RecordLostPayoutResponse {
+            receipt: Some(receipt),
+            effect: effect.into(),
+            loss_idr: wire::idr(loss),
+            present,
+        })
+    }
+}
+
+#[tonic::async_trait]
+impl RecoveryService for Admin {
+    async fn get_recovery(
+        &self,
+        request: Request<admin::GetRecoveryRequest>,
+    ) -> Result<Response<admin::GetRecoveryResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let summarized = async {
+            let deadline = Instant::now() + within;
+            let (mark, view) = self
+                .handler
+                .read(Consistency::Linearizable, within, |view| Ok(view.clone()))
+                .await?;
+            let summary = self.handler.look_up_page(deadline, move || summarize(&view)).await?;
+            Ok(Response::new(admin::GetRecoveryResponse { mark: Some(mark), ..summary }))
+        };
+        self.calls.get_recovery.count(summarized).await
+    }
+
+    async fn list_held_refunds(
+        &self,
+        request: Request<admin::ListHeldRefundsRequest>,
+    ) -> Result<Response<admin::ListHeldRefundsResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let request = request.get_ref();
+        let listed = async {
+            let admin::ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
+                .refunds_page(Listed::Held, (request.page_size, &request.page_token), within)
+                .await?;
+            Ok(Response::new(admin::ListHeldRefundsResponse { mark, refunds, next_page_token }))
+        };
+        self.calls.list_held_refunds.count(listed).await
+    }
+
+    async fn resume_traffic(
+        &self,
+        request: Request<admin::ResumeTrafficRequest>,
+    ) -> Result<Response<admin::ResumeTrafficResponse>, Status> {
+        let resumed = async {
+            let receipt = self.take_step(&request, RecoveryCommand::Resume).await?;
+            if !receipt.replayed {
+                tracing::info!(
+                    event = "traffic_resumed",
+                    "the restored cluster accepts orders, payments and stampings again"
+                );
+            }
+            Ok(Response::new(admin::ResumeTrafficResponse { receipt: Some(receipt) }))
+        };
+        self.calls.resume_traffic.count(resumed).await
+    }
+
+    async fn record_lost_payout(
+        &self,
+        request: Request<admin::RecordLostPayoutRequest>,
+    ) -> Result<Response<admin::RecordLostPayoutResponse>, Status> {
+        self.calls
+            .record_lost_payout
+            .count(async { Ok(Response::new(self.record_payout(request).await?)) })
+            .await
+    }
+
+    async fn finish_recovery(
+        &self,
+        request: Request<admin::FinishRecoveryRequest>,
+    ) -> Result<Response<admin::FinishRecoveryResponse>, Status> {
+        let finished = async {
+            let receipt = self.take_step(&request, RecoveryCommand::Finish).await?;
+            if !receipt.replayed {
+                tracing::info!(
+                    event = "recovery_finished",
+                    "the recovery is finished, so refunds and voids are released"
+                );
+            }
+            Ok(Response::new(admin::FinishRecoveryResponse { receipt: Some(receipt) }))
+        };
+        self.calls.finish_recovery.count(finished).await
+    }
+}

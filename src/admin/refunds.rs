@@ -1,0 +1,306 @@
+//! `stampede.admin.v1.RefundService`, and the pages of every list of unpaid refunds.
+//!
+//! A payout script pays whatever `ListRefundsDue` returns, and settles only afterwards. So that
+//! list has only the refunds that nobody else is paying or going to pay.
+
+use std::time::Duration;
+
+use stampede_consensus::Consistency;
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::refund::command::RefundOutcome;
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::refund::status::{RefundContext, RefundStatus};
+use stampede_domain::{Command, LedgerView, Outcome, Place};
+use stampede_proto::admin::refund_service_server::RefundService;
+use stampede_proto::admin::{ListRefundsDueResponse, RefundStepResponse};
+use stampede_proto::{admin, v1};
+use stampede_storage::{RocksView, StorageError};
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::handler::unexpected_reply;
+use stampede_transport::security::Rights;
+use stampede_transport::wire::filters::RefundFilter;
+use stampede_transport::wire::validate::{self, BadField};
+use stampede_transport::wire::{self, deadline, validate_refunds};
+use tokio::time::Instant;
+use tonic::{Request, Response, Status};
+
+use super::Admin;
+use super::recovery::holds_refunds;
+use crate::limits;
+
+/// Which unpaid refunds a list has.
+pub(super) enum Listed {
+    PayableByHand,
+    /// All of them while a recovery holds them, and otherwise none.
+    Held,
+    /// Those that match, under this policy or else the one in force.
+    Matching(RefundFilter, Option<RefundPolicy>),
+}
+
+impl Listed {
+    fn has(&self, status: &RefundStatus) -> bool {
+        match self {
+            Self::PayableByHand => status.is_payable_by_hand(),
+            Self::Held => true,
+            Self::Matching(filter, _) => filter.matches(status),
+        }
+    }
+
+    fn page(
+        &self,
+        view: &RocksView,
+        after: Option<Place>,
+        size: usize,
+    ) -> Result<ListRefundsDueResponse, StorageError> {
+        let totals = view.totals()?;
+        let mut context = RefundContext {
+            is_recovery_open: holds_refunds(&totals),
+            ..wire::refund_context(&totals)
+        };
+        match (self, context.is_recovery_open) {
+            (Self::PayableByHand, true) => {
+                return Ok(ListRefundsDueResponse {
+                    refunds_held: totals.refunds_due(),
+                    ..Default::default()
+                });
+            }
+            (Self::Held, false) => return Ok(ListRefundsDueResponse::default()),
+            (Self::Matching(_, Some(policy)), _) => context.payouts.policy = *policy,
+            _ => {}
+        }
+        self.select(view, &context, after, size)
+    }
+
+    fn select(
+        &self,
+        view: &RocksView,
+        context: &RefundContext,
+        mut after: Option<Place>,
+        size: usize,
+    ) -> Result<ListRefundsDueResponse, StorageError> {
+        let mut page = ListRefundsDueResponse::default();
+        let mut examined = 0;
+        loop {
+            // One extra record shows whether there is another page.
+            let due = view.refunds_due(after, size + 1)?;
+            for refund in &due {
+                // Only a planted bug leaves a refund without its payment.
+                let payment = view.payment(&refund.payment)?;
+                let is_listed = payment
+                    .as_ref()
+                    .is_none_or(|payment| self.has(&context.status(refund, payment)));
+                if (is_listed && page.refunds.len() == size)
+                    || examined == limits::REFUNDS_EXAMINED_PER_PAGE_MAX
+                {
+                    page.next_page_token = after.map(|last| last.to_string()).unwrap_or_default();
+                    return Ok(page);
+                }
+                match payment {
+                    _ if !is_listed => page.refunds_skipped += 1,
+                    Some(payment) => {
+                        page.refunds.push(wire::refund_with_status(refund, &payment, context))
+                    }
+                    None => page.refunds.push(wire::refund(refund)),
+                }
+                after = Some(refund.due);
+                examined = examined + 1;
+            }
+            if due.len() <= size {
+                return Ok(page);
+            }
+        }
+    }
+}
+
+type Validate<Q> = fn(&Q) -> Result<Command, BadField>;
+
+impl Admin {
+    pub(super) async fn refunds_page(
+        &self,
+        listed: Listed,
+        (page_size, page_token): (u32, &str),
+        within: Duration,
+    ) -> Result<ListRefundsDueResponse, Failure> {
+        let size = validate::page_size(page_size)?;
+        let after = validate::page_after(page_token)?;
+        let deadline = Instant::now() + within;
+        let (mark, view) =
+            self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
+        let page =
+            self.handler.look_up_page(deadline, move || listed.page(&view, after, size)).await?;
+        Ok(ListRefundsDueResponse { mark: Some(mark), ..page })
+    }
+
+    async fn execute_refund_command<Q: Sync>(
+        &self,
+        request: &Request<Q>,
+        validate: Validate<Q>,
+    ) -> Result<(v1::Receipt, RefundOutcome, Option<v1::PresentState>), Failure> {
+        let command = validate(request.get_ref())?;
+        let within = deadline::budget(request.metadata());
+        match self.handler.execute_with_state(command, &Rights::of(request), within).await? {
+            (receipt, Outcome::Refund(outcome), present) => Ok((receipt, *outcome, present)),
+            (receipt, Outcome::Refused(refusal), _) => {
+                Err(Failure::refused(refusal, Some(receipt)))
+            }
+            _ => Err(unexpected_reply()),
+        }
+    }
+
+    async fn refund_step<Q: Sync>(
+        &self,
+        request: Request<Q>,
+        validate: Validate<Q>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        let (receipt, _, present) = self.execute_refund_command(&request, validate).await?;
+        Ok(Response::new(RefundStepResponse { receipt: Some(receipt), present }))
+    }
+
+    async fn claim(
+        &self,
+        request: &Request<admin::ClaimRefundRequest>,
+    ) -> Result<admin::ClaimRefundResponse, Failure> {
+        let deadline = Instant::now() + deadline::budget(request.metadata());
+        let name =
+            validate::payment_name(&request.get_ref().gateway, &request.get_ref().payment_id)?;
+        let (receipt, ..) = self.execute_refund_command(request, validate_refunds::claim).await?;
+        let look_up = move |view: &RocksView| {
+            let refund = payment_ids::find(view, &name)?
+                .map(|payment| view.refund(&payment.name))
+                .transpose()?
+                .flatten();
+            refund.map(|refund| wire::refund_in(view, &refund)).transpose()
+        };
+        let read = self.handler.read(
+            Consistency::Linearizable,
+            deadline.saturating_duration_since(Instant::now()),
+            look_up,
+        );
+        // The claim took effect, even if its response cannot be built.
+        let unknown = |failure: Failure| {
+            Failure::new(Reason::OutcomeUnknown, failure.message).of_executed(receipt)
+        };
+        Ok(admin::ClaimRefundResponse {
+            receipt: Some(receipt),
+            refund: read.await.map_err(unknown)?.1,
+        })
+    }
+}
+
+#[tonic::async_trait]
+impl RefundService for Admin {
+    async fn get_refund_policy(
+        &self,
+        request: Request<admin::GetRefundPolicyRequest>,
+    ) -> Result<Response<admin::GetRefundPolicyResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let found = async {
+            let context = |view: &RocksView| Ok(wire::refund_context(&view.totals()?));
+            let (mark, context) =
+                self.handler.read(Consistency::Linearizable, within, context).await?;
+            Ok(Response::new(admin::GetRefundPolicyResponse {
+                mark: Some(mark),
+                policy: Some(wire::refund_policy(&context.payouts.policy)),
+                spent_today_idr: wire::idr(context.payouts.spent_on(context.now)),
+            }))
+        };
+        self.calls.get_refund_policy.count(found).await
+    }
+
+    async fn set_refund_policy(
+        &self,
+        request: Request<admin::SetRefundPolicyRequest>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        self.calls
+            .set_refund_policy
+            .count(self.refund_step(request, validate_refunds::set_policy))
+            .await
+    }
+
+    async fn list_refunds(
+        &self,
+        request: Request<admin::ListRefundsRequest>,
+    ) -> Result<Response<admin::ListRefundsResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let request = request.get_ref();
+        let listed = async {
+            let (filter, policy) = validate_refunds::list(request).map_err(Failure::from)?;
+            let ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
+                .refunds_page(
+                    Listed::Matching(filter, policy),
+                    (request.page_size, &request.page_token),
+                    within,
+                )
+                .await?;
+            Ok(Response::new(admin::ListRefundsResponse { mark, refunds, next_page_token }))
+        };
+        self.calls.list_refunds.count(listed).await
+    }
+
+    async fn claim_refund(
+        &self,
+        request: Request<admin::ClaimRefundRequest>,
+    ) -> Result<Response<admin::ClaimRefundResponse>, Status> {
+        self.calls
+            .claim_refund
+            .count(async { Ok(Response::new(self.claim(&request).await?)) })
+            .await
+    }
+
+    async fn unclaim_refund(
+        &self,
+        request: Request<admin::ClaimRefundRequest>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        self.calls.unclaim_refund.count(self.refund_step(request, validate_refunds::unclaim)).await
+    }
+
+    async fn retry_refund(
+        &self,
+        request: Request<admin::RetryRefundRequest>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        self.calls.retry_refund.count(self.refund_step(request, validate_refunds::retry)).await
+    }
+
+    async fn abandon_attempt(
+        &self,
+        request: Request<admin::AbandonAttemptRequest>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        self.calls.abandon_attempt.count(self.refund_step(request, validate_refunds::abandon)).await
+    }
+
+    async fn open_dispute(
+        &self,
+        request: Request<admin::TransferRequest>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        self.calls
+            .open_dispute
+            .count(self.refund_step(request, validate_refunds::open_dispute))
+            .await
+    }
+
+    async fn fail_transfer(
+        &self,
+        request: Request<admin::TransferRequest>,
+    ) -> Result<Response<admin::FailTransferResponse>, Status> {
+        let failed = async {
+            let (receipt, outcome, present) =
+                self.execute_refund_command(&request, validate_refunds::fail_transfer).await?;
+            let RefundOutcome::TransferFailed(failed) = outcome else {
+                return Err(unexpected_reply().status());
+            };
+            Ok(Response::new(admin::FailTransferResponse {
+                receipt: Some(receipt),
+                failed: Some(wire::transfer_failed(&failed)),
+                present,
+            }))
+        };
+        self.calls.fail_transfer.count(failed).await
+    }
+
+    async fn approve_entry(
+        &self,
+        request: Request<admin::ApproveEntryRequest>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        self.calls.approve_entry.count(self.refund_step(request, validate_refunds::approve)).await
+    }
+}

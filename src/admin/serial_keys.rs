@@ -1,0 +1,208 @@
+//! Admin calls that depend on which serial keys the members hold: opening a series, and showing and
+//! rotating the keys.
+//!
+//! The ledger cannot know what a member holds, so each call asks the members first. A process keeps
+//! its keys for life. One that is restarted without a key refuses what needs it, and is not ready.
+
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use stampede_consensus::{Consistency, MemberStatus, Peers as _};
+use stampede_domain::{
+    Command, FeatureLevel, KeyCheck, LedgerView as _, Outcome, SeriesCode, serial_keys,
+};
+use stampede_proto::{admin, v1};
+use stampede_storage::RocksView;
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::security::Rights;
+use stampede_transport::wire::{self, validate};
+
+use super::Admin;
+use crate::limits;
+
+/// The keys of one member, or why they are not known.
+struct MemberKeys {
+    node_id: u64,
+    held: Result<Vec<KeyCheck>, String>,
+}
+
+impl MemberKeys {
+    /// Describes the first of `needed` that the member is known to lack.
+    fn lack(&self, needed: &[KeyCheck]) -> Option<String> {
+        let held = self.held.as_ref().ok()?;
+        let missing = needed.iter().find(|check| !held.contains(check))?;
+        Some(format!("node {} lacks serial key {}", self.node_id, hex::encode(missing)))
+    }
+
+    fn silence(&self) -> Option<String> {
+        self.held
+            .as_ref()
+            .err()
+            .map(|why| format!("the serial keys of node {} are not known ({why})", self.node_id))
+    }
+}
+
+fn left(deadline: Instant) -> Duration {
+    deadline.saturating_duration_since(Instant::now())
+}
+
+impl Admin {
+    /// Asks all voters and learners. Takes at most a quarter of the time that is left.
+    async fn survey_keys(&self, deadline: Instant) -> Vec<MemberKeys> {
+        let status = self.node().status();
+        let me = status.node_id;
+        let within = limits::SERIAL_KEY_SURVEY_TIMEOUT.min(left(deadline) / 4);
+        let ask = |MemberStatus { node_id, peer_address, .. }| async move {
+            if node_id == me {
+                return MemberKeys { node_id, held: Ok(self.handler.keys().checks()) };
+            }
+            let address = self.peers.moved_to(node_id).unwrap_or(peer_address);
+            MemberKeys {
+                node_id,
+                held: self.peers.probe(node_id, &address).serial_keys(within).await,
+            }
+        };
+        join_all(status.members.into_iter().map(ask)).await
+    }
+
+    pub(super) async fn open_with_current_key(
+        &self,
+        request: &admin::OpenSeriesRequest,
+        rights: &Rights,
+        within: Duration,
+    ) -> Result<v1::Receipt, Failure> {
+        let deadline = Instant::now() + within;
+        let command = |key_check| validate::open_series(request, key_check).map_err(Failure::from);
+        // Bad input is reported before anything is read.
+        command(KeyCheck::default())?;
+        let code = SeriesCode::new(&request.series_code).expect("the request is valid");
+        let look_up =
+            move |view: &RocksView| Ok((view.series(code)?, serial_keys::of_ledger(view)?));
+        let key_check = match self.handler.read(Consistency::Linearizable, within, look_up).await?.1
+        {
+            // A retry is the same request, even if the key was rotated in between.
+            (Some(opened), _) => opened.key_check,
+            (None, _) if self.handler.drill().is_some() => self.handler.key_check(),
+            (None, keys) => {
+                let key_check = self
+                    .key_of_new_series(&keys, deadline)
+                    .await
+                    .map_err(|it| it.about("series", code.to_string()))?;
+                self.check_not_issued_by_another(&command(key_check)?, deadline).await?;
+                key_check
+            }
+        };
+        let command = rights.attribute(command(key_check)?)?;
+        let about = ("series", code.to_string());
+        let receipt = self.execute(command, &Outcome::SeriesOpened, about, left(deadline)).await?;
+        if self.handler.drill().is_none() {
+            self.wait_for_first_lease(code, left(deadline)).await;
+        }
+        Ok(receipt)
+    }
+
+    /// A member that does not respond is no obstacle, because a majority must be enough to restock.
+    async fn key_of_new_series(
+        &self,
+        ledger_keys: &[KeyCheck],
+        deadline: Instant,
+    ) -> Result<KeyCheck, Failure> {
+        let key_check = match (ledger_keys.last(), &self.handler.keys().checks()[..]) {
+            (Some(current), _) | (None, [current]) => *current,
+            // Foreign payments may already have ids from one of them.
+            (None, _) => {
+                let message = "the first series fixes the ledger's original serial key, but this \
+                               node holds several: restart it without serials.more_key_files";
+                return Err(Failure::new(Reason::OtherSerialKey, message));
+            }
+        };
+        let lacking: Vec<_> = self
+            .survey_keys(deadline)
+            .await
+            .iter()
+            .filter_map(|member| member.lack(&[key_check]))
+            .collect();
+        if lacking.is_empty() {
+            Ok(key_check)
+        } else {
+            Err(Failure::new(Reason::OtherSerialKey, lacking.join("; ")))
+        }
+    }
+
+    pub(super) async fn serial_keys(
+        &self,
+        within: Duration,
+    ) -> Result<admin::GetSerialKeysResponse, Failure> {
+        let deadline = Instant::now() + within;
+        let look_up = |view: &RocksView| Ok((view.all_series()?, serial_keys::of_ledger(view)?));
+        let (mark, (series, keys)) =
+            self.handler.read(Consistency::Linearizable, within, look_up).await?;
+        let key = |check: KeyCheck| admin::LedgerSerialKey {
+            key_check: hex::encode(check),
+            series_codes: series
+                .iter()
+                .filter(|it| it.key_check == check)
+                .map(|it| it.code.to_string())
+                .collect(),
+        };
+        let member = |MemberKeys { node_id, held }| admin::MemberSerialKeys {
+            node_id,
+            key_checks: held.iter().flatten().map(hex::encode).collect(),
+            problem: held.err().unwrap_or_default(),
+        };
+        let members = self.survey_keys(deadline).await.into_iter().map(member).collect();
+        Ok(admin::GetSerialKeysResponse {
+            mark: Some(mark),
+            keys: keys.into_iter().map(key).collect(),
+            members,
+        })
+    }
+
+    pub(super) async fn rotate(
+        &self,
+        request: &admin::RotateSerialKeyRequest,
+        rights: &Rights,
+        within: Duration,
+    ) -> Result<admin::RotateSerialKeyResponse, Failure> {
+        let deadline = Instant::now() + within;
+        let to = validate::key_check(&request.key_check)?;
+        self.node()
+            .require_level(FeatureLevel::ONE, within)
+            .await
+            .map_err(|error| Failure::from(&error))?;
+        let (_, keys) = self
+            .handler
+            .read(Consistency::Linearizable, left(deadline), serial_keys::of_ledger)
+            .await?;
+        let from = match keys[..] {
+            [] => {
+                return Err(Failure::new(
+                    Reason::OtherSerialKey,
+                    "the ledger has no series yet, and so no key to replace",
+                ));
+            }
+            // A retry, which the ledger replays.
+            [.., previous, current] if current == to => previous,
+            [.., current] => current,
+        };
+        if !keys.contains(&to) {
+            let needed = [&[to], &keys[..]].concat();
+            let members = self.survey_keys(deadline).await;
+            let obstacles: Vec<_> = members
+                .iter()
+                .filter_map(|member| member.silence().or(member.lack(&needed)))
+                .collect();
+            if !obstacles.is_empty() {
+                return Err(Failure::new(Reason::SerialKeyMissing, obstacles.join("; ")));
+            }
+        }
+        let command = rights.attribute(Command::RotateSerialKey { from, to })?;
+        let about = ("key_check", hex::encode(to));
+        let receipt =
+            self.execute(command, &Outcome::SerialKeyRotated, about, left(deadline)).await?;
+        Ok(admin::RotateSerialKeyResponse {
+            receipt: Some(receipt),
+            rotation: Some(wire::key_rotation(from, to)),
+        })
+    }
+}

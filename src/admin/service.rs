@@ -1,0 +1,469 @@
+//! The RPC methods of `stampede.admin.v1.AdminService`.
+
+use futures_util::stream::{self, BoxStream};
+use stampede_consensus::{Consistency, TransferError};
+use stampede_domain::{LedgerView, Outcome};
+use stampede_proto::admin;
+use stampede_proto::admin::admin_service_server::AdminService;
+use stampede_storage::RocksView;
+use stampede_storage::codec::corrupt;
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::metrics::Call;
+use stampede_transport::security::{Export, Rights};
+use stampede_transport::wire::{self, deadline, validate};
+use tonic::{Request, Response, Status};
+
+use super::exports::{export, export_failure, export_of_drill, send_scan};
+use super::refunds::Listed;
+use super::{Admin, audit_stream, recovery, status};
+use crate::limits;
+
+#[tonic::async_trait]
+impl AdminService for Admin {
+    async fn init(
+        &self,
+        request: Request<admin::InitRequest>,
+    ) -> Result<Response<admin::InitResponse>, Status> {
+        self.calls
+            .init
+            .count(async {
+                let deadline = tokio::time::Instant::now() + deadline::budget(request.metadata());
+                let named = Some(request.into_inner().cluster_name).filter(|name| !name.is_empty());
+                let name = named.unwrap_or_else(|| self.node().settings().cluster_name.clone());
+                validate::cluster_name(&name).map_err(Failure::from)?;
+                let cluster_id = self.initialize(name).await?;
+                self.raise_initial_level(deadline).await;
+                let status = self.node().status();
+                let level = status.level.0;
+                let supported_level = status.supported_level.0;
+                Ok(Response::new(admin::InitResponse { cluster_id, level, supported_level }))
+            })
+            .await
+    }
+
+    async fn get_status(
+        &self,
+        _request: Request<admin::GetStatusRequest>,
+    ) -> Result<Response<admin::GetStatusResponse>, Status> {
+        self.calls
+            .get_status
+            .count(async {
+                let status =
+                    status::status(&self.handler, &self.identity.data().identity(), self.started)
+                        .await;
+                Ok(Response::new((self.complete_status)(status)))
+            })
+            .await
+    }
+
+    async fn transfer_leader(
+        &self,
+        request: Request<admin::TransferLeaderRequest>,
+    ) -> Result<Response<admin::TransferLeaderResponse>, Status> {
+        self.calls
+            .transfer_leader
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let to = Some(request.into_inner().to_node_id).filter(|to| *to != 0);
+                let leader_id = self.node().transfer_leader(to, within).await.map_err(|error| {
+                    let leader = match &error {
+                        TransferError::NotLeader { leader } => *leader,
+                        _ => None,
+                    };
+                    self.handler.with_leader(error.into(), leader)
+                })?;
+                Ok(Response::new(admin::TransferLeaderResponse { leader_id }))
+            })
+            .await
+    }
+
+    async fn set_drained(
+        &self,
+        request: Request<admin::SetDrainedRequest>,
+    ) -> Result<Response<admin::SetDrainedResponse>, Status> {
+        self.calls
+            .set_drained
+            .count(async {
+                let drained = request.get_ref().drained;
+                match self.handler.drill() {
+                    None => self.node().set_drained(drained),
+                    Some(_) => self.node().set_drained_by_drill(drained).map_err(|cause| {
+                        let rule = "a drill may drain only the leader, and only while all voters \
+                                    are in service";
+                        Failure::new(Reason::NotEligible, format!("{cause}: {rule}"))
+                    })?,
+                }
+                Ok(Response::new(admin::SetDrainedResponse {}))
+            })
+            .await
+    }
+
+    async fn trigger_snapshot(
+        &self,
+        request: Request<admin::TriggerSnapshotRequest>,
+    ) -> Result<Response<admin::TriggerSnapshotResponse>, Status> {
+        self.calls
+            .trigger_snapshot
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let snapshot_index =
+                    self.node().trigger_snapshot(within).await.map_err(Failure::from)?;
+                Ok(Response::new(admin::TriggerSnapshotResponse { snapshot_index }))
+            })
+            .await
+    }
+
+    async fn open_series(
+        &self,
+        request: Request<admin::OpenSeriesRequest>,
+    ) -> Result<Response<admin::OpenSeriesResponse>, Status> {
+        self.calls
+            .open_series
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let receipt = self
+                    .open_with_current_key(request.get_ref(), &Rights::of(&request), within)
+                    .await?;
+                Ok(Response::new(admin::OpenSeriesResponse { receipt: Some(receipt) }))
+            })
+            .await
+    }
+
+    async fn get_serial_keys(
+        &self,
+        request: Request<admin::GetSerialKeysRequest>,
+    ) -> Result<Response<admin::GetSerialKeysResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        self.calls
+            .get_serial_keys
+            .count(async { Ok(Response::new(self.serial_keys(within).await?)) })
+            .await
+    }
+
+    async fn rotate_serial_key(
+        &self,
+        request: Request<admin::RotateSerialKeyRequest>,
+    ) -> Result<Response<admin::RotateSerialKeyResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        self.calls
+            .rotate_serial_key
+            .count(async {
+                Ok(Response::new(
+                    self.rotate(request.get_ref(), &Rights::of(&request), within).await?,
+                ))
+            })
+            .await
+    }
+
+    async fn set_policy(
+        &self,
+        request: Request<admin::SetPolicyRequest>,
+    ) -> Result<Response<admin::SetPolicyResponse>, Status> {
+        self.calls
+            .set_policy
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let command = Rights::of(&request)
+                    .attribute(validate::set_policy(request.get_ref()).map_err(Failure::from)?)?;
+                let about = ("policy", request.get_ref().version.to_string());
+                let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
+                Ok(Response::new(admin::SetPolicyResponse { receipt: Some(receipt) }))
+            })
+            .await
+    }
+
+    async fn get_policy(
+        &self,
+        request: Request<admin::GetPolicyRequest>,
+    ) -> Result<Response<admin::GetPolicyResponse>, Status> {
+        self.calls
+            .get_policy
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let in_force = |view: &RocksView| {
+                    let totals = view.totals()?;
+                    let version = totals.policy_version;
+                    let policy = view.policy(version)?;
+                    if version > 0 && policy.is_none() {
+                        return Err(corrupt(
+                            "policies",
+                            format_args!("version {version} is in force and missing"),
+                        ));
+                    }
+                    Ok((policy, recovery::state(&totals)))
+                };
+                let (mark, (policy, recovery)) =
+                    self.handler.read(Consistency::Linearizable, within, in_force).await?;
+                let policy = Some(wire::policy(policy.as_ref()));
+                Ok(Response::new(admin::GetPolicyResponse { mark: Some(mark), policy, recovery }))
+            })
+            .await
+    }
+
+    async fn settle_refund(
+        &self,
+        request: Request<admin::SettleRefundRequest>,
+    ) -> Result<Response<admin::SettleRefundResponse>, Status> {
+        self.calls
+            .settle_refund
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let command = validate::settle_refund(request.get_ref()).map_err(Failure::from)?;
+                match self
+                    .handler
+                    .execute_with_state(command, &Rights::of(&request), within)
+                    .await?
+                {
+                    (receipt, Outcome::Refused(refusal), _) => {
+                        Err(Failure::refused(refusal, Some(receipt))
+                            .about("payment", request.into_inner().payment_id)
+                            .status())
+                    }
+                    (receipt, _, present) => Ok(Response::new(admin::SettleRefundResponse {
+                        receipt: Some(receipt),
+                        present,
+                    })),
+                }
+            })
+            .await
+    }
+
+    async fn list_refunds_due(
+        &self,
+        request: Request<admin::ListRefundsDueRequest>,
+    ) -> Result<Response<admin::ListRefundsDueResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let request = request.get_ref();
+        let page = self.refunds_page(
+            Listed::PayableByHand,
+            (request.page_size, &request.page_token),
+            within,
+        );
+        self.calls.list_refunds_due.count(async { Ok(Response::new(page.await?)) }).await
+    }
+
+    async fn list_orders(
+        &self,
+        request: Request<admin::ListOrdersRequest>,
+    ) -> Result<Response<admin::ListOrdersResponse>, Status> {
+        self.calls
+            .list_orders
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let request = request.get_ref();
+                let size = validate::page_size(request.page_size).map_err(Failure::from)?;
+                let filter = validate::order_filter(request).map_err(Failure::from)?;
+                let token = &request.page_token;
+                let shown = format!("{filter:?} {:?}", self.handler.drill());
+                let read = move |view: &RocksView, from: &[u8]| match &filter.account {
+                    Some(account) => {
+                        view.account_orders_page(account, from, size, |order| filter.matches(order))
+                    }
+                    None => view.orders_page(from, size, |order| filter.matches(order)),
+                };
+                let (mark, orders, next_page_token) =
+                    self.lists.page(&self.handler, token, shown, within, read).await?;
+                let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
+                Ok(Response::new(admin::ListOrdersResponse {
+                    mark: Some(mark),
+                    orders,
+                    next_page_token,
+                }))
+            })
+            .await
+    }
+
+    async fn list_payments(
+        &self,
+        request: Request<admin::ListPaymentsRequest>,
+    ) -> Result<Response<admin::ListPaymentsResponse>, Status> {
+        self.calls
+            .list_payments
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let request = request.get_ref();
+                let size = validate::page_size(request.page_size).map_err(Failure::from)?;
+                let filter = validate::payment_filter(request).map_err(Failure::from)?;
+                let token = &request.page_token;
+                let shown = format!("{filter:?} {:?}", self.handler.drill());
+                let read = move |view: &RocksView, from: &[u8]| {
+                    let context = wire::refund_context(&view.totals()?);
+                    let pick = |payment| {
+                        Ok(filter
+                            .select(view, payment)?
+                            .map(|it| wire::payment_with_refund(&it, &context)))
+                    };
+                    match filter.order {
+                        Some(order) => view.order_payments_page(order, from, size, pick),
+                        None => view.payments_page(from, size, filter.gateway.as_ref(), pick),
+                    }
+                };
+                let (mark, payments, next_page_token) =
+                    self.lists.page(&self.handler, token, shown, within, read).await?;
+                Ok(Response::new(admin::ListPaymentsResponse {
+                    mark: Some(mark),
+                    payments,
+                    next_page_token,
+                }))
+            })
+            .await
+    }
+
+    async fn list_series(
+        &self,
+        request: Request<admin::ListSeriesRequest>,
+    ) -> Result<Response<admin::ListSeriesResponse>, Status> {
+        self.calls
+            .list_series
+            .count(async {
+                let within = deadline::budget(request.metadata());
+                let (mark, series) = self
+                    .handler
+                    .read(Consistency::Linearizable, within, |view| view.all_series())
+                    .await?;
+                let series = series.iter().map(wire::series).collect();
+                Ok(Response::new(admin::ListSeriesResponse { mark: Some(mark), series }))
+            })
+            .await
+    }
+
+    type ScanLedgerStream = BoxStream<'static, Result<admin::ScanLedgerResponse, Status>>;
+
+    /// Runs on its own blocking thread, because a scan takes time in proportion to the ledger's
+    /// size and waits (within limits) for its reader.
+    async fn scan_ledger(
+        &self,
+        request: Request<admin::ScanLedgerRequest>,
+    ) -> Result<Response<Self::ScanLedgerStream>, Status> {
+        let call = self.calls.scan_ledger.start();
+        let permit = match self.exports.try_acquire() {
+            Ok(permit) => permit,
+            Err(failure) => return Err(fail_call(call, failure)),
+        };
+        Rights::of(&request).record_or_log_export(Export::Scan).await;
+        let scan = self.node().ledger().scan().of_ledger(self.handler.drill());
+        let node_id = self.node().status().node_id;
+        let handler = self.handler.clone();
+        let records = permit.spawn_blocking(limits::STREAMING_RECORDS_AHEAD, move |sender| {
+            send_scan(&scan, node_id, sender)
+                .unwrap_or_else(|error| Err(handler.stop_for(error).status()))
+        });
+        Ok(Response::new(call.until_the_end_of(records)))
+    }
+
+    type ExportLogStream = BoxStream<'static, Result<admin::ExportLogResponse, Status>>;
+
+    async fn export_log(
+        &self,
+        request: Request<admin::ExportLogRequest>,
+    ) -> Result<Response<Self::ExportLogStream>, Status> {
+        let call = self.calls.export_log.start();
+        let permit = match self.exports.try_acquire() {
+            Ok(permit) => permit,
+            Err(failure) => return Err(fail_call(call, failure)),
+        };
+        Rights::of(&request).record_or_log_export(Export::Log).await;
+        let within = deadline::budget(request.metadata());
+        let from = request.into_inner().from_index;
+        if self.handler.drill().is_some() {
+            let entries = match audit_stream::end_index(&self.handler, from, within).await {
+                Ok(end) => export_of_drill(self.handler.clone(), from, end),
+                Err(failure) => return Err(fail_call(call, failure)),
+            };
+            let entries = permit.forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| {
+                entry.log_index + 1
+            });
+            return Ok(Response::new(call.until_the_end_of(entries)));
+        }
+        let Some(applied) = self.node().status().applied else {
+            return Ok(Response::new(call.until_the_end_of(stream::empty())));
+        };
+        // Read the first page now, so that an unavailable start index fails the call itself.
+        let first = match self.node().export_log(from, limits::EXPORT_ENTRIES_PAGE).await {
+            Ok(first) => first,
+            Err(error) => return Err(fail_call(call, export_failure(&self.handler, error))),
+        };
+        let entries = export(self.handler.clone(), first, applied.index);
+        let entries = permit
+            .forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| entry.log_index + 1);
+        Ok(Response::new(call.until_the_end_of(entries)))
+    }
+
+    type ExportAuditStream = BoxStream<'static, Result<admin::ExportAuditResponse, Status>>;
+
+    async fn export_audit(
+        &self,
+        request: Request<admin::ExportAuditRequest>,
+    ) -> Result<Response<Self::ExportAuditStream>, Status> {
+        let call = self.calls.export_audit.start();
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
+        let from = request.into_inner().from_index;
+        let begun = async {
+            let permit = self.exports.try_acquire()?;
+            audit_stream::end_index(&self.handler, from, within).await?;
+            rights.record_export(Export::Audit).await?;
+            // The export includes its own record.
+            let end = audit_stream::end_index(&self.handler, from, within).await?;
+            let records = audit_stream::export(self.handler.clone(), from, end);
+            Ok(permit.forward(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| {
+                record.log_index + 1
+            }))
+        };
+        match begun.await {
+            Ok(records) => Ok(Response::new(call.until_the_end_of(records))),
+            Err(failure) => Err(fail_call(call, failure)),
+        }
+    }
+
+    type WatchLedgerStream = BoxStream<'static, Result<admin::WatchLedgerResponse, Status>>;
+
+    async fn watch_ledger(
+        &self,
+        request: Request<admin::WatchLedgerRequest>,
+    ) -> Result<Response<Self::WatchLedgerStream>, Status> {
+        let call = self.calls.watch_ledger.start();
+        let within = deadline::budget(request.metadata());
+        let request = request.into_inner();
+        let from = request.from_index;
+        let begun = async {
+            let permit = self.watches.try_acquire()?;
+            audit_stream::end_index(&self.handler, from, within).await?;
+            audit_stream::check_same_history(&self.handler, from, &request.after).await?;
+            let events = audit_stream::watch(self.handler.clone(), from, self.stop.clone());
+            Ok(permit
+                .forward(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index))
+        };
+        match begun.await {
+            Ok(events) => Ok(Response::new(call.until_the_end_of(events))),
+            Err(failure) => Err(fail_call(call, failure)),
+        }
+    }
+
+    async fn list_digests(
+        &self,
+        request: Request<admin::ListDigestsRequest>,
+    ) -> Result<Response<admin::ListDigestsResponse>, Status> {
+        self.calls
+            .list_digests
+            .count(async {
+                let digests = self.node().recent_digests(request.into_inner().from_index);
+                let digests = digests.into_iter().take(limits::DIGESTS_LISTED_MAX);
+                let digests = digests
+                    .map(|(log_index, digest)| admin::IndexDigest {
+                        log_index,
+                        digest: digest.to_string(),
+                    })
+                    .collect();
+                Ok(Response::new(admin::ListDigestsResponse { digests }))
+            })
+            .await
+    }
+}
+
+/// Records a call that failed before its stream started.
+fn fail_call(call: Call, failure: Failure) -> Status {
+    let status = failure.status();
+    call.end(status.code());
+    status
+}

@@ -1,0 +1,109 @@
+//! Status of a node and its view of the cluster, as admin API messages.
+
+use std::time::Instant;
+
+use stampede_consensus::repair::report::RepairReport;
+use stampede_consensus::{Consistency, MemberStatus, NodeStatus, Role, limits};
+use stampede_domain::{DrillId, LedgerView, Totals};
+use stampede_proto::admin;
+use stampede_storage::data_dir::NodeIdentity;
+use stampede_storage::{LogPosition, RocksView};
+use stampede_transport::handler::Handler;
+use stampede_transport::ledger_node::ClusterNode;
+use stampede_transport::wire;
+
+/// Returns the status immediately, even without a leader.
+pub(crate) async fn status(
+    handler: &Handler<ClusterNode>,
+    identity: &NodeIdentity,
+    started: Instant,
+) -> admin::GetStatusResponse {
+    // Sample purged, snapshot, applied, committed and last index in that order, so that none
+    // appears to be ahead of the next.
+    let earlier = handler.node().status();
+    // Index, digest and totals must come from the same state.
+    let of_one_state = |view: &RocksView| {
+        Ok((view.meta().clone(), view.totals()?, view.of_ledger(None).totals()?))
+    };
+    let state = handler.read(Consistency::Stale, limits::CALL_DEADLINE_DEFAULT, of_one_state).await;
+    let status = handler.node().status();
+    let recovery = state.as_ref().ok().and_then(|(_, (_, own, _))| super::recovery::state(own));
+    // The other fields are useful even if the state cannot be read.
+    let (applied, digest, audit_head, [totals, real_totals]) = match state {
+        Ok((_, (meta, own, real))) => {
+            let totals = [Totals { ledger_time: real.ledger_time, ..own }, real]
+                .map(|totals| Some(wire::totals(&totals)));
+            (meta.applied, meta.digest, meta.audit_head.to_string(), totals)
+        }
+        Err(_) => (status.applied, status.digest, String::new(), [None; 2]),
+    };
+    let uptime_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+    let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
+    let RepairReport { current, history, fork } = handler.node().repair_report();
+    admin::GetStatusResponse {
+        repair: current.as_ref().map(wire::repairs::status),
+        repairs: history.iter().map(wire::repairs::repair).collect(),
+        fork: fork.as_ref().map(wire::repairs::fork),
+        cluster_id: identity.cluster_id.clone(),
+        cluster_name: identity.cluster_name.clone(),
+        node_id: status.node_id,
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        role: role(&status).into(),
+        term: status.term,
+        voted_for: status.voted_for.unwrap_or(0),
+        leader_id: status.leader.unwrap_or(0),
+        last_log_index: status.last_log_index.unwrap_or(0),
+        committed_index: index(status.committed),
+        applied_index: index(applied),
+        snapshot_index: index(earlier.snapshot),
+        purged_index: index(earlier.purged),
+        digest: digest.to_string(),
+        audit_head,
+        members: members(&status),
+        draining: status.draining,
+        apply_lag_entries: status.apply_lag(),
+        totals,
+        uptime_ms,
+        hears_leader: status.hears_leader,
+        disk_low: status.disk_low,
+        refuses_new_orders: status.refuses_new_orders,
+        ledger_differs: status.ledger_differs().is_some(),
+        other_serial_key: !handler.of_ledger(None).missing_keys().is_empty(),
+        installed_snapshot_index: handler.node().metrics().installed_snapshot_index.get(),
+        level: status.level.0,
+        drill_id: handler.drill().map_or(0, DrillId::get),
+        real_totals: handler.drill().and(real_totals),
+        recovery,
+        ..admin::GetStatusResponse::default()
+    }
+}
+
+pub(super) fn role(status: &NodeStatus) -> admin::NodeRole {
+    match status.role {
+        Role::Uninitialized => admin::NodeRole::Uninitialized,
+        Role::Learner => admin::NodeRole::Learner,
+        Role::Follower => admin::NodeRole::Follower,
+        Role::Candidate => admin::NodeRole::Candidate,
+        Role::Leader => admin::NodeRole::Leader,
+        Role::Shutdown => admin::NodeRole::Shutdown,
+    }
+}
+
+pub(crate) fn members(status: &NodeStatus) -> Vec<admin::Member> {
+    let next = status.last_log_index.map_or(0, |last| last + 1);
+    let lag = |member: &MemberStatus| {
+        next.saturating_sub(member.matched.map_or(0, |matched| matched + 1))
+    };
+    let member = |member: &MemberStatus| admin::Member {
+        node_id: member.node_id,
+        client_address: member.client_address.clone(),
+        peer_address: member.peer_address.clone(),
+        voter: member.voter,
+        matched_index: member.matched.unwrap_or(0),
+        // Only the leader knows the lag.
+        lag_entries: if status.leads() { lag(member) } else { 0 },
+        heard: member.heard.unwrap_or(false),
+        disk_low: member.disk_low.unwrap_or(false),
+    };
+    status.members.iter().map(member).collect()
+}

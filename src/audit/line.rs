@@ -1,0 +1,325 @@
+//! Line format of an audit export: a log entry's commands and outcomes as JSON, plus the stored
+//! bytes from which the hash chain is computed.
+//!
+//! Every other field is derived from `record`, so a line is genuine if rendering its own record
+//! gives the same members and values. For the same reason, the rendering must never change.
+
+use serde_json::{Map, Value, json};
+use stampede_domain::stamping::StampSource;
+use stampede_domain::{Caller, Command, Outcome, PaymentOutcome, SerialRange};
+use stampede_storage::access::AccessChange;
+use stampede_storage::access::life_cycle::LifeCycleChange;
+use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
+use stampede_storage::cluster::{ClusterCommand, ClusterOutcome};
+use stampede_storage::codec::decode_audit_record;
+use stampede_storage::{LogPosition, StorageError};
+
+use super::{documents, money, portals, recovery, refunds};
+
+/// Renders a record as one line, without the line break.
+pub fn render_line(record: &[u8]) -> Result<String, StorageError> {
+    let decoded = decode_audit_record(record)?;
+    let AuditRecord { position: LogPosition { term, index }, previous, ledger_time, body } =
+        &decoded;
+    let mut line = json!({
+        "index": index,
+        "term": term,
+        "ledger_time_ms": ledger_time.0,
+        "name": AuditHash::of(record).to_string(),
+        "previous": previous.to_string(),
+        "commands": (0..).zip(body.commands()).map(|(offset, audited)| command(offset, audited)).collect::<Vec<Value>>(),
+    });
+    match body {
+        AuditBody::Commands { batch, cluster, .. } => {
+            line["proposed_at_ms"] = json!(batch.proposed_at.0);
+            if let (Some(command), Some(outcome)) = (batch.cluster, *cluster) {
+                line["cluster"] = cluster_fields(command, outcome);
+            }
+        }
+        AuditBody::Membership(membership) => {
+            let voters = membership.voter_sets.iter().map(|set| json!(set.node_ids));
+            line["voters"] = voters.collect();
+        }
+        AuditBody::Blank => {}
+    }
+    line["record"] = json!(hex::encode(record));
+    Ok(line.to_string())
+}
+
+/// Reason why no record could be read from a line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum LineError {
+    /// The line is truncated.
+    Truncated,
+    Malformed,
+}
+
+/// Extracts the stored bytes from a line.
+pub(super) fn parse_record(line: &[u8]) -> Result<Vec<u8>, LineError> {
+    let parsed = serde_json::from_slice::<Value>(line);
+    let is_begun = line.trim_ascii_start().starts_with(b"{");
+    let parsed = parsed.map_err(|error| {
+        if error.is_eof() && is_begun { LineError::Truncated } else { LineError::Malformed }
+    })?;
+    let record = parsed.get("record").and_then(Value::as_str).ok_or(LineError::Malformed)?;
+    hex::decode(record).map_err(|_| LineError::Malformed)
+}
+
+/// Renders a cluster command, which controls access or the feature level. It never includes the
+/// secret of a token or of a key.
+fn cluster_fields(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
+    let mut fields = match command {
+        ClusterCommand::IssueToken { token, valid_for_ms, .. } => {
+            json!({ "command": "ISSUE_TOKEN", "token": hex::encode(token), "valid_for_ms": valid_for_ms })
+        }
+        ClusterCommand::AdmitNode { token, joiner } => {
+            json!({ "command": "ADMIT_NODE", "token": hex::encode(token), "joiner": hex::encode(joiner) })
+        }
+        ClusterCommand::RaiseLevel { level } => {
+            json!({ "command": "RAISE_LEVEL", "level": level.0 })
+        }
+        ClusterCommand::ChangeAccess { change, .. } => access_fields(&change),
+        ClusterCommand::RecordRequest { request, .. } => {
+            json!({ "command": "RECORD_REQUEST", "request": request.as_str() })
+        }
+    };
+    if let Some(caller) = command.caller() {
+        fields["caller"] = caller_fields(caller);
+    }
+    match outcome {
+        ClusterOutcome::TokenIssued { expires_at } => fields["expires_at_ms"] = json!(expires_at.0),
+        ClusterOutcome::NodeAdmitted { node_id } => fields["node_id"] = json!(node_id),
+        ClusterOutcome::LevelRaised { level } => fields["level_in_force"] = json!(level.0),
+        ClusterOutcome::Refused(refusal) => fields["refused"] = json!(refusal.name()),
+        ClusterOutcome::Done => {}
+    }
+    fields
+}
+
+fn access_fields(change: &AccessChange) -> Value {
+    match change {
+        AccessChange::CreateKey { id, holder, .. } => {
+            json!({ "command": "CREATE_KEY", "key_id": hex::encode(id), "holder": caller_fields(holder) })
+        }
+        AccessChange::RevokeKey { id } => {
+            json!({ "command": "REVOKE_KEY", "key_id": hex::encode(id) })
+        }
+        AccessChange::RevokeCertificate { public_key, revoked } => {
+            json!({ "command": "REVOKE_CERTIFICATE", "public_key": hex::encode(public_key), "holder": caller_fields(&revoked.holder) })
+        }
+        AccessChange::LifeCycle(LifeCycleChange::CreateExpiringKey {
+            id,
+            holder,
+            expires_at,
+            ..
+        }) => {
+            json!({ "command": "CREATE_KEY", "key_id": hex::encode(id), "holder": caller_fields(holder), "expires_at_ms": expires_at.0 })
+        }
+        AccessChange::LifeCycle(LifeCycleChange::RecordKeyUse { id, at }) => {
+            json!({ "command": "RECORD_KEY_USE", "key_id": hex::encode(id), "used_at_ms": at.0 })
+        }
+        AccessChange::LifeCycle(LifeCycleChange::RevokeName(revoked)) => json!({
+            "command": "REVOKE_NAME",
+            "holder": { "role": revoked.holder.role.name(), "name": revoked.holder.name() },
+            "valid_from_until_ms": revoked.valid_from_until.0,
+        }),
+        AccessChange::NodeKey(change) => {
+            let public_key = hex::encode(change.public_key);
+            let expires_at = change.expires_at.0;
+            match change.presented_by {
+                Some(node) => {
+                    json!({ "command": "RECORD_NODE_KEY", "node_id": node, "public_key": public_key, "expires_at_ms": expires_at })
+                }
+                None => {
+                    json!({ "command": "REVOKE_NODE_KEY", "public_key": public_key, "expires_at_ms": expires_at })
+                }
+            }
+        }
+    }
+}
+
+fn caller_fields(caller: &Caller) -> Value {
+    let mut fields = json!({ "role": caller.role.name(), "name": caller.name(), "credential": caller.credential.name() });
+    if let Some(prefix) = caller.accounts() {
+        fields["accounts"] = json!(prefix);
+    }
+    if let Some(id) = caller.credential_id() {
+        fields["credential_id"] = json!(hex::encode(id));
+    }
+    fields
+}
+
+fn command(offset: u32, audited: &AuditedCommand) -> Value {
+    let mut fields = Map::new();
+    fields.insert("offset".into(), json!(offset));
+    fields.extend(command_fields(&audited.command));
+    fields.extend(
+        audited.command.caller().map(|caller| ("caller".to_owned(), caller_fields(caller))),
+    );
+    let (outcome, more) = outcome_fields(&audited.reply.outcome);
+    fields.insert("outcome".into(), json!(outcome));
+    fields.extend(more);
+    if audited.reply.replayed {
+        fields.insert("first_executed_at".into(), json!(audited.reply.place.to_string()));
+    }
+    if !audited.expired.is_empty() {
+        fields.insert(
+            "expired".into(),
+            audited.expired.iter().map(|id| json!(id.to_string())).collect(),
+        );
+    }
+    Value::Object(fields)
+}
+
+fn command_fields(command: &Command) -> Map<String, Value> {
+    let mut fields = object(match command {
+        Command::Attributed(attributed) => command_fields(&attributed.1).into(),
+        Command::Drill(drill) => command_fields(&drill.1)
+            .into_iter()
+            .chain([("drill".to_owned(), json!(drill.0.to_string()))])
+            .collect(),
+        Command::OpenSeries(terms) => json!({
+            "command": "OPEN_SERIES",
+            "series": terms.code().as_str(),
+            "first_number": terms.first_number().get(),
+            "capacity": terms.capacity(),
+            "face_value_idr": terms.face_value().as_idr(),
+            "payment_window_ms": terms.payment_window_ms(),
+            "key_check": hex::encode(terms.key_check()),
+        }),
+        Command::PlaceOrder { order, account, series, quantity } => json!({
+            "command": "PLACE_ORDER",
+            "order_id": order.to_string(),
+            "account_id": account.as_str(),
+            "series": series.as_str(),
+            "quantity": quantity.get(),
+        }),
+        Command::RecordPayment { payment, order, amount } => {
+            money::payment(payment, *order, *amount, None)
+        }
+        Command::RecordDetailedPayment { payment, order, amount, details } => {
+            money::payment(payment, *order, *amount, Some(details))
+        }
+        Command::ReversePayment { payment, reference, kind, amount } => {
+            money::reverse(payment, reference, *kind, *amount)
+        }
+        Command::CorrectEntry { payment, entry, reason } => money::correct(payment, *entry, reason),
+        Command::VoidForSellerFault { order } => {
+            json!({"command": "VOID_FOR_SELLER_FAULT", "order_id": order.to_string()})
+        }
+        Command::CancelOrder { order } => {
+            json!({"command": "CANCEL_ORDER", "order_id": order.to_string()})
+        }
+        Command::VoidOrder { order } => {
+            json!({"command": "VOID_ORDER", "order_id": order.to_string()})
+        }
+        Command::StampDocument { order, document } => {
+            documents::stamp(&StampSource::Order(*order), *document)
+        }
+        Command::StampFromAccount { account, document } => {
+            documents::stamp(&StampSource::Account(account.clone()), *document)
+        }
+        Command::Document(command) => documents::command(command),
+        Command::SettleRefund { payment, amount, reference } => json!({
+            "command": "SETTLE_REFUND",
+            "payment": payment.to_string(),
+            "paid_out_idr": amount.as_idr(),
+            "reference": reference.as_str(),
+        }),
+        Command::SetPolicy(terms) => json!({
+            "command": "SET_POLICY",
+            "version": terms.version(),
+            "void_refund_percent": terms.void_refund_percent().get(),
+            "void_window_ms": terms.void_window_ms(),
+        }),
+        Command::Recovery(command) => recovery::command(command),
+        Command::Portal(command) => portals::command(command),
+        Command::Refund(command) => refunds::command(command),
+        Command::ExpireOrders { limit } => json!({"command": "EXPIRE_ORDERS", "limit": limit}),
+        Command::RecordRestore { old_cluster, at_ms } => json!({
+            "command": "RECORD_RESTORE",
+            "old_cluster_id": uuid::Uuid::from_bytes(*old_cluster).to_string(),
+            "restored_at_ms": at_ms,
+        }),
+        Command::SkipSerials { series, floor } => {
+            json!({"command": "SKIP_SERIALS", "series": series.as_str(), "floor": floor})
+        }
+        Command::RotateSerialKey { from, to } => {
+            json!({"command": "ROTATE_SERIAL_KEY", "from_key_check": hex::encode(from), "to_key_check": hex::encode(to)})
+        }
+    });
+    if let Command::OpenSeries(terms) = command {
+        fields.extend(terms.floor().map(|floor| ("floor".to_owned(), json!(floor))));
+    }
+    fields
+}
+
+pub(super) fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
+    let (name, more) = match outcome {
+        Outcome::SeriesOpened => ("SERIES_OPENED", json!({})),
+        Outcome::OrderPlaced { amount, expires_at } => {
+            ("ORDER_PLACED", json!({"amount_idr": amount.as_idr(), "expires_at_ms": expires_at.0}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) => {
+            ("ISSUED", serial_fields(serials))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::OrderUnknown) => {
+            ("REFUND_DUE_ORDER_UNKNOWN", json!({}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::OrderCancelled) => {
+            ("REFUND_DUE_ORDER_CANCELLED", json!({}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::OrderVoided) => {
+            ("REFUND_DUE_ORDER_VOIDED", json!({}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid) => {
+            ("REFUND_DUE_ALREADY_PAID", json!({}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::WrongAmount) => {
+            ("REFUND_DUE_WRONG_AMOUNT", json!({}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::NoStock) => ("REFUND_DUE_NO_STOCK", json!({})),
+        Outcome::OrderCancelled => ("ORDER_CANCELLED", json!({})),
+        Outcome::OrderVoided { refund } => {
+            ("ORDER_VOIDED", json!({"refund_due_idr": refund.as_idr()}))
+        }
+        Outcome::DocumentStamped { series, number } => {
+            ("DOCUMENT_STAMPED", json!({"series": series.as_str(), "number": number.get()}))
+        }
+        Outcome::StampedFromAccount { order, series, number } => (
+            "DOCUMENT_STAMPED",
+            json!({"order_id": order.to_string(), "series": series.as_str(), "number": number.get()}),
+        ),
+        Outcome::SealRecorded { count } => ("SEAL_RECORDED", json!({"count": count})),
+        Outcome::PortalUpdated => ("PORTAL_UPDATED", json!({})),
+        Outcome::RefundSettled => ("REFUND_SETTLED", json!({})),
+        Outcome::PaymentReversed(reversed) => ("REVERSAL_RECORDED", money::reversed(reversed)),
+        Outcome::EntryCorrected(correction) => money::corrected(correction),
+        Outcome::Recovery(outcome) => recovery::outcome(outcome),
+        Outcome::Refund(outcome) => refunds::outcome(outcome),
+        Outcome::PolicySet => ("POLICY_SET", json!({})),
+        Outcome::OrdersExpired { count } => ("ORDERS_EXPIRED", json!({"count": count})),
+        Outcome::RestoreRecorded => ("RESTORE_RECORDED", json!({})),
+        Outcome::SerialsSkipped(gap) => {
+            ("SERIALS_SKIPPED", json!({"first_number": gap.first, "end_number": gap.end}))
+        }
+        Outcome::SerialKeyRotated => ("SERIAL_KEY_ROTATED", json!({})),
+        Outcome::Refused(refusal) => {
+            let field =
+                refusal.field().map_or(json!({}), |field| json!({"differing_field": field}));
+            (refusal.reason(), field)
+        }
+    };
+    (name, object(more))
+}
+
+pub(super) fn serial_fields(serials: &SerialRange) -> Value {
+    json!({"series": serials.series.as_str(), "first_number": serials.first.get(), "stamps": serials.quantity.get()})
+}
+
+fn object(value: Value) -> Map<String, Value> {
+    match value {
+        Value::Object(object) => object,
+        other => unreachable!("expected a JSON object, got {other}"),
+    }
+}

@@ -1,0 +1,77 @@
+//! The fields of an audit line for payments, reversals and corrections.
+
+use serde_json::{Value, json};
+use stampede_domain::{
+    Correction, CorrectionReason, OrderId, PaymentDetails, PaymentId, PaymentName, Place,
+    ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
+};
+
+pub(super) fn payment(
+    payment: &PaymentName,
+    order: OrderId,
+    amount: Rupiah,
+    details: Option<&PaymentDetails>,
+) -> Value {
+    let mut fields = json!({"command": "RECORD_PAYMENT", "payment": payment.to_string(), "order_id": order.to_string(), "paid_idr": amount.as_idr()});
+    if let Some(details) = details {
+        fields["fee_idr"] = json!(details.fee.as_idr());
+        fields["other_ids"] = details.other_ids.iter().map(PaymentId::as_str).collect();
+        fields["exclusive_id"] = json!(details.exclusive_id.as_ref().map(PaymentId::as_str));
+    }
+    // The line of a payment without a method keeps its released form.
+    if let Some(method) = details.and_then(|details| details.method) {
+        fields["method"] = json!(method.name());
+    }
+    fields
+}
+
+pub(super) fn reverse(
+    payment: &PaymentName,
+    reference: &SettlementReference,
+    kind: ReversalKind,
+    amount: ReversedAmount,
+) -> Value {
+    let fields = json!({"command": "REVERSE_PAYMENT", "payment": payment.to_string(), "reference": reference.as_str(), "kind": kind.name()});
+    with_amount(fields, amount)
+}
+
+pub(super) fn with_amount(mut fields: Value, amount: ReversedAmount) -> Value {
+    match amount {
+        ReversedAmount::Part(part) => fields["amount_idr"] = json!(part.as_idr()),
+        ReversedAmount::Total(total) => fields["total_idr"] = json!(total.as_idr()),
+        ReversedAmount::Whole => {}
+    }
+    fields
+}
+
+pub(super) fn correct(payment: &PaymentName, entry: Place, reason: &CorrectionReason) -> Value {
+    json!({"command": "CORRECT_ENTRY", "payment": payment.to_string(), "entry": entry.to_string(), "reason": reason.as_str()})
+}
+
+pub(super) fn reversed(reversed: &ReversedPayment) -> Value {
+    let ReversedPayment { payment, order, reversal } = reversed;
+    json!({
+        "recorded_as": payment.to_string(),
+        "order_id": order.to_string(),
+        "reversed_idr": reversal.amount.as_idr(),
+        "refund_part_idr": reversal.refund_part.as_idr(),
+        "stamps_voided": reversal.stamps_voided,
+        "loss_idr": reversal.loss.as_idr(),
+    })
+}
+
+/// Returns the name of the outcome, and its fields.
+pub(super) fn corrected(correction: &Correction) -> (&'static str, Value) {
+    let name = if correction.undone == Undone::Settlement {
+        "SETTLEMENT_CORRECTED"
+    } else {
+        "PAYMENT_CORRECTED"
+    };
+    let fields = json!({
+        "order_id": correction.order.to_string(),
+        "corrected_idr": correction.amount.as_idr(),
+        "stamps_voided": correction.stamps_voided,
+        "loss_idr": correction.loss.as_idr(),
+    });
+    (name, fields)
+}

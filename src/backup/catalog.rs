@@ -1,0 +1,278 @@
+//! Catalogue of a target: the cluster that owns it, and its backups.
+
+use std::collections::BTreeMap;
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use serde::{Deserialize, Serialize};
+use stampede_base::exit::{Code, Failure};
+
+use super::encryption::Recipients;
+use super::manifest::{Backup, ENCRYPTED_VERSION, LedgerFile, decode_versioned, version_for};
+use super::target::{BACKUPS, FILES, Target};
+use crate::limits::{BACKUP_MANIFEST_BYTES_MAX, BACKUP_SMALL_REQUESTS_MAX};
+
+pub(super) const OWNER: &str = "cluster.json";
+
+/// The cluster whose backups a target holds.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Owner {
+    version: u32,
+    pub cluster_id: String,
+    pub cluster_name: String,
+}
+
+/// An id, and its backup or the reason why its manifest is refused.
+pub type Entry = (String, Result<Backup, Failure>);
+
+pub(super) fn manifest_key(folder: &str, id: &str) -> String {
+    format!("{folder}/{id}.json")
+}
+
+/// Returns the id in the name of a manifest. Copies, such as `ID (1).json`, have none.
+pub(super) fn id_of(name: &str) -> Option<&str> {
+    name.strip_suffix(".json")
+        .filter(|id| id.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-'))
+}
+
+pub(super) async fn read_owner(target: &Target) -> Result<Option<Owner>, Failure> {
+    let what = format!("{OWNER} in {target}");
+    let owner = target
+        .get_up_to(OWNER, BACKUP_MANIFEST_BYTES_MAX)
+        .await?
+        .map(|bytes| decode_versioned(&what, &bytes))
+        .transpose();
+    owner.map_err(|failure| match failure.code {
+        Code::VerificationFailed => Failure {
+            next: "rewrite it as docs/reference/backup-format.md shows".to_owned(),
+            ..failure
+        },
+        _ => failure,
+    })
+}
+
+/// # Errors
+/// No backup was ever started in this target.
+pub async fn owner(target: &Target) -> Result<Owner, Failure> {
+    read_owner(target).await?.ok_or_else(|| {
+        let message = format!("{target} is not a backup target: it has no {OWNER}");
+        Failure::new(
+            Code::NotFound,
+            message,
+            "check the path, or take a backup with `stampede backup create`",
+        )
+    })
+}
+
+/// Makes this cluster the owner of a target that has none, and refuses another cluster's target.
+/// With `recipients`, the target becomes an encrypted one for good.
+pub(super) async fn claim(
+    target: &Target,
+    cluster_id: &str,
+    cluster_name: &str,
+    recipients: &Recipients,
+) -> Result<Owner, Failure> {
+    let ours = Owner {
+        version: version_for(recipients),
+        cluster_id: cluster_id.to_owned(),
+        cluster_name: cluster_name.to_owned(),
+    };
+    let encoded = serde_json::to_vec_pretty(&ours).expect("strings and an integer");
+    let owner = match read_owner(target).await? {
+        Some(owner) => owner,
+        None => {
+            // Backups whose owner file was lost still belong to their cluster.
+            for backup in read_manifests(target, BACKUPS)
+                .await?
+                .into_iter()
+                .filter_map(|(_, backup)| backup.ok())
+            {
+                Owner::of(backup).admit(target, cluster_id, cluster_name, recipients)?;
+            }
+            target.put_if_absent(OWNER, encoded.clone()).await?;
+            // Another cluster may have won the race.
+            owner(target).await?
+        }
+    };
+    owner.admit(target, cluster_id, cluster_name, recipients)?;
+    // A program without encryption refuses this version, so it adds nothing in the clear.
+    if owner.version < ours.version {
+        target.put(OWNER, encoded).await?;
+        return Ok(ours);
+    }
+    Ok(owner)
+}
+
+/// Reads the manifests of a folder. One that is removed meanwhile is left out.
+pub(super) async fn read_manifests(target: &Target, folder: &str) -> Result<Vec<Entry>, Failure> {
+    let objects = target.list(folder).await?;
+    let reads = objects.iter().filter_map(|object| id_of(&object.name)).map(|id| async move {
+        let bytes = target.get_up_to(&manifest_key(folder, id), BACKUP_MANIFEST_BYTES_MAX).await?;
+        Ok::<_, Failure>(bytes.map(|bytes| (id.to_owned(), Backup::decode(id, &bytes))))
+    });
+    let entries: Vec<_> =
+        stream::iter(reads).buffered(BACKUP_SMALL_REQUESTS_MAX).try_collect().await?;
+    Ok(entries.into_iter().flatten().collect())
+}
+
+impl Owner {
+    fn of(Backup { manifest, .. }: Backup) -> Self {
+        Self {
+            version: manifest.version,
+            cluster_id: manifest.cluster_id,
+            cluster_name: manifest.cluster_name,
+        }
+    }
+
+    /// Refuses a writer of another cluster, and one that would not encrypt in an encrypted target.
+    pub(super) fn admit(
+        &self,
+        target: &Target,
+        id: &str,
+        name: &str,
+        recipients: &Recipients,
+    ) -> Result<(), Failure> {
+        let (message, next) = if self.cluster_id != id {
+            (
+                format!(
+                    "{target} holds cluster {} ({}), not cluster {name} ({id})",
+                    self.cluster_name, self.cluster_id
+                ),
+                "nothing was written; give each cluster its own folder or prefix",
+            )
+        } else if self.version == ENCRYPTED_VERSION && recipients.is_empty() {
+            (
+                format!("{target} is encrypted, but no recipient is given"),
+                "nothing was written; pass --recipient, or set backup.recipients on all nodes; \
+                 plain backups need another target",
+            )
+        } else {
+            return Ok(());
+        };
+        Err(Failure::new(Code::RefusedForSafety, message, next))
+    }
+
+    fn accept(&self, backup: Backup) -> Result<Backup, Failure> {
+        let Backup { id, manifest } = &backup;
+        if manifest.cluster_id == self.cluster_id {
+            return Ok(backup);
+        }
+        let message = format!(
+            "backup {id} is foreign: it is of cluster {} ({}), but the target holds cluster {} \
+             ({})",
+            manifest.cluster_name, manifest.cluster_id, self.cluster_name, self.cluster_id
+        );
+        Err(Failure::new(
+            Code::VerificationFailed,
+            message,
+            format!("remove {} from the target", manifest_key(BACKUPS, id)),
+        ))
+    }
+}
+
+/// Returns every backup: those that are refused, and then the others from oldest to newest. The
+/// order is that of the log, which no wrong clock can change.
+///
+/// # Errors
+/// The target cannot be read.
+pub async fn entries(target: &Target, owner: &Owner) -> Result<Vec<Entry>, Failure> {
+    let entries = read_manifests(target, BACKUPS).await?.into_iter();
+    let mut entries: Vec<Entry> =
+        entries.map(|(id, backup)| (id, backup.and_then(|backup| owner.accept(backup)))).collect();
+    entries.sort_by_key(|(_, backup)| {
+        backup.as_ref().ok().map(|it| (it.manifest.state.log_index, it.manifest.taken_at_ms))
+    });
+    Ok(entries)
+}
+
+/// Like [`entries`], but fails if any manifest is refused, since that one may be the newest, and
+/// may need any file.
+pub(super) async fn backups(target: &Target, owner: &Owner) -> Result<Vec<Backup>, Failure> {
+    entries(target, owner)
+        .await?
+        .into_iter()
+        .map(|(id, backup)| backup.map_err(|failure| with_remedy(&id, failure)))
+        .collect()
+}
+
+/// Says what to do about a refused manifest, which stops every command that needs the newest.
+pub(super) fn with_remedy(id: &str, failure: Failure) -> Failure {
+    match failure.code {
+        Code::VerificationFailed => Failure {
+            next: format!("remove {} from the target", manifest_key(BACKUPS, id)),
+            ..failure
+        },
+        _ => failure,
+    }
+}
+
+/// Returns the backup with this id, or else the newest.
+///
+/// # Errors
+/// There is no such backup, or its manifest is damaged or foreign.
+pub async fn find(target: &Target, id: Option<&str>) -> Result<Backup, Failure> {
+    let owner = owner(target).await?;
+    let Some(id) = id else {
+        let none = || {
+            Failure::new(
+                Code::NotFound,
+                format!("{target} has no backup"),
+                "take one with `stampede backup create`",
+            )
+        };
+        return backups(target, &owner).await?.pop().ok_or_else(none);
+    };
+    let bytes = target
+        .get_up_to(&manifest_key(BACKUPS, id), BACKUP_MANIFEST_BYTES_MAX)
+        .await?
+        .ok_or_else(|| {
+            Failure::new(
+                Code::NotFound,
+                format!("{target} has no backup {id}"),
+                "see the ids with `stampede backup list`",
+            )
+        })?;
+    owner.accept(Backup::decode(id, &bytes)?)
+}
+
+/// Sizes of the ledger files in a target, by name.
+pub struct StoredFiles(pub(super) BTreeMap<String, u64>);
+
+impl StoredFiles {
+    /// # Errors
+    /// The target cannot be read.
+    pub async fn list(target: &Target) -> Result<Self, Failure> {
+        Ok(Self(
+            target
+                .list(FILES)
+                .await?
+                .into_iter()
+                .map(|object| (object.name, object.size_bytes))
+                .collect(),
+        ))
+    }
+
+    pub(super) fn has(&self, backup: &Backup, file: &LedgerFile) -> bool {
+        let least = backup.stored_bytes_min(file);
+        self.0
+            .get(&backup.file_name(file))
+            .is_some_and(|size| *size == least || *size > least && backup.key_set().is_some())
+    }
+
+    /// Checks that each file of a backup exists and has its size.
+    ///
+    /// # Errors
+    /// Names the first file that does not.
+    pub fn check(&self, backup: &Backup) -> Result<(), Failure> {
+        let Some(file) = backup.manifest.files.iter().find(|file| !self.has(backup, file)) else {
+            return Ok(());
+        };
+        let problem = match self.0.get(&backup.file_name(file)) {
+            None => "is missing".to_owned(),
+            Some(size) if *size < backup.stored_bytes_min(file) => {
+                format!("is truncated: it has {size} of {} bytes", file.size_bytes)
+            }
+            Some(size) => format!("is altered: it has {size} bytes instead of {}", file.size_bytes),
+        };
+        Err(backup.file_damage(file, &problem))
+    }
+}

@@ -1,0 +1,277 @@
+//! Comparison of histories by their audit hashes. It needs no decryption key.
+//!
+//! Each audit record has the hash of the one before it, so two histories with the same hash at an
+//! index are equal up to it. A damaged object proves nothing, and is left to other checks.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::fmt::Display;
+
+use stampede_admin::backup::BackupSource;
+use stampede_admin::limits::BACKUP_HISTORY_POINTS_MAX;
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::Consistency;
+use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+use stampede_storage::AuditHash;
+use stampede_storage::ledger::snapshot::backup::OfflineLedger;
+use stampede_transport::errors;
+
+use super::archive::{self, Segment};
+use super::catalog;
+use super::manifest::Backup;
+use super::target::{BACKUPS, Target};
+use super::verify::refused;
+
+/// The hash of one audit record, according to an object of a target.
+#[derive(Debug, Clone)]
+pub struct Point {
+    pub log_index: u64,
+    pub(crate) audit_hash: AuditHash,
+    /// The object, as a message names it.
+    pub source: String,
+}
+
+impl Point {
+    fn of_backup(backup: &Backup) -> Option<Self> {
+        let state = &backup.manifest.state;
+        Some(Self {
+            log_index: state.log_index,
+            audit_hash: state.audit_hash()?,
+            source: format!("backup {}", backup.id),
+        })
+    }
+}
+
+/// The evidence that a target has of one cluster's history.
+#[derive(Debug, Default)]
+pub struct Known {
+    pub cluster_id: String,
+    /// The end of each backup and of each run of segments, the highest index first.
+    pub points: Vec<Point>,
+    /// The highest index of any object. A damaged segment counts by its name.
+    pub last_index: Option<u64>,
+    /// The same for the segments alone.
+    pub(super) archived_index: Option<u64>,
+    pub(super) segments: Vec<Segment>,
+}
+
+impl Known {
+    /// Another cluster's target has no evidence.
+    pub async fn read(target: &Target, cluster_id: &str) -> Result<Self, Failure> {
+        if catalog::read_owner(target).await?.is_some_and(|owner| owner.cluster_id != cluster_id) {
+            return Ok(Self::default());
+        }
+        let backups = catalog::read_manifests(target, BACKUPS)
+            .await?
+            .into_iter()
+            .filter_map(|(_, backup)| backup.ok());
+        let backups: Vec<Backup> =
+            backups.filter(|backup| backup.manifest.cluster_id == cluster_id).collect();
+        Self::with_backups(target, cluster_id, &backups).await
+    }
+
+    /// Reads the evidence of the cluster that owns the target, even if the owner file was lost.
+    pub async fn of_owner(target: &Target) -> Result<Self, Failure> {
+        if let Some(owner) = catalog::read_owner(target).await? {
+            return Self::read(target, &owner.cluster_id).await;
+        }
+        match catalog::read_manifests(target, BACKUPS)
+            .await?
+            .into_iter()
+            .find_map(|(_, backup)| backup.ok())
+        {
+            Some(backup) => Self::read(target, &backup.manifest.cluster_id).await,
+            None => Ok(Self::default()),
+        }
+    }
+
+    pub(super) async fn with_backups(
+        target: &Target,
+        cluster_id: &str,
+        backups: &[Backup],
+    ) -> Result<Self, Failure> {
+        let segments = archive::segments(target).await?;
+        let mut points: Vec<Point> = backups.iter().filter_map(Point::of_backup).collect();
+        let mut newest_first: Vec<&Segment> = segments.iter().collect();
+        newest_first.sort_by_key(|segment| Reverse(segment.last_index));
+        // A segment stands for one that it continues, unless it is unreadable.
+        let mut starts: BTreeSet<u64> =
+            segments.iter().map(|segment| segment.first_index).collect();
+        let mut archived_index = None;
+        let mut reads = 0;
+        for segment in newest_first {
+            if starts.remove(&segment.last_index.saturating_add(1))
+                || reads == BACKUP_HISTORY_POINTS_MAX
+            {
+                continue;
+            }
+            reads += 1;
+            let links = segment.links(target).await?;
+            match links
+                .as_ref()
+                .filter(|links| links.cluster_id == cluster_id)
+                .and_then(|it| it.at(segment.last_index))
+            {
+                Some(audit_hash) => points.push(Point {
+                    log_index: segment.last_index,
+                    audit_hash,
+                    source: segment.title(),
+                }),
+                None => drop(starts.remove(&segment.first_index)),
+            }
+            if links.is_none_or(|links| links.cluster_id == cluster_id) {
+                archived_index = archived_index.max(Some(segment.last_index));
+            }
+        }
+        points.sort_by_key(|point| Reverse(point.log_index));
+        let last_index = archived_index.max(points.first().map(|point| point.log_index));
+        Ok(Self { cluster_id: cluster_id.to_owned(), points, last_index, archived_index, segments })
+    }
+
+    /// Checks that a node's ledger contains all of it. [`Code::RefusedForSafety`] means that it
+    /// does not; any other error means that the ledger could not be read.
+    pub(crate) async fn check_ledger(
+        &self,
+        target: &Target,
+        source: &BackupSource,
+    ) -> Result<(), Failure> {
+        // All that the target had was committed before this read, so the ledger cannot lag behind
+        // it.
+        let end = source
+            .catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT)
+            .await
+            .map_err(of_node)?;
+        self.check_end(target, end)?;
+        for point in &self.points {
+            let hash = source.audit_hash(point.log_index).await.map_err(of_node)?;
+            self.check_hashes(target, hash.map(|hash| (point.log_index, hash)).as_slice())?;
+        }
+        Ok(())
+    }
+
+    /// Checks `end`, which a linearizable read has returned since the target was read.
+    pub fn check_end(&self, target: &Target, end: u64) -> Result<(), Failure> {
+        match self.last_index.filter(|last| *last > end) {
+            Some(last) => Err(not_continued(
+                target,
+                format_args!("it ends at log index {end}, before {last}"),
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks the audit hashes that a node has at some log indexes.
+    pub fn check_hashes(
+        &self,
+        target: &Target,
+        hashes: &[(u64, AuditHash)],
+    ) -> Result<(), Failure> {
+        let differs = |point: &&Point| {
+            hashes
+                .iter()
+                .any(|(index, hash)| *index == point.log_index && *hash != point.audit_hash)
+        };
+        self.points.iter().find(differs).map_or(Ok(()), |Point { source, log_index, .. }| {
+            Err(not_continued(
+                target,
+                format_args!("{source} has another record at log index {log_index}"),
+            ))
+        })
+    }
+
+    /// Checks the end of a backup that is not in the target yet.
+    pub(super) async fn check_new(&self, target: &Target, backup: &Backup) -> Result<(), Failure> {
+        let Some(point) = Point::of_backup(backup) else { return Ok(()) };
+        self.contradiction(target, &point).await?.map_or(Ok(()), |source| {
+            Err(not_continued(
+                target,
+                format_args!("{source} has another record at log index {}", point.log_index),
+            ))
+        })
+    }
+
+    /// Checks all points up to the end of `backup` against the audit trail in its files.
+    pub fn check_trail(
+        &self,
+        target: &Target,
+        ledger: &OfflineLedger,
+        backup: &Backup,
+    ) -> Result<(), Failure> {
+        for point in
+            self.points.iter().filter(|point| point.log_index <= backup.manifest.state.log_index)
+        {
+            if ledger.audit_hash(point.log_index).map_err(|error| refused(backup, error))?
+                != Some(point.audit_hash)
+            {
+                return Err(two_histories(
+                    target,
+                    &format!("backup {}", backup.id),
+                    &point.source,
+                    point.log_index,
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns an object that has another hash at the index of `point`.
+    async fn contradiction(
+        &self,
+        target: &Target,
+        point: &Point,
+    ) -> Result<Option<String>, Failure> {
+        let Point { log_index, audit_hash, .. } = *point;
+        if let Some(other) = self
+            .points
+            .iter()
+            .find(|other| other.log_index == log_index && other.audit_hash != audit_hash)
+        {
+            return Ok(Some(other.source.clone()));
+        }
+        // The first record of a segment has the hash of the one before it.
+        let knows = |segment: &&Segment| {
+            (segment.first_index.saturating_sub(1)..=segment.last_index).contains(&log_index)
+        };
+        for segment in self.segments.iter().filter(knows) {
+            let links =
+                segment.links(target).await?.filter(|links| links.cluster_id == self.cluster_id);
+            if links.and_then(|links| links.at(log_index)).is_some_and(|hash| hash != audit_hash) {
+                return Ok(Some(segment.title()));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Checks that the backups and the segments agree wherever they share an index with a point.
+pub async fn check_target(target: &Target, known: &Known) -> Result<(), Failure> {
+    for point in &known.points {
+        if let Some(other) = known.contradiction(target, point).await? {
+            return Err(two_histories(target, &point.source, &other, point.log_index));
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn two_histories(target: &Target, one: &str, other: &str, log_index: u64) -> Failure {
+    let message =
+        format!("{target} holds two histories: {one} and {other} differ at log index {log_index}");
+    Failure::new(Code::RefusedForSafety, message, KEEP_BOTH)
+}
+
+fn not_continued(target: &Target, cause: impl Display) -> Failure {
+    let message = format!("this cluster's history does not continue the one in {target}: {cause}");
+    Failure::new(Code::RefusedForSafety, message, KEEP_BOTH)
+}
+
+const KEEP_BOTH: &str = "keep the target as it is, and find out whether the nodes were started on \
+                         old copies of their disks; see docs/operate/backup.md#two-histories";
+
+/// Converts a failure of the node itself. Its code tells it from a failure of the target.
+pub(super) fn of_node(failure: errors::Failure) -> Failure {
+    Failure::new(
+        Code::Unhealthy,
+        format!("cannot read the ledger: {}", failure.status().message()),
+        "see `stampede status`",
+    )
+}

@@ -1,0 +1,273 @@
+//! Chain of lease logs, as a restore reads it: from the targets that it knows to those in which the
+//! lease went on. Reading writes nothing, so a plan and a rehearsal can use it too.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use stampede_base::exit::Code;
+use stampede_domain::recovery::SerialLeases;
+use stampede_domain::series::SeriesTerms;
+
+use super::address::Address;
+use super::log::{Log, Writes};
+use super::record::{self, LeasedSeries, Record, RestoreMark};
+use crate::catalog;
+use crate::limits::LEASE_CHAIN_TARGETS_MAX;
+use crate::location::Location;
+
+/// The places from which a restore looks for leases.
+#[derive(Debug, Clone)]
+pub struct Search {
+    /// The cluster whose history is restored.
+    pub cluster_id: String,
+    /// The source of the restore, and other targets of that cluster.
+    pub targets: Vec<Location>,
+    /// The leases of that cluster with the highest revision in any surviving record, kept or not.
+    pub known: SerialLeases,
+    /// `backup.target` of the new cluster.
+    pub own_target: Option<Location>,
+    /// Earlier restores whose clusters, as the operator states, never issued a stamp.
+    pub unused_restores: Vec<String>,
+}
+
+/// The reason why ceilings are not proven.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Doubt {
+    #[error("no target has a serial lease of this cluster")]
+    NoLease,
+    #[error("cluster {holder} was not bound by the leases in {target}")]
+    Unbounded { target: String, holder: String },
+    #[error("{target} is a copy of {original}, which may have later leases and cannot be read")]
+    Copy { target: String, original: String },
+    #[error("the leases went on in {target}, whose lease log cannot be read or is gone")]
+    Unreachable { target: String },
+    #[error("{0}")]
+    Damaged(String),
+    #[error("{target} lacks lease records that the surviving history knows")]
+    Lost { target: String },
+    #[error("{target} cannot be marked, so the old cluster could renew its lease: {cause}")]
+    ReadOnly { target: String, cause: String },
+    #[error("{target} has no conditional writes, so the old cluster could overwrite a mark")]
+    NoConditionalWrites { target: String },
+}
+
+/// A log of the chain.
+pub(super) struct Link {
+    pub(super) log: Log,
+    /// The result of the probe, once there was one.
+    pub(super) writes: Option<Result<Writes, String>>,
+}
+
+pub struct Chain {
+    pub(super) search: Search,
+    pub(super) links: Vec<Link>,
+    /// The new cluster's target, unless it has none or that is another cluster's.
+    pub(super) own: Option<Address>,
+    /// The targets that were left out, and why, for the operator.
+    pub notes: Vec<String>,
+}
+
+impl Chain {
+    /// Reads every log that can be reached. One that cannot is a note, and may be a [`Doubt`].
+    pub async fn read(search: Search) -> Self {
+        let mut lineage = BTreeSet::from([search.cluster_id.clone()]);
+        let known = search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
+        let mut queue: VecDeque<_> =
+            search.targets.iter().cloned().chain(known.map(|known| known.location)).collect();
+        // It is read last, when the lineage is known.
+        let mut own_target = search.own_target.clone();
+        let mut chain = Self { search, links: Vec::new(), own: None, notes: Vec::new() };
+        let mut visited: Vec<Address> = Vec::new();
+        while let Some(location) = queue.pop_front().or_else(|| own_target.take()) {
+            let address = Address::of(&location).await;
+            let is_own = chain.search.own_target.as_ref() == Some(&location);
+            if visited.iter().any(|seen| seen.is_same(&address))
+                || visited.len() == LEASE_CHAIN_TARGETS_MAX
+            {
+                continue;
+            }
+            visited.push(address);
+            let log = match Log::at(&location).await {
+                Ok(log) => log,
+                Err(failure) if is_own && failure.code == Code::NotFound => continue,
+                Err(failure) => {
+                    chain.notes.push(format!(
+                        "the lease log in {location} was not read: {}",
+                        failure.message
+                    ));
+                    continue;
+                }
+            };
+            if let Some(stranger) = stranger(&log, &lineage).await {
+                chain.notes.push(format!(
+                    "{location} belongs to the unrelated cluster {stranger}, and is left alone"
+                ));
+                if let Some(own) = &chain.search.own_target
+                    && Address::of(own).await.is_same(&log.address)
+                {
+                    chain.search.own_target = None;
+                }
+                continue;
+            }
+            if let Some(record) = &log.newest {
+                lineage.extend(record.lineage().cloned());
+                let of_restores =
+                    record.restores.iter().filter_map(|restore| restore.backup_target.as_ref());
+                queue.extend(
+                    next_of(&log)
+                        .into_iter()
+                        .chain(of_restores)
+                        .map(|address| address.location.clone()),
+                );
+            }
+            chain.links.push(Link { log, writes: None });
+        }
+        if let Some(own) = &chain.search.own_target {
+            chain.own = Some(Address::of(own).await);
+        }
+        chain
+    }
+
+    /// Returns why the ceilings are not proven. Before [`Self::probe`], it assumes that every
+    /// target can be marked.
+    pub fn proof(&self) -> Result<(), Doubt> {
+        if let Some(damage) = self.links.iter().find_map(|link| link.log.damage.clone()) {
+            return Err(Doubt::Damaged(damage));
+        }
+        let starts = self.links.iter().filter(|link| link.log.newest.is_some());
+        let ends: Vec<_> = starts.map(|link| self.end_from(link)).collect::<Result<_, _>>()?;
+        if ends.is_empty() {
+            let known =
+                self.search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
+            return Err(known.map_or(Doubt::NoLease, |known| Doubt::Unreachable {
+                target: known.location.to_string(),
+            }));
+        }
+        ends.into_iter().try_for_each(|(link, record)| self.check_end(link, record))
+    }
+
+    /// Follows the logs from `start` to the one in which the holder renews its lease.
+    fn end_from<'a>(&'a self, start: &'a Link) -> Result<(&'a Link, &'a Record), Doubt> {
+        let mut link = start;
+        for _ in 0..self.links.len() {
+            let record = link.log.newest.as_ref().ok_or(Doubt::NoLease)?;
+            let here = &link.log.address.location;
+            let Some(next) = next_of(&link.log) else { return Ok((link, record)) };
+            let found = self
+                .links
+                .iter()
+                .find(|link| link.log.newest.is_some() && link.log.address.is_same(next));
+            link = match found {
+                Some(found) => found,
+                None if self.is_unused(record) && !link.log.is_copy() => return Ok((link, record)),
+                None if record.continued_in.is_some() => {
+                    return Err(Doubt::Unreachable { target: next.location.to_string() });
+                }
+                None => {
+                    return Err(Doubt::Copy {
+                        target: here.to_string(),
+                        original: next.location.to_string(),
+                    });
+                }
+            };
+        }
+        // Two targets point at each other: the cluster was moving between them.
+        let holder =
+            start.log.newest.as_ref().map(|record| record.holder.clone()).unwrap_or_default();
+        Err(Doubt::Unbounded { target: start.log.address.location.to_string(), holder })
+    }
+
+    fn check_end(&self, link: &Link, record: &Record) -> Result<(), Doubt> {
+        let target = link.log.address.location.to_string();
+        let known = &self.search.known;
+        if !record.is_bounded && !self.is_unused(record) {
+            return Err(Doubt::Unbounded { target, holder: record.holder.clone() });
+        }
+        // Each change of the ledger's leases follows a record that names the revision before it.
+        // That change keeps the ledger in this log, unless an operator has abandoned it.
+        let newest_revision =
+            record.revision.saturating_add(u64::from(self.known_number(&link.log) > 0));
+        let is_outdated =
+            record.holder == self.search.cluster_id && known.revision > newest_revision;
+        if is_outdated || record.number < self.known_number(&link.log) {
+            return Err(Doubt::Lost { target });
+        }
+        match &link.writes {
+            None | Some(Ok(Writes::Conditional)) => Ok(()),
+            Some(Ok(Writes::Plain)) => Err(Doubt::NoConditionalWrites { target }),
+            Some(Err(cause)) => Err(Doubt::ReadOnly { target, cause: cause.clone() }),
+        }
+    }
+
+    /// Whether `record` is the mark of a proven restore whose cluster has issued nothing.
+    fn is_unused(&self, record: &Record) -> bool {
+        let is_proven =
+            |restore: &RestoreMark| restore.cluster_id == record.holder && restore.was_proven;
+        self.search.unused_restores.contains(&record.holder)
+            && record.restores.iter().any(is_proven)
+    }
+
+    /// Returns the highest number in `log` that the surviving history knows, or 0.
+    pub(super) fn known_number(&self, log: &Log) -> u64 {
+        let known =
+            self.search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
+        if known.is_some_and(|known| known.is_same(&log.address)) {
+            self.search.known.record
+        } else {
+            0
+        }
+    }
+
+    /// Returns every series that a log knows, oldest first, with its highest ceiling. A series that
+    /// is not listed never had a lease.
+    pub fn ceilings(&self) -> Vec<(SeriesTerms, u64)> {
+        self.series().into_iter().map(|series| (series.terms, series.ceiling)).collect()
+    }
+
+    pub(super) fn series(&self) -> Vec<LeasedSeries> {
+        let mut series = Vec::new();
+        record::raise(&mut series, self.records().flat_map(|record| record.series.iter().cloned()));
+        series
+    }
+
+    /// Whether the ceilings are proven, and no history before theirs can have had other series.
+    pub fn knows_all_series(&self) -> bool {
+        self.proof().is_ok() && self.records().all(|record| record.knows_all_series)
+    }
+
+    /// Returns the earlier restores, oldest first. They include those that made the restored
+    /// cluster itself and its predecessors.
+    pub fn restores(&self) -> Vec<RestoreMark> {
+        let mut restores = Vec::new();
+        self.records().for_each(|record| record::add_restores(&mut restores, &record.restores));
+        restores
+    }
+
+    /// Returns the targets that were read. Their archives and backups are evidence too.
+    pub fn locations(&self) -> Vec<Location> {
+        self.links.iter().map(|link| link.log.address.location.clone()).collect()
+    }
+
+    fn records(&self) -> impl Iterator<Item = &Record> {
+        self.links.iter().filter_map(|link| link.log.newest.as_ref())
+    }
+}
+
+/// Returns the target that has later records than `log`, if there is one.
+pub(super) fn next_of(log: &Log) -> Option<&Address> {
+    let record = log.newest.as_ref()?;
+    record.continued_in.as_ref().or_else(|| log.is_copy().then_some(&record.target))
+}
+
+/// Returns the cluster that `log` or its target belongs to, if that is none of `lineage`.
+pub(super) async fn stranger(log: &Log, lineage: &BTreeSet<String>) -> Option<String> {
+    match &log.newest {
+        Some(record) => {
+            record.lineage().all(|id| !lineage.contains(id)).then(|| record.holder.clone())
+        }
+        None => {
+            let owner =
+                super::log::in_time(&log.address.location, catalog::owner(&log.target)).await;
+            owner.ok().map(|owner| owner.cluster_id).filter(|id| !lineage.contains(id))
+        }
+    }
+}

@@ -1,0 +1,171 @@
+//! Lease keeper: decides on the leader when the lease needs attention, and how large it should be.
+//! `renewal` then brings the target and the ledger in line.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+
+use stampede_admin::limits::LEASE_TICK;
+use stampede_base::exit::Failure;
+use stampede_domain::recovery::SerialLeases;
+use stampede_domain::{Command, FeatureLevel, LedgerView as _, OrderId, Series, SeriesCode};
+use stampede_storage::{LedgerStore as _, RocksView, StorageError};
+use tokio::time::{Instant, sleep};
+
+use super::renewal::Progress;
+use super::sizing::{Sales, Stock};
+use super::task::Task;
+use crate::limits::{LEASE_DEMAND_LIFETIME, LEASE_IDLE_TICK, LEASE_RETRY_DELAY};
+
+pub(super) struct Keeper<'a> {
+    pub(super) task: &'a Task,
+    sales: Sales,
+    /// The largest refused order of each series.
+    demands: BTreeMap<SeriesCode, Demand>,
+    /// The term and the revision in which the lease was last found in order, and when.
+    settled: Option<(u64, u64, Instant)>,
+    retry_at: Instant,
+}
+
+/// An order that was refused for lack of a lease, or whose late payment was.
+struct Demand {
+    order: OrderId,
+    quantity: u64,
+    at: Instant,
+}
+
+impl<'a> Keeper<'a> {
+    pub(super) fn new(task: &'a Task) -> Self {
+        let sales = Sales::new(task.settings.lease_ahead);
+        Self { task, sales, demands: BTreeMap::new(), settled: None, retry_at: Instant::now() }
+    }
+
+    pub(super) async fn run(mut self) {
+        loop {
+            let term = self.task.node.leader_term().filter(|_| !self.task.stats.is_held());
+            // A read error stops the node elsewhere.
+            let pause = match (self.observe().ok().flatten(), term) {
+                (Some((leases, series)), Some(term)) => {
+                    self.lead(term, &leases, &series).await;
+                    LEASE_TICK
+                }
+                _ => {
+                    self.task.stats.awaits_upgrade.store(false, Ordering::Relaxed);
+                    *self.task.stats.lease_failure.lock() = None;
+                    LEASE_IDLE_TICK
+                }
+            };
+            sleep(pause).await;
+        }
+    }
+
+    /// Reads this node's ledger. Returns `None` if there is no lease to keep. Followers observe
+    /// too, so that a new leader knows the rates.
+    fn observe(&mut self) -> Result<Option<(SerialLeases, Vec<Series>)>, StorageError> {
+        let view = self.task.node.ledger().view();
+        let recovery = view.totals()?.recovery;
+        if recovery.terms.is_rehearsal {
+            self.task.stats.hints.is_enabled.store(false, Ordering::Relaxed);
+            return Ok(None);
+        }
+        if recovery.leases.target.is_none() && self.task.lease_location().is_none() {
+            return Ok(None);
+        }
+        let series = view.all_series()?;
+        let now = Instant::now();
+        self.sales.observe(&series, now);
+        let window = self.task.settings.lease_ahead.as_secs_f64();
+        let rate =
+            |series: &Series| (series.code, self.sales.expected(series, now) as f64 / window);
+        *self.task.stats.rates.lock() = series.iter().map(rate).collect();
+        self.update_demands(&view, now)?;
+        Ok(Some((recovery.leases, series)))
+    }
+
+    fn update_demands(&mut self, view: &RocksView, now: Instant) -> Result<(), StorageError> {
+        for command in self.task.node.take_beyond_lease() {
+            let (order, series, quantity) = match command.action() {
+                Command::PlaceOrder { order, series, quantity, .. } => (*order, *series, *quantity),
+                Command::RecordPayment { order, .. }
+                | Command::RecordDetailedPayment { order, .. } => {
+                    let Some(placed) = view.order(*order)? else { continue };
+                    (*order, placed.series, placed.quantity)
+                }
+                // A replacement needs one serial, which any renewal provides.
+                _ => continue,
+            };
+            let demand = Demand { order, quantity: quantity.get().into(), at: now };
+            if self.demands.get(&series).is_none_or(|known| known.quantity <= demand.quantity) {
+                self.demands.insert(series, demand);
+            }
+        }
+        for (series, demand) in std::mem::take(&mut self.demands) {
+            let is_met = view
+                .order(demand.order)?
+                .is_some_and(|order| order.is_awaiting_payment() || order.issue().is_some());
+            if !is_met && now - demand.at < LEASE_DEMAND_LIFETIME {
+                self.demands.insert(series, demand);
+            }
+        }
+        Ok(())
+    }
+
+    async fn lead(&mut self, term: u64, leases: &SerialLeases, series: &[Series]) {
+        let stats = &self.task.stats;
+        let interval = self.task.settings.poll_interval;
+        let awaits_upgrade = self.task.node.ledger().meta().cluster.level < FeatureLevel::TWO;
+        stats.awaits_upgrade.store(awaits_upgrade, Ordering::Relaxed);
+        let is_settled = self
+            .settled
+            .is_some_and(|(a, b, at)| (a, b) == (term, leases.revision) && at.elapsed() < interval);
+        if awaits_upgrade || Instant::now() < self.retry_at || is_settled && !self.is_short(series)
+        {
+            return;
+        }
+        self.settled = None;
+        match self.reconcile(leases).await {
+            Ok(Progress::Settled) => {
+                self.settled = Some((term, leases.revision, Instant::now()));
+                *stats.lease_failure.lock() = None;
+            }
+            Ok(Progress::Unfinished) => {}
+            Err(_) if self.task.node.leader_term() != Some(term) => {}
+            Err(failure) => {
+                let is_urgent = leases.target.is_some() && self.is_short(series);
+                self.retry_at = Instant::now()
+                    + if is_urgent { interval.min(LEASE_RETRY_DELAY) } else { interval };
+                stats.failures.add(1);
+                if stats.lease_failure.lock().replace(failure.clone()).is_none() {
+                    let Failure { message, next, .. } = failure;
+                    tracing::warn!(
+                        event = "lease_failed",
+                        reason = message,
+                        next,
+                        "the serial lease is not kept"
+                    );
+                }
+            }
+        }
+    }
+
+    /// Returns the stock of `series` with its refused order, and the size of its next lease.
+    fn need(&self, series: &Series) -> (Stock, u64) {
+        let stock = Stock::of(series)
+            .with_order(self.demands.get(&series.code).map_or(0, |demand| demand.quantity));
+        (
+            stock,
+            self.sales.expected(series, Instant::now()).max(self.task.settings.lease_stamps_min),
+        )
+    }
+
+    pub(super) fn is_short(&self, series: &[Series]) -> bool {
+        series.iter().any(|series| {
+            let (stock, wanted) = self.need(series);
+            stock.is_short(series.recovery.ceiling, wanted)
+        })
+    }
+
+    pub(super) fn next_ceiling(&self, series: &Series) -> u64 {
+        let (stock, wanted) = self.need(series);
+        stock.ceiling(wanted).max(series.recovery.ceiling)
+    }
+}

@@ -1,0 +1,176 @@
+//! Lease log of one target: numbered records, of which only the newest counts.
+//!
+//! A record is created only if its name is free, so writing the next number is a compare-and-set.
+//! Every request has a timeout, since a hung folder has none of its own.
+
+use std::path::PathBuf;
+
+use stampede_base::exit::{Code, Failure};
+use tokio::time::timeout;
+
+use super::address::Address;
+use super::record::Record;
+use crate::limits::{BACKUP_MANIFEST_BYTES_MAX, LEASE_DAMAGED_RECORDS_MAX, LEASE_REQUEST_TIMEOUT};
+use crate::location::Location;
+use crate::target::Target;
+use crate::volume::Volume;
+
+const LEASES: &str = "leases";
+const PROBE: &str = "leases/probe";
+
+/// A log as it was read.
+pub(super) struct Log {
+    pub(super) target: Target,
+    pub(super) address: Address,
+    /// The highest number that is taken, or 0.
+    pub(super) last_number: u64,
+    /// The newest record that can be read.
+    pub(super) newest: Option<Record>,
+    /// Why the record with the highest number cannot be read.
+    pub(super) damage: Option<String>,
+}
+
+/// The way in which a target can be written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Writes {
+    Conditional,
+    /// It ignores or refuses the condition, so one writer may overwrite another.
+    Plain,
+}
+
+pub(super) fn key(number: u64) -> String {
+    format!("{LEASES}/{number:020}.json")
+}
+
+/// Gives up on `work` after the timeout of a request.
+pub(super) async fn in_time<T>(
+    location: &Location,
+    work: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    timeout(LEASE_REQUEST_TIMEOUT, work).await.unwrap_or_else(|_| {
+        let message = format!(
+            "{location} did not respond within {}",
+            humantime::format_duration(LEASE_REQUEST_TIMEOUT)
+        );
+        Err(Failure::new(
+            Code::TimedOut,
+            message,
+            "check the target, and the network or the mount that leads to it",
+        ))
+    })
+}
+
+/// Opens a target off the runtime's thread, which a hung mount would block.
+async fn open_with(
+    location: &Location,
+    open: impl FnOnce() -> Result<Target, Failure> + Send + 'static,
+) -> Result<Target, Failure> {
+    let lost = |error| {
+        Err(Failure::new(Code::Failed, format!("cannot open {location}: {error}"), "try again"))
+    };
+    in_time(location, async { tokio::task::spawn_blocking(open).await.unwrap_or_else(lost) }).await
+}
+
+impl Log {
+    pub(super) async fn at(location: &Location) -> Result<Self, Failure> {
+        let owned = location.clone();
+        Self::read(open_with(location, move || Target::open(&owned)).await?, location).await
+    }
+
+    /// Like [`Self::at`], but creates a missing folder unless its volume is not mounted.
+    pub(super) async fn create_at(
+        location: &Location,
+        data_dir: Option<PathBuf>,
+    ) -> Result<Self, Failure> {
+        let volume = Volume::new(location.clone(), data_dir);
+        Self::read(open_with(location, move || volume.open_or_create()).await?, location).await
+    }
+
+    /// `target` must have been opened at `location`.
+    async fn read(target: Target, location: &Location) -> Result<Self, Failure> {
+        let read = async {
+            let address = Address::of(location).await;
+            let objects = target.list(LEASES).await?;
+            let names = objects.iter().filter_map(|object| {
+                object.name.strip_suffix(".json").filter(|name| name.len() == 20)
+            });
+            // No record could follow the highest number.
+            let numbers: Vec<u64> = names
+                .filter_map(|name| name.parse().ok())
+                .filter(|number| *number < u64::MAX)
+                .collect();
+            let last_number = numbers.last().copied().unwrap_or(0);
+            let mut log = Self { target, address, last_number, newest: None, damage: None };
+            for number in numbers.into_iter().rev().take(LEASE_DAMAGED_RECORDS_MAX) {
+                let what = format!("{} in {location}", key(number));
+                let bytes = log
+                    .target
+                    .get_up_to(&key(number), BACKUP_MANIFEST_BYTES_MAX)
+                    .await?
+                    .unwrap_or_default();
+                match Record::decode(&what, number, &bytes) {
+                    Ok(record) => return Ok(Self { newest: Some(record), ..log }),
+                    Err(damage) => log.damage = log.damage.or(Some(damage)),
+                }
+            }
+            Ok(log)
+        };
+        in_time(location, read).await
+    }
+
+    /// Whether the newest record was written to another target than this one.
+    pub(super) fn is_copy(&self) -> bool {
+        self.newest.as_ref().is_some_and(|record| !record.target.is_same(&self.address))
+    }
+
+    /// Finds out whether the target refuses to create an object that exists.
+    ///
+    /// # Errors
+    /// The target cannot be written at all.
+    pub(super) async fn probe(&self) -> Result<Writes, Failure> {
+        let location = &self.address.location;
+        let content = || b"This object tests conditional writes.\n".to_vec();
+        let create = || in_time(location, self.target.create(PROBE, content()));
+        match create().await {
+            Ok(false) => return Ok(Writes::Conditional),
+            Ok(true) => {
+                return Ok(if create().await? { Writes::Plain } else { Writes::Conditional });
+            }
+            Err(failure) if failure.code == Code::TimedOut => return Err(failure),
+            Err(_) => {}
+        }
+        // Stores report a condition that they lack in many ways. A plain write tells it from an
+        // outage.
+        in_time(location, self.target.put(PROBE, content())).await?;
+        Ok(if create().await == Ok(false) { Writes::Conditional } else { Writes::Plain })
+    }
+
+    /// Writes `record` after the last one, and after number `known`, which may be lost. Returns the
+    /// record's number, or `None` if another writer was first.
+    ///
+    /// # Errors
+    /// The write failed. The record may exist all the same.
+    pub(super) async fn append(
+        &self,
+        record: Record,
+        known: u64,
+        writes: Writes,
+    ) -> Result<Option<u64>, Failure> {
+        let number = self.last_number.max(known).saturating_add(1);
+        let key = key(number);
+        let bytes = Record { number, ..record }.encode();
+        let write = async {
+            match writes {
+                Writes::Conditional => self.target.create(&key, bytes.clone()).await.map(drop)?,
+                Writes::Plain if self.target.head(&key).await?.is_some() => {}
+                Writes::Plain => self.target.put(&key, bytes.clone()).await?,
+            }
+            // A request that is repeated after a lost response finds its own object.
+            let stored = self.target.get_up_to(&key, BACKUP_MANIFEST_BYTES_MAX).await?;
+            // A volume may have been mounted or unmounted since the log was read.
+            let is_in_place = Address::of(&self.address.location).await == self.address;
+            Ok((is_in_place && stored.is_some_and(|stored| stored == bytes)).then_some(number))
+        };
+        in_time(&self.address.location, write).await
+    }
+}

@@ -1,0 +1,27 @@
+//! Serial leases: ceilings for the series, recorded in the backup target before the ledger issues
+//! up to them, so that a restore can continue above every serial that was issued.
+//!
+//! `docs/operate/serial-leases.md` has the format and the rules. A restore relies on one invariant:
+//! while a target's newest record is *bounded*, its holder issues nothing at or above its ceilings.
+//!
+//! `log` and `record` are the stored form. A restore uses `chain` and `takeover`. A node runs the
+//! `task`: the `keeper` with its `renewal`, and the `guard` that halts a cluster whose target knows
+//! another history.
+
+mod address;
+mod chain;
+mod guard;
+mod keeper;
+mod log;
+mod record;
+mod renewal;
+mod sizing;
+mod stats;
+mod takeover;
+mod task;
+
+pub use chain::{Chain, Doubt, Search};
+pub use record::{RestoreMark, terms_of};
+pub use stats::{HISTORY_PENDING, LEASE_FAILING, LeaseStats};
+pub use takeover::{Successor, SuccessorSeries, Takeover};
+pub use task::{Settings, Task};

@@ -1,0 +1,259 @@
+//! Renewal of the lease: one step towards a ledger and a target that agree with the settings.
+//!
+//! A step reads the logs, then the ledger, appends a record, and only then changes the ledger. The
+//! append is a compare-and-set on the log, and the change is one on the ledger's revision.
+//!
+//! A record is bounded only if the one before it is, or the ledger has taken that one in. Either
+//! shows that no earlier leader can still lead the ledger out of this target: it would have written
+//! an unbounded record first, and its change names a revision that has passed since.
+
+use std::collections::BTreeSet;
+
+use stampede_base::exit::{Code, Failure};
+use stampede_consensus::Consistency;
+use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+use stampede_domain::recovery::{LeaseChange, SerialLeases};
+use stampede_domain::{LedgerView as _, Outcome, Series};
+
+use super::address::Address;
+use super::chain::stranger;
+use super::keeper::Keeper;
+use super::log::{Log, Writes};
+use super::record::{self, HistoryPoint, LeasedSeries, Record, terms_of};
+
+pub(super) enum Progress {
+    Settled,
+    /// A step was taken, or another writer was first.
+    Unfinished,
+}
+
+/// The ledger, as a linearizable read found it after the logs were read.
+struct Ledger {
+    leases: SerialLeases,
+    /// Oldest first.
+    series: Vec<Series>,
+    knows_all_series: bool,
+    point: HistoryPoint,
+}
+
+impl Keeper<'_> {
+    /// `leases` are those of this node's ledger.
+    pub(super) async fn reconcile(&self, leases: &SerialLeases) -> Result<Progress, Failure> {
+        let old = match leases.target.as_deref() {
+            Some(target) => Some(self.read_leased(target, leases.record).await?),
+            None => None,
+        };
+        let wanted = self.task.lease_location();
+        if let (Some(old), Some(wanted)) = (&old, wanted) {
+            let stays = Address::of(wanted).await.is_same(&old.address);
+            let Some(ledger) = self.read_ledger(leases).await else {
+                return Ok(Progress::Unfinished);
+            };
+            let is_bounded =
+                old.damage.is_none() && old.newest.as_ref().is_some_and(|record| record.is_bounded);
+            let is_taken_in = old.last_number == leases.record;
+            // While the new target fails, the lease goes on in the old one.
+            if self.is_short(&ledger.series) || stays && !(is_bounded && is_taken_in) {
+                let is_bounded = is_taken_in || is_bounded && old.last_number > leases.record;
+                return self.renew(old, &ledger, is_bounded).await;
+            }
+            if stays {
+                return Ok(Progress::Settled);
+            }
+        }
+        let new = match wanted {
+            Some(location) => Some(self.task.read_own_target(location).await?),
+            None => None,
+        };
+        if let Some(new) = &new {
+            self.check_holder(new, 0).await?;
+        }
+        let Some(ledger) = self.read_ledger(leases).await else { return Ok(Progress::Unfinished) };
+        self.relocate(old.as_ref(), new.as_ref(), &ledger).await
+    }
+
+    /// Reads the log that the ledger names as `target`, at the place where this node has it.
+    async fn read_leased(&self, target: &str, known: u64) -> Result<Log, Failure> {
+        let gone = |message: String| {
+            let next = format!(
+                "bring it back; only if it is gone for good, run `stampede backup abandon-leases \
+                 '{target}'`"
+            );
+            Failure::new(Code::Failed, message, next)
+        };
+        let leased: Address = target.parse().map_err(gone)?;
+        let location = match &self.task.settings.location {
+            Some(own) if Address::of(own).await.is_same(&leased) => own,
+            _ => &leased.location,
+        };
+        let log = Log::at(location).await.map_err(|failure| gone(failure.message))?;
+        if !log.address.is_same(&leased) {
+            return Err(gone(format!(
+                "{location} is not the folder that has the lease: it is a copy, a new one, or not \
+                 mounted"
+            )));
+        }
+        self.check_holder(&log, known).await?;
+        Ok(log)
+    }
+
+    /// Checks that this cluster may append to `log`, of which its ledger knows record `known`.
+    async fn check_holder(&self, log: &Log, known: u64) -> Result<(), Failure> {
+        self.task.check_mark(log)?;
+        if let Some(damage) = log.damage.clone().filter(|_| log.last_number > known) {
+            let next = "it may be the mark of a restore: make sure that there was none, and then \
+                        remove that object";
+            return Err(Failure::new(Code::VerificationFailed, damage, next));
+        }
+        // A restored cluster may hold the lease beside the backups of its predecessor.
+        if (log.newest.is_some() || known == 0)
+            && let Some(other) = stranger(log, &BTreeSet::from([self.task.cluster_id()])).await
+        {
+            let message = format!("{} belongs to cluster {other}", log.address.location);
+            return Err(Failure::new(
+                Code::RefusedForSafety,
+                message,
+                "give each cluster its own folder or prefix",
+            ));
+        }
+        self.task.check_record(log).await
+    }
+
+    /// Returns `None` if this node cannot read, or the ledger's leases are no longer `expected`.
+    async fn read_ledger(&self, expected: &SerialLeases) -> Option<Ledger> {
+        let read =
+            self.task.node.read(Consistency::Linearizable, CALL_DEADLINE_DEFAULT).await.ok()?;
+        let totals = read.view.totals().ok()?;
+        let mut series = read.view.all_series().ok()?;
+        series.sort_by_key(|series| series.opened);
+        let point = HistoryPoint {
+            log_index: read.index,
+            audit_head: read.view.meta().audit_head.to_string(),
+        };
+        let knows_all_series = !totals.is_restored() || totals.recovery.terms.knows_all_series;
+        let ledger = Ledger { leases: totals.recovery.leases, series, knows_all_series, point };
+        (ledger.leases == *expected && self.task.node.leader_term().is_some()).then_some(ledger)
+    }
+
+    async fn renew(
+        &self,
+        log: &Log,
+        ledger: &Ledger,
+        is_bounded: bool,
+    ) -> Result<Progress, Failure> {
+        require_conditional_writes(log).await?;
+        let (record, ceilings) = self.record(log, None, ledger);
+        let appended = log
+            .append(Record { is_bounded, ..record }, ledger.leases.record, Writes::Conditional)
+            .await?;
+        let Some(number) = appended else { return Ok(Progress::Unfinished) };
+        self.commit(ledger, Some((&log.address, number)), ceilings).await
+    }
+
+    /// Starts the leases in `new`, and ends them in `old`, which then points to `new`.
+    async fn relocate(
+        &self,
+        old: Option<&Log>,
+        new: Option<&Log>,
+        ledger: &Ledger,
+    ) -> Result<Progress, Failure> {
+        // An unbounded record promises nothing, so any write will do for it.
+        let old_writes = match old {
+            Some(old) => Some((old, old.probe().await?)),
+            None => None,
+        };
+        let mut target = None;
+        let mut ceilings = Vec::new();
+        if let Some(new) = new {
+            require_conditional_writes(new).await?;
+            let record;
+            (record, ceilings) = self.record(new, old, ledger);
+            let Some(number) = new.append(record, 0, Writes::Conditional).await? else {
+                return Ok(Progress::Unfinished);
+            };
+            target = Some((&new.address, number));
+        }
+        if let Some((old, writes)) = old_writes {
+            let record = Record {
+                continued_in: new.map(|new| new.address.clone()),
+                ..self.record(old, None, ledger).0
+            };
+            if old.append(record, ledger.leases.record, writes).await?.is_none() {
+                return Ok(Progress::Unfinished);
+            }
+        }
+        self.commit(ledger, target, ceilings).await
+    }
+
+    /// Returns the next record of `log`, not bounded, and the ledger's new ceilings. The record
+    /// keeps all that `log` and the `earlier` one knew.
+    fn record(
+        &self,
+        log: &Log,
+        earlier: Option<&Log>,
+        ledger: &Ledger,
+    ) -> (Record, Vec<LeasedSeries>) {
+        let mut record = Record {
+            knows_all_series: ledger.knows_all_series,
+            revision: ledger.leases.revision,
+            history: Some(ledger.point.clone()),
+            ..Record::new(&self.task.cluster_id(), &log.address)
+        };
+        for before in earlier.into_iter().chain([log]).filter_map(|log| log.newest.as_ref()) {
+            record::raise(&mut record.series, before.series.iter().cloned());
+            record::add_restores(&mut record.restores, &before.restores);
+        }
+        let leased = |series: &Series| LeasedSeries {
+            terms: terms_of(series),
+            ceiling: self.next_ceiling(series),
+        };
+        let ceilings: Vec<_> = ledger.series.iter().map(leased).collect();
+        record::raise(&mut record.series, ceilings.iter().cloned());
+        (record, ceilings)
+    }
+
+    async fn commit(
+        &self,
+        ledger: &Ledger,
+        target: Option<(&Address, u64)>,
+        ceilings: Vec<LeasedSeries>,
+    ) -> Result<Progress, Failure> {
+        let change = LeaseChange {
+            revision: ledger.leases.revision,
+            target: target.map(|(address, _)| address.to_string().into()),
+            record: target.map_or(0, |(_, number)| number),
+            ceilings: ceilings.iter().map(|series| (series.terms.code(), series.ceiling)).collect(),
+        };
+        let location = change.target.clone().unwrap_or_default();
+        let record = change.record;
+        let submitted =
+            self.task.node.set_leases(change, CALL_DEADLINE_DEFAULT).await.map_err(|error| {
+                Failure::new(
+                    Code::Failed,
+                    format!("the ledger did not take the lease: {error}"),
+                    "see `stampede status`",
+                )
+            })?;
+        if submitted.replies.iter().all(|reply| matches!(reply.outcome, Outcome::Recovery(_))) {
+            tracing::info!(
+                event = "lease_changed",
+                location = &*location,
+                record,
+                "the serial lease has changed"
+            );
+        }
+        Ok(Progress::Unfinished)
+    }
+}
+
+async fn require_conditional_writes(log: &Log) -> Result<(), Failure> {
+    if log.probe().await? == Writes::Conditional {
+        return Ok(());
+    }
+    let message = format!("{} has no conditional writes, which leases need", log.address.location);
+    Err(Failure::new(
+        Code::Configuration,
+        message,
+        "use a store that has them, or turn backup.serial_leases off",
+    ))
+}

@@ -1,0 +1,131 @@
+//! Size of a lease: the sales that are expected, within a share of the free stock.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use stampede_domain::{Series, SeriesCode};
+use tokio::time::Instant;
+
+use crate::limits::{LEASE_RATE_SAMPLES, LEASE_RATE_WINDOW_MIN};
+
+/// The stock of a series, in stamps.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Stock {
+    pub(super) next_number: u64,
+    pub(super) reserved: u64,
+    pub(super) end_number: u64,
+}
+
+impl Stock {
+    pub(super) fn of(series: &Series) -> Self {
+        Self {
+            next_number: series.next_number(),
+            reserved: series.reserved,
+            end_number: series.end_number(),
+        }
+    }
+
+    /// Counts an order that was refused as if it were placed, if the stock allows it.
+    pub(super) fn with_order(self, quantity: u64) -> Self {
+        if quantity <= self.free() {
+            Self { reserved: self.reserved + quantity, ..self }
+        } else {
+            self
+        }
+    }
+
+    /// The lowest ceiling under which every open order can be paid.
+    pub(super) fn promised(self) -> u64 {
+        (self.next_number + self.reserved).min(self.end_number)
+    }
+
+    fn free(self) -> u64 {
+        self.end_number - self.promised()
+    }
+
+    /// Returns the ceiling for `wanted` more stamps. A restore skips them, so they are at most half
+    /// of the free stock. That half is rounded up, so that the last serial can be leased too.
+    pub(super) fn ceiling(self, wanted: u64) -> u64 {
+        self.promised() + wanted.min(self.free().div_ceil(2))
+    }
+
+    /// Whether less than half of a lease of `wanted` stamps is left below `ceiling`.
+    pub(super) fn is_short(self, ceiling: u64, wanted: u64) -> bool {
+        ceiling
+            .checked_sub(self.promised())
+            .is_none_or(|room| 2 * room < self.ceiling(wanted) - self.promised())
+    }
+}
+
+/// The recent sales of each series, as this process has seen them.
+pub(super) struct Sales {
+    /// `backup.lease_ahead`
+    window: Duration,
+    /// Serials that were used up, oldest first.
+    samples: VecDeque<(Instant, BTreeMap<SeriesCode, u64>)>,
+}
+
+/// Serials that went to orders or onto documents. Those that a receipt put back are in a gap.
+fn used(series: &Series) -> u64 {
+    series.next_number() - series.first_number.get() - series.skipped()
+}
+
+impl Sales {
+    pub(super) const fn new(window: Duration) -> Self {
+        Self { window, samples: VecDeque::new() }
+    }
+
+    pub(super) fn observe(&mut self, series: &[Series], now: Instant) {
+        // A node that has not received its ledger yet would count all of it as new.
+        let is_due =
+            self.samples.back().is_none_or(|(at, _)| now - *at >= self.window / LEASE_RATE_SAMPLES);
+        if is_due && !series.is_empty() {
+            self.samples.push_back((
+                now,
+                series.iter().map(|series| (series.code, used(series))).collect(),
+            ));
+        }
+        while self.samples.get(1).is_some_and(|(at, _)| now - *at >= self.window) {
+            self.samples.pop_front();
+        }
+    }
+
+    /// Returns the stamps that `series` sells within the window, at its recent rate.
+    pub(super) fn expected(&self, series: &Series, now: Instant) -> u64 {
+        let Some((since, before)) = self.samples.front() else { return 0 };
+        let sold = used(series).saturating_sub(before.get(&series.code).copied().unwrap_or(0));
+        let elapsed = (now - *since).max(self.window.min(LEASE_RATE_WINDOW_MIN));
+        u64::try_from(u128::from(sold) * self.window.as_millis() / elapsed.as_millis())
+            .unwrap_or(u64::MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lease_covers_open_orders_and_at_most_half_of_the_free_stock() {
+        let stock = Stock { next_number: 100, reserved: 20, end_number: 220 };
+        assert_eq!([10, 50, 9_000].map(|wanted| stock.ceiling(wanted)), [130, 170, 170]);
+        assert_eq!([119, 124, 125].map(|ceiling| stock.is_short(ceiling, 10)), [true, true, false]);
+        assert_eq!([100, 101].map(|quantity| stock.with_order(quantity).ceiling(10)), [220, 130]);
+        assert_eq!(
+            Stock { next_number: 220, ..stock }.ceiling(10),
+            220,
+            "a sealed series with open orders"
+        );
+    }
+
+    #[test]
+    fn renewals_let_a_series_sell_its_last_stamp() {
+        let mut ceiling = 0;
+        for next_number in 0..1_000 {
+            let stock = Stock { next_number, reserved: 0, end_number: 1_000 };
+            if stock.is_short(ceiling, 64) {
+                ceiling = stock.ceiling(64);
+            }
+            assert!(next_number < ceiling && ceiling <= 1_000);
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! State of the lease keeper and the history guard, for the metrics, the status and the schedule.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use parking_lot::Mutex;
+use stampede_admin::leases::LeaseHints;
+use stampede_base::counters::Counter;
+use stampede_base::exit::Failure;
+use stampede_domain::SeriesCode;
+use stampede_proto::admin::Problem;
+
+/// The cause of a problem that will stop orders, or has left the cluster without a lease.
+pub const LEASE_FAILING: &str = "lease";
+
+/// The cause of the problem of a node that could not serve as the leader yet.
+pub const HISTORY_PENDING: &str = "history_pending";
+
+#[derive(Debug, Default)]
+pub struct LeaseStats {
+    pub hints: Arc<LeaseHints>,
+    pub failures: Counter,
+    /// Stamps per second.
+    pub rates: Mutex<BTreeMap<SeriesCode, f64>>,
+    /// On the leader: the leases cannot start at the cluster's feature level.
+    pub(super) awaits_upgrade: AtomicBool,
+    /// On the leader: why the last attempt to keep the lease failed.
+    pub(super) lease_failure: Mutex<Option<Failure>>,
+    /// Why the last attempt to read the target's evidence failed.
+    pub(super) check_failure: Mutex<Option<Failure>>,
+}
+
+impl LeaseStats {
+    pub fn is_held(&self) -> bool {
+        self.hints.is_held.load(Ordering::Acquire)
+    }
+
+    pub fn is_failing(&self) -> bool {
+        self.lease_failure.lock().is_some()
+    }
+
+    pub fn is_unchecked(&self) -> bool {
+        self.check_failure.lock().is_some()
+    }
+
+    pub fn problems(&self, hears_leader: bool) -> Vec<Problem> {
+        let problem = |cause: &str, description: String, next: &str| Problem {
+            cause: cause.to_owned(),
+            peer_id: 0,
+            description,
+            next_step: next.to_owned(),
+        };
+        let lease = self.lease_failure.lock().clone();
+        let check = self.check_failure.lock().clone();
+        let lease = lease.map(|it| {
+            problem(
+                LEASE_FAILING,
+                format!("the serial lease is not kept: {}", it.message),
+                &it.next,
+            )
+        });
+        let check = check.map(|it| {
+            problem(
+                "history_unchecked",
+                format!("the history is not compared with the target: {}", it.message),
+                &it.next,
+            )
+        });
+        let upgrade = self.awaits_upgrade.load(Ordering::Relaxed).then(|| {
+            let next = "upgrade every node, then run `stampede upgrade finalize`";
+            problem("lease_level", "serial leases wait for feature level 2".to_owned(), next)
+        });
+        let pending = (hears_leader && self.is_held()).then(|| {
+            let description = "a node is comparing its history with the backup target".to_owned();
+            problem(HISTORY_PENDING, description, "wait for it with `stampede health --wait`")
+        });
+        [lease, check, upgrade, pending].into_iter().flatten().collect()
+    }
+}

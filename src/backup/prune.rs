@@ -1,0 +1,298 @@
+//! Retention: removes old backups, and then the files and audit segments that no backup needs.
+//!
+//! An object is removed only if a kept backup contains its history. `leases/` is never touched.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use futures_util::future::{join_all, try_join_all};
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+
+use super::archive::Segment;
+use super::catalog::{self, Owner, StoredFiles, manifest_key};
+use super::files::is_file_name;
+use super::history::{self, Known};
+use super::manifest::Backup;
+use super::markers::Marker;
+use super::target::{BACKUPS, FILES, PENDING, PRUNING, Target};
+use super::verify::{Fetched, refused};
+use super::{Observer, archive, verified};
+use crate::limits::{
+    BACKUP_ABANDONED_AFTER, BACKUP_PRUNE_LEASE, BACKUP_REQUEST_TIMEOUT, BACKUP_SMALL_REQUESTS_MAX,
+};
+
+/// A backup is kept if either rule keeps it.
+#[derive(Debug, Clone, Copy)]
+pub struct Retention {
+    pub last: usize,
+    pub within: Option<Duration>,
+}
+
+/// The result of a prune, or of a dry run. Backups are named by their ids.
+#[derive(Debug, Default)]
+pub struct Pruned {
+    pub removed: Vec<String>,
+    pub kept: Vec<String>,
+    pub in_progress: Vec<String>,
+    /// The newest backup that passed verification. `None` if no backup was to be removed.
+    pub verified: Option<String>,
+    pub files_removed: usize,
+    pub segments_removed: usize,
+    pub bytes_removed: u64,
+}
+
+/// Prunes a target. Before any backup is removed, the newest ones are verified in `work_dir` until
+/// one passes, and those are kept whatever `retention` says.
+///
+/// # Errors
+/// No backup passes, a manifest is refused, the target holds two histories, or it failed. An
+/// interrupted prune leaves every remaining backup complete.
+pub async fn prune(
+    target: &Target,
+    retention: Retention,
+    is_dry_run: bool,
+    work_dir: &Path,
+    observer: &dyn Observer,
+) -> Result<Pruned, Failure> {
+    prune_with(target, retention, Mode { is_dry_run, is_full_replay: false, work_dir }, observer)
+        .await
+}
+
+#[derive(Clone, Copy)]
+pub struct Mode<'a> {
+    pub is_dry_run: bool,
+    pub is_full_replay: bool,
+    pub work_dir: &'a Path,
+}
+
+pub async fn prune_with(
+    target: &Target,
+    retention: Retention,
+    mode: Mode<'_>,
+    observer: &dyn Observer,
+) -> Result<Pruned, Failure> {
+    let owner = catalog::owner(target).await?;
+    let backups = catalog::backups(target, &owner).await?;
+    let known = Known::with_backups(target, &owner.cluster_id, &backups).await?;
+    history::check_target(target, &known).await?;
+    let now_ms = clock::unix_ms();
+    let is_recent = |backup: &Backup| {
+        retention.within.is_some_and(|within| {
+            Duration::from_millis(now_ms.saturating_sub(backup.manifest.taken_at_ms)) <= within
+        })
+    };
+    let older = &backups[..backups.len().saturating_sub(retention.last)];
+    let mut removed: Vec<String> =
+        older.iter().filter(|backup| !is_recent(backup)).map(|backup| backup.id.clone()).collect();
+    let mut verified = None;
+    let mut contained = Vec::new();
+    if !removed.is_empty() {
+        let first_kept = backups.iter().find(|backup| !removed.contains(&backup.id));
+        let through = first_kept.map_or(u64::MAX, |backup| backup.manifest.state.log_index);
+        let (good, segments) =
+            newest_good(target, &backups, &known, through, mode, observer).await?;
+        // Newer backups that failed are kept too: they know more, and may yet be repaired.
+        removed.retain(|id| {
+            backups.iter().take_while(|backup| backup.id != good).any(|backup| backup.id == *id)
+        });
+        verified = Some(good);
+        contained = segments;
+    }
+    let mut pruned = Pruned { removed, verified, ..Pruned::default() };
+    if mode.is_dry_run {
+        plan(target, &owner, now_ms, &contained, &mut pruned).await?;
+        return Ok(pruned);
+    }
+    let mut marker = Marker::of_prune(target);
+    let swept = sweep(target, &owner, &mut marker, &contained, &mut pruned).await;
+    marker.remove().await;
+    swept?;
+    for id in &pruned.removed {
+        verified::unmark(target, id).await;
+    }
+    Ok(pruned)
+}
+
+/// Returns the id of the newest backup that passes, and its segments up to log index `through`.
+async fn newest_good(
+    target: &Target,
+    backups: &[Backup],
+    known: &Known,
+    through: u64,
+    mode: Mode<'_>,
+    observer: &dyn Observer,
+) -> Result<(String, Vec<Segment>), Failure> {
+    for backup in backups.iter().rev() {
+        let check = async {
+            let copy = Fetched::new(target, backup, mode.work_dir, observer).await?;
+            known.check_trail(target, &copy.ledger, backup)?;
+            let contained =
+                contained_segments(target, &copy, backup, known, through, observer).await?;
+            copy.verify(mode.is_full_replay, !mode.is_dry_run).await.map(|_| contained)
+        };
+        match check.await {
+            Ok(contained) => return Ok((backup.id.clone(), contained)),
+            Err(failure) if failure.code == Code::VerificationFailed => {
+                observer.note(&failure.message)
+            }
+            Err(failure) => return Err(failure),
+        }
+    }
+    let next = "nothing was removed; take a backup with `stampede backup create --full` first";
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        format!("no backup in {target} passes verification"),
+        next,
+    ))
+}
+
+/// Returns the segments up to log index `through` whose records are in the audit trail of `backup`.
+/// A damaged one counts if intact ones have all of its indexes.
+async fn contained_segments(
+    target: &Target,
+    copy: &Fetched<'_>,
+    backup: &Backup,
+    known: &Known,
+    through: u64,
+    observer: &dyn Observer,
+) -> Result<Vec<Segment>, Failure> {
+    let through = through.min(backup.manifest.state.log_index);
+    let old: Vec<&Segment> =
+        known.segments.iter().filter(|segment| segment.last_index <= through).collect();
+    let mut contained = Vec::new();
+    let mut unreadable = Vec::new();
+    for batch in old.chunks(BACKUP_SMALL_REQUESTS_MAX) {
+        for (&segment, links) in
+            batch.iter().zip(join_all(batch.iter().map(|segment| segment.links(target))).await)
+        {
+            let ours = copy
+                .ledger
+                .audit_hash(segment.last_index)
+                .map_err(|error| refused(backup, error))?;
+            match links?
+                .map(|links| (links.cluster_id == known.cluster_id, links.at(segment.last_index)))
+            {
+                Some((true, Some(hash))) if Some(hash) == ours => contained.push(segment.clone()),
+                Some((true, Some(_))) => {
+                    let backup = format!("backup {}", backup.id);
+                    return Err(history::two_histories(
+                        target,
+                        &backup,
+                        &segment.title(),
+                        segment.last_index,
+                    ));
+                }
+                Some(_) => observer
+                    .note(&format!("warning: {} is foreign, so it is kept", segment.title())),
+                None => unreadable.push(segment),
+            }
+        }
+    }
+    let is_repaired = |it: &&Segment| {
+        archive::reach(&contained, it.first_index.saturating_sub(1)) >= it.last_index
+    };
+    let (repaired, lost): (Vec<_>, Vec<_>) = unreadable.into_iter().partition(is_repaired);
+    for segment in lost {
+        observer.note(&format!(
+            "warning: {} is damaged, so it is kept: its history is unknown",
+            segment.title()
+        ));
+    }
+    contained.extend(repaired.into_iter().cloned());
+    Ok(contained)
+}
+
+async fn sweep(
+    target: &Target,
+    owner: &Owner,
+    marker: &mut Marker<'_>,
+    contained: &[Segment],
+    pruned: &mut Pruned,
+) -> Result<(), Failure> {
+    let now_ms = marker.write().await?;
+    for keys in plan(target, owner, now_ms, contained, pruned).await? {
+        for batch in keys.chunks(BACKUP_SMALL_REQUESTS_MAX) {
+            // Once the marker has expired, a backup may have started that the plan does not know.
+            if marker.age() + BACKUP_REQUEST_TIMEOUT >= BACKUP_PRUNE_LEASE {
+                let message =
+                    format!("the prune of {target} stalled for too long to continue safely");
+                return Err(Failure::new(Code::TimedOut, message, "repeat the command"));
+            }
+            marker.renew_if_due().await?;
+            try_join_all(batch.iter().map(|key| target.delete(key))).await?;
+        }
+        target.sync()?;
+    }
+    target.remove_partial_files(now_ms.saturating_sub(BACKUP_ABANDONED_AFTER.as_secs() * 1_000))
+}
+
+/// Completes `pruned`, and returns the keys to remove in two rounds: first the manifests and
+/// markers, then what they referred to.
+async fn plan(
+    target: &Target,
+    owner: &Owner,
+    now_ms: u64,
+    contained: &[Segment],
+    pruned: &mut Pruned,
+) -> Result<[Vec<String>; 2], Failure> {
+    // Read in this order, so that a backup that finishes meanwhile is in one of the two.
+    let pending = catalog::read_manifests(target, PENDING).await?;
+    let mut needed = catalog::backups(target, owner).await?;
+    let finished: BTreeSet<String> = needed.iter().map(|backup| backup.id.clone()).collect();
+    if let Some(gone) = pruned.verified.as_ref().filter(|id| !finished.contains(*id)) {
+        return Err(Failure::new(
+            Code::Failed,
+            format!("another prune removed backup {gone}"),
+            "repeat the command",
+        ));
+    }
+    needed.retain(|backup| !pruned.removed.contains(&backup.id));
+    pruned.kept = needed.iter().map(|backup| backup.id.clone()).collect();
+
+    let mut first: Vec<String> =
+        pruned.removed.iter().map(|id| manifest_key(BACKUPS, id)).collect();
+    for (id, backup) in pending {
+        let key = manifest_key(PENDING, &id);
+        let is_abandoned = target
+            .head(&key)
+            .await?
+            .is_some_and(|marker| marker.is_older_than(BACKUP_ABANDONED_AFTER, now_ms));
+        if is_abandoned || finished.contains(&id) {
+            first.push(key);
+        } else {
+            needed.push(backup.map_err(|failure| Failure {
+                next: format!("remove {key} from the target"),
+                ..failure
+            })?);
+            pruned.in_progress.push(id);
+        }
+    }
+    let dead_prunes = target
+        .list(PRUNING)
+        .await?
+        .into_iter()
+        .filter(|marker| marker.is_older_than(BACKUP_PRUNE_LEASE, now_ms));
+    first.extend(dead_prunes.map(|marker| format!("{PRUNING}/{}", marker.name)));
+
+    let names: BTreeSet<String> = needed
+        .iter()
+        .flat_map(|backup| backup.manifest.files.iter().map(|file| backup.file_name(file)))
+        .collect();
+    let files = StoredFiles::list(target)
+        .await?
+        .0
+        .into_iter()
+        .filter(|(name, _)| is_file_name(name) && !names.contains(name));
+    let mut second: Vec<(String, u64)> =
+        files.map(|(name, size)| (format!("{FILES}/{name}"), size)).collect();
+    pruned.files_removed = second.len();
+    // The archive must still continue the oldest backup, which may be one in progress.
+    let oldest = needed.iter().map(|backup| backup.manifest.state.log_index).min();
+    let segments = contained.iter().filter(|segment| Some(segment.last_index) <= oldest);
+    second.extend(segments.map(|segment| (segment.key(), segment.size_bytes)));
+    pruned.segments_removed = second.len() - pruned.files_removed;
+    pruned.bytes_removed = second.iter().map(|(_, size)| size).sum();
+    Ok([first, second.into_iter().map(|(key, _)| key).collect()])
+}

@@ -1,0 +1,198 @@
+//! Scheduled backups, continuous archiving, and the checks that a restore would work.
+//!
+//! The target is the only state that nodes share. The leader archives, checks and repairs. The node
+//! that made the newest backup also makes the next, because the target has its table files. If two
+//! nodes work at once, the result is a spare backup or overlapping segments. Nodes never delete.
+//!
+//! Only the leader reports timestamps, and only while its last check found the target whole.
+
+mod archiving;
+mod backups;
+mod checks;
+mod scrub;
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use stampede_admin::backup::BackupSource;
+use stampede_base::counters::Counter;
+use stampede_base::exit::{Code, Failure};
+
+use self::checks::Survey;
+use super::catalog::{self, Owner};
+use super::encryption::Recipients;
+use super::location::Location;
+use super::target::Target;
+use super::volume::Volume;
+use crate::limits::BACKUP_CHECK_INTERVAL_DEFAULT;
+
+/// Settings and results of the schedule, for the metrics. Times are Unix milliseconds. They are 0
+/// unless this node leads and has found that a restore would work.
+#[derive(Debug, Default)]
+pub struct BackupStats {
+    /// Zero if this node takes no backups.
+    pub interval: Duration,
+    /// Zero if this node does not archive.
+    pub archive_interval: Duration,
+    /// When the newest complete backup was taken.
+    pub backup_at_ms: AtomicU64,
+    /// Every write that was acknowledged before this time is in the target.
+    pub archived_at_ms: AtomicU64,
+    pub backup_failures: Counter,
+    pub archive_failures: Counter,
+}
+
+pub struct Schedule {
+    pub source: BackupSource,
+    pub location: Location,
+    /// 0 means no limit.
+    pub bytes_per_second: u64,
+    pub stats: Arc<BackupStats>,
+}
+
+pub struct Settings {
+    pub recipients: Recipients,
+    pub check_interval: Duration,
+    /// Where the node remembers a folder target.
+    pub data_dir: Option<PathBuf>,
+    /// While this returns true, nothing is written to the target.
+    pub is_halted: Box<dyn Fn() -> bool + Send>,
+    pub problems: Arc<TargetProblems>,
+}
+
+/// In the order in which their problems explain each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Task {
+    Check,
+    Backup,
+    Archive,
+}
+
+/// The current problems with a node's target, for `health` and the metrics.
+#[derive(Debug, Default)]
+pub struct TargetProblems {
+    of_tasks: Mutex<BTreeMap<Task, Failure>>,
+    /// When a check last found that a restore would work, in Unix milliseconds.
+    pub verified_at_ms: AtomicU64,
+}
+
+impl TargetProblems {
+    pub fn first(&self) -> Option<Failure> {
+        self.of_tasks.lock().values().next().cloned()
+    }
+
+    /// Returns true if the task had no problem before. A failure of the node itself is none.
+    fn set(&self, task: Task, problem: Option<&Failure>) -> bool {
+        let mut problems = self.of_tasks.lock();
+        match problem {
+            Some(failure) if failure.code == Code::Unhealthy => false,
+            Some(failure) => problems.insert(task, failure.clone()).is_none(),
+            None => problems.remove(&task).is_none(),
+        }
+    }
+}
+
+impl Schedule {
+    /// Runs until it is dropped, without encryption.
+    pub async fn run(&self) {
+        let settings = Settings {
+            recipients: Recipients::default(),
+            check_interval: BACKUP_CHECK_INTERVAL_DEFAULT,
+            data_dir: None,
+            is_halted: Box::new(|| false),
+            problems: Arc::default(),
+        };
+        self.run_with(&settings).await;
+    }
+
+    /// Runs until it is dropped.
+    pub async fn run_with(&self, settings: &Settings) {
+        let tasks = Tasks {
+            schedule: self,
+            source: &self.source,
+            stats: &self.stats,
+            settings,
+            volume: Volume::new(self.location.clone(), settings.data_dir.clone()),
+            survey: RefCell::default(),
+            is_whole: Cell::default(),
+            is_check_due: Cell::default(),
+            damaged: RefCell::default(),
+            archived_through: Cell::default(),
+            repairs_in_a_row: Cell::default(),
+        };
+        tokio::join!(
+            tasks.keep_checking(),
+            tasks.keep_scrubbing(),
+            tasks.keep_backing_up(),
+            tasks.keep_archiving()
+        );
+    }
+}
+
+/// The state that the four loops share. They run on one thread.
+struct Tasks<'a> {
+    schedule: &'a Schedule,
+    source: &'a BackupSource,
+    stats: &'a BackupStats,
+    settings: &'a Settings,
+    volume: Volume,
+    /// The result of the last check, unless it found the target unavailable or not this ledger's.
+    survey: RefCell<Option<Rc<Survey>>>,
+    /// The last check, as leader, found that a restore would work.
+    is_whole: Cell<bool>,
+    is_check_due: Cell<bool>,
+    /// Keys of the objects whose content was found wrong.
+    damaged: RefCell<BTreeSet<String>>,
+    /// The end of the archive, while this node leads.
+    archived_through: Cell<Option<u64>>,
+    /// Backups that were taken to repair the target since it was last whole.
+    repairs_in_a_row: Cell<u32>,
+}
+
+impl Tasks<'_> {
+    fn is_halted(&self) -> bool {
+        (self.settings.is_halted)()
+    }
+
+    fn leads(&self) -> bool {
+        self.source.is_leader() && !self.is_halted()
+    }
+
+    fn last_survey(&self) -> Option<Rc<Survey>> {
+        self.survey.borrow().clone()
+    }
+
+    /// Opens the target, and makes it this cluster's if it is new.
+    async fn claim(&self) -> Result<(Target, Owner), Failure> {
+        let target = self.volume.open_or_create()?;
+        let identity = self.source.identity();
+        let owner = catalog::claim(
+            &target,
+            &identity.cluster_id,
+            &identity.cluster_name,
+            &self.settings.recipients,
+        )
+        .await?;
+        self.volume.remember()?;
+        Ok((target, owner))
+    }
+
+    /// Reads the owner, which must be this cluster. [`Code::NotFound`] means that there is none.
+    async fn owner_of(&self, target: &Target) -> Result<Owner, Failure> {
+        let owner = catalog::owner(target).await?;
+        let identity = self.source.identity();
+        owner.admit(
+            target,
+            &identity.cluster_id,
+            &identity.cluster_name,
+            &self.settings.recipients,
+        )?;
+        Ok(owner)
+    }
+}

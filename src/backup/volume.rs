@@ -1,0 +1,172 @@
+//! Guard against a folder target whose volume is not mounted.
+//!
+//! A bare mount point looks like a new or an emptied target. Two things tell them apart: the mount
+//! table, which also works at a first start, and a node's memory of the folder that it last used.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
+
+use serde::{Deserialize, Serialize};
+use stampede_base::exit::{Code, Failure};
+
+use super::catalog::OWNER;
+use super::location::Location;
+use super::target::Target;
+
+/// The file in a data directory that names the folder.
+const MEMORY: &str = "BACKUP_FOLDER";
+
+/// Identity of a folder. It has no device number, because a remount may change that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FolderId {
+    inode: u64,
+    /// Not every file system has one.
+    birth: Option<Duration>,
+}
+
+impl FolderId {
+    pub(crate) fn of(folder: &Path) -> io::Result<Self> {
+        let found = fs::metadata(folder)?;
+        Ok(Self {
+            inode: found.ino(),
+            birth: found.created().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok()),
+        })
+    }
+}
+
+#[derive(PartialEq, Eq, Serialize, Deserialize)]
+struct Memory {
+    path: PathBuf,
+    id: FolderId,
+}
+
+/// A target's location, with the data directory of the node that uses it.
+pub struct Volume {
+    location: Location,
+    data_dir: Option<PathBuf>,
+}
+
+impl Volume {
+    pub const fn new(location: Location, data_dir: Option<PathBuf>) -> Self {
+        Self { location, data_dir }
+    }
+
+    pub fn open(&self) -> Result<Target, Failure> {
+        self.check_mounted()?;
+        Target::open(&self.location)
+    }
+
+    pub fn open_or_create(&self) -> Result<Target, Failure> {
+        self.check_mounted()?;
+        Target::open_or_create(&self.location)
+    }
+
+    fn check_mounted(&self) -> Result<(), Failure> {
+        let Location::Folder(folder) = &self.location else { return Ok(()) };
+        if let Some(point) = missing_mount(folder) {
+            let message = format!(
+                "the volume of {} is not mounted at {}, as fstab says",
+                folder.display(),
+                point.display()
+            );
+            return Err(Failure::new(
+                Code::Failed,
+                message,
+                "mount it, or remove its line from /etc/fstab",
+            ));
+        }
+        let remembered = self.memory().filter(|memory| memory.path == *folder);
+        if remembered.is_none_or(|memory| {
+            folder.join(OWNER).exists() || FolderId::of(folder).is_ok_and(|id| id == memory.id)
+        }) {
+            return Ok(());
+        }
+        let folder = folder.display();
+        let message = format!(
+            "{folder} is not the folder that held the backups, so its volume may not be mounted"
+        );
+        let next = format!(
+            "mount the volume; if the old folder is gone for good, run `stampede backup create \
+             {folder}`"
+        );
+        Err(Failure::new(Code::Failed, message, next))
+    }
+
+    fn memory(&self) -> Option<Memory> {
+        serde_json::from_slice(&fs::read(self.data_dir.as_ref()?.join(MEMORY)).ok()?).ok()
+    }
+
+    /// Records the folder, in which the caller has just found its cluster's target.
+    pub(super) fn remember(&self) -> Result<(), Failure> {
+        let (Location::Folder(folder), Some(data_dir)) = (&self.location, &self.data_dir) else {
+            return Ok(());
+        };
+        let write = || {
+            let memory = Memory { path: folder.clone(), id: FolderId::of(folder)? };
+            // The volume may have been unmounted since.
+            if self.memory().as_ref() == Some(&memory) || !folder.join(OWNER).exists() {
+                return Ok(());
+            }
+            if fs::metadata(folder)?.dev() == fs::metadata(data_dir)?.dev() {
+                tracing::warn!(
+                    event = "backup_target_local",
+                    "backup.target is on the file system of node.data_dir, and would be lost with \
+                     it"
+                );
+            }
+            let temporary = data_dir.join(format!("{MEMORY}.tmp"));
+            let mut file = File::create(&temporary)?;
+            file.write_all(&serde_json::to_vec(&memory)?)?;
+            file.sync_all()?;
+            fs::rename(temporary, data_dir.join(MEMORY))?;
+            File::open(data_dir)?.sync_all()
+        };
+        write().map_err(|error: io::Error| {
+            let message = format!(
+                "cannot record the backup folder in {}: {error}",
+                data_dir.join(MEMORY).display()
+            );
+            Failure::new(
+                Code::Failed,
+                message,
+                "check the free space and permissions of node.data_dir",
+            )
+        })
+    }
+}
+
+/// Returns a mount point of fstab, at or above `folder`, on which nothing is mounted.
+fn missing_mount(folder: &Path) -> Option<PathBuf> {
+    // mount(8) reads the same variable.
+    let fstab =
+        fs::read(std::env::var_os("LIBMOUNT_FSTAB").unwrap_or_else(|| "/etc/fstab".into())).ok()?;
+    let mounted = mount_points(&fs::read("/proc/self/mounts").ok()?);
+    let folder = resolve(folder);
+    let expected = mount_points(&fstab)
+        .into_iter()
+        .filter(|point| point.is_absolute() && point.parent().is_some());
+    // Other volumes are not touched, because one of them may hang.
+    let mut above = expected.filter(|point| folder.iter().any(|path| path.starts_with(point)));
+    above.find(|point| !resolve(point).iter().any(|point| mounted.contains(point)))
+}
+
+/// Returns a path as it is written, and without symbolic links. Its end need not exist.
+fn resolve(path: &Path) -> Vec<PathBuf> {
+    let Ok(path) = std::path::absolute(path) else { return Vec::new() };
+    let real = path
+        .ancestors()
+        .find_map(|above| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?)));
+    real.into_iter().chain([path]).collect()
+}
+
+/// Returns the second column of a table in the format of fstab(5).
+fn mount_points(table: &[u8]) -> Vec<PathBuf> {
+    let table = String::from_utf8_lossy(table);
+    let rows = table.lines().filter(|line| !line.trim_start().starts_with('#'));
+    rows.filter_map(|row| row.split_whitespace().nth(1))
+        .map(|point| point.replace("\\040", " ").into())
+        .collect()
+}

@@ -1,0 +1,106 @@
+//! Exit codes, and the error that a command exits with: its cause and the next step.
+
+use std::fmt;
+
+/// Exit codes, documented in `docs/reference/cli.md`. Scripts depend on the numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Code {
+    Failed = 1,
+    Usage = 2,
+    /// No server accepted a connection, so nothing was sent.
+    Unreachable = 3,
+    /// The credentials are missing or invalid, or their role does not allow the request.
+    Denied = 4,
+    RefusedForSafety = 5,
+    /// The request may have taken effect.
+    OutcomeUnknown = 6,
+    NotFound = 7,
+    TimedOut = 8,
+    Configuration = 9,
+    Unhealthy = 10,
+    /// The cluster works, but a voter is missing or no further failure can be tolerated.
+    Degraded = 11,
+    VerificationFailed = 12,
+    /// A node stopped: reading, writing or syncing its disk failed.
+    StorageIo = 20,
+    /// A node stopped: its data is corrupt.
+    StorageCorrupt = 21,
+    /// A node cannot use its data directory: it is locked, or belongs to another node, cluster or
+    /// format version.
+    StorageUnusable = 22,
+    /// A node stopped: consensus ended for another reason.
+    ConsensusStopped = 23,
+    /// A node stopped: it was removed from its cluster.
+    Removed = 24,
+}
+
+impl Code {
+    /// All of them, for the table in the documentation.
+    pub const ALL: [Self; 17] = [
+        Self::Failed,
+        Self::Usage,
+        Self::Unreachable,
+        Self::Denied,
+        Self::RefusedForSafety,
+        Self::OutcomeUnknown,
+        Self::NotFound,
+        Self::TimedOut,
+        Self::Configuration,
+        Self::Unhealthy,
+        Self::Degraded,
+        Self::VerificationFailed,
+        Self::StorageIo,
+        Self::StorageCorrupt,
+        Self::StorageUnusable,
+        Self::ConsensusStopped,
+        Self::Removed,
+    ];
+
+    #[must_use]
+    pub const fn number(self) -> u8 {
+        self as u8
+    }
+}
+
+/// Printed on standard error, as two lines.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Failure {
+    pub code: Code,
+    pub message: String,
+    /// What to try next.
+    pub next: String,
+}
+
+impl Failure {
+    pub fn new(code: Code, message: impl Into<String>, next: impl Into<String>) -> Self {
+        Self { code, message: message.into(), next: next.into() }
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "error: {}\n next: {}", self.message, self.next)
+    }
+}
+
+impl std::error::Error for Failure {}
+
+/// Formats a count of a noun with a regular plural: `1 payment`, `2 payments`.
+pub fn counted(count: impl ToString, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_one_is_singular() {
+        assert_eq!(
+            [0, 1, 11].map(|count| counted(count, "payment")),
+            ["0 payments", "1 payment", "11 payments"]
+        );
+    }
+}

@@ -1,0 +1,13 @@
+//! Foundations of every other crate: the clock, exit codes, build information and planted bugs.
+//!
+//! A change here recompiles the whole program, so whatever has one owner belongs in that crate.
+
+#[cfg(all(not(debug_assertions), any(feature = "drill-controls", feature = "planted-bugs")))]
+compile_error!("planted bugs and drill controls are for drills; a release cannot contain them");
+
+pub mod build_info;
+pub mod clock;
+pub mod counters;
+pub mod exit;
+pub mod limits;
+pub mod planted;

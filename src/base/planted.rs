@@ -1,0 +1,263 @@
+//! Planted bugs: deliberate defects that the drill and the simulation must find.
+//!
+//! A build with the feature `planted-bugs` contains all of them, and the environment variable
+//! [`VARIABLE`] activates one by its number. In any other build [`Bug::is_active`] is always
+//! false, so the compiler removes them. See `docs/drills/validation.md`.
+
+/// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
+pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
+pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
+pub const LAST: u8 = RepeatBug::IgnoreSecondId as u8;
+
+/// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Bug {
+    /// Responds to a write before it is committed.
+    RespondBeforeCommit = 1,
+    /// Loses the serial counters when it installs a snapshot.
+    SnapshotOmitsSerialCounter = 2,
+    /// Forgets the recorded payments on restart.
+    ForgetPaymentsOnRestart = 3,
+    /// Decides refunds from local state, outside the log.
+    RefundOutsideLog = 4,
+    /// Does not fsync appended log entries.
+    SkipLogFsync = 5,
+    /// Keeps the vote in memory only.
+    SkipVoteFsync = 6,
+    /// Serves linearizable reads without confirming its leadership.
+    DeposedLeaderReads = 7,
+    /// Allocates serials from a block that no term fences.
+    UnfencedSerialBlock = 8,
+    /// Reads the node's own clock while it applies a payment.
+    LocalClockInApply = 9,
+    /// Writes changes and the applied index in separate batches.
+    AppliedIndexWrittenSeparately = 10,
+    /// Reports an unknown outcome as a rejection without effect.
+    TimeoutAsRejection = 11,
+    /// Acknowledges a webhook notification before its payment is committed.
+    AcknowledgeWebhookBeforeCommit = 12,
+    /// Takes the ledger time from the leader's clock, not from a quorum of clocks.
+    TrustLeaderClock = 13,
+    /// Purges the log before the snapshot is durable.
+    PurgeBeforeSnapshotDurable = 14,
+    /// Reads the ledger without verifying checksums.
+    SkipReadChecksums = 15,
+    /// Keeps its leadership while its disk stalls.
+    LeadWithStalledDisk = 16,
+    /// Announces the gaps of a restore, but does not make them.
+    RestoreSkipsSerialRule = 17,
+    /// Takes a payment for new once it has left the write buffer.
+    ForgetUncachedPayments = 18,
+}
+
+impl Bug {
+    /// Returns whether this process has the bug.
+    #[inline]
+    #[must_use]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that removes one safeguard against disk faults. The numbers continue [`Bug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum DiskBug {
+    /// Starts on a log that ends before its mark, or has a bad tail.
+    IgnoreLostTail = 19,
+    /// Votes while it waits for its repair.
+    VoteWhileWaiting = 20,
+    /// Accepts entries and snapshots while it waits.
+    AcknowledgeWhileWaiting = 21,
+    /// Starts elections during its repair.
+    CampaignInRepair = 22,
+    /// Votes for a log that is shorter than its floor.
+    VoteBelowFloor = 23,
+    /// Derives a floor from a majority of the voters, not from all.
+    SurveyOnlyMajority = 24,
+    /// Grants a floor as the leader without committing an entry first.
+    GrantWithoutCommit = 25,
+    /// Ignores what its peers know of its entries and starts.
+    IgnoreMemberMarks = 26,
+    /// Ignores `repair.distrust_restarts`.
+    TrustRestarts = 27,
+    /// Follows a leader that contradicts its committed entries.
+    IgnoreFork = 28,
+    /// Checks no index of a ledger or a snapshot.
+    SkipIndexCheck = 29,
+    /// Grants a floor that is below entries that are known to have been synced.
+    IgnoreLostHistory = 30,
+    /// Discards a diverged ledger while another node is in repair.
+    RepairTogether = 31,
+}
+
+impl DiskBug {
+    #[inline]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that removes one safeguard of a restore. The numbers continue [`DiskBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum RestoreBug {
+    /// Issues serials that its lease does not cover.
+    IssueAboveCeiling = 32,
+    /// Puts an order's own serial on a document, although it was sold before the restore.
+    ReuseUnconfirmedStamps = 33,
+    /// Lets a buyer void an order while the recovery is open.
+    VoidUnconfirmedStamps = 34,
+    /// Offers and settles refunds while the recovery is open.
+    SettleWhileOpen = 35,
+    /// Leaves a payment that arrived ahead of its lost order as a refund.
+    RefundEarlyPayment = 36,
+    /// Acknowledges the receipt of a stamping, but does not put it back.
+    IgnoreReceipts = 37,
+    /// Restores without marking the target.
+    RestoreLeavesNoMark = 38,
+    /// Restores as if the target had no mark of an earlier restore.
+    IgnoreEarlierRestore = 39,
+    /// Restores although members of the old cluster answer.
+    IgnoreLiveMembers = 40,
+    /// Continues above the last surviving record, not above the ceiling.
+    RestoreBelowCeiling = 41,
+    /// Goes on issuing, and takes the lease back, after a restore has marked its target.
+    IgnoreRestoreMark = 42,
+    /// Goes on issuing although the archive knows more than it does.
+    IgnoreArchiveAhead = 43,
+}
+
+impl RestoreBug {
+    #[inline]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that removes one safeguard of automatic refunds. The numbers continue
+/// [`RestoreBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum RefundBug {
+    /// Sends the request of an attempt again, or that of a new one, without looking at the
+    /// gateway's refunds.
+    SendWithoutLookUp = 44,
+}
+
+impl RefundBug {
+    #[inline]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that removes one safeguard of stamped documents. The numbers continue
+/// [`RefundBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum DocumentBug {
+    /// A sealer responds without waiting until its seal is recorded.
+    RespondBeforeSeal = 45,
+    /// The ledger takes a known reference for new if the digest differs.
+    IgnoreKnownReference = 46,
+}
+
+impl DocumentBug {
+    #[inline]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug in the quotas or the webhooks of portals. The numbers continue [`DocumentBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum PortalBug {
+    /// Goes on counting an order against its quotas after it has expired.
+    ExpiryKeepsQuota = 47,
+    /// Admits an order that exceeds its account's quota.
+    IgnoreAccountQuota = 48,
+    /// Records an endpoint's cursor past the events that it has read, but not yet delivered.
+    RecordCursorBeforeDelivery = 49,
+    /// Delivers the events of all accounts to each endpoint.
+    DeliverToEveryPortal = 50,
+}
+
+impl PortalBug {
+    #[inline]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that takes a repeated request for a new one. The numbers continue [`PortalBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum RepeatBug {
+    /// Forgets a stamping once it has left the write buffer.
+    ForgetUncachedStampings = 51,
+    /// Forgets the settlement of a refund once it has left the write buffer.
+    ForgetUncachedSettlements = 52,
+    /// Uses a second stamp for a repeated `StampFromAccount`.
+    StampFromAccountAgain = 53,
+    /// Does not find a payment by its second id.
+    IgnoreSecondId = 54,
+}
+
+impl RepeatBug {
+    #[inline]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// Whether a [`Bug`] is active. The safeguards against disk faults are then off, because they would
+/// stop or repair the node before a checker could see the damage.
+#[inline]
+pub fn disables_repair() -> bool {
+    chosen().is_some_and(|number| number < DiskBug::IgnoreLostTail as u8)
+}
+
+/// Returns whether this process has the bug with that number.
+#[cfg(feature = "planted-bugs")]
+#[must_use]
+pub fn is(number: u8) -> bool {
+    chosen() == Some(number)
+}
+
+/// Returns whether this process has the bug with that number.
+#[cfg(not(feature = "planted-bugs"))]
+#[must_use]
+pub const fn is(_number: u8) -> bool {
+    false
+}
+
+/// Returns the number of the active bug. The variable is read once per process.
+///
+/// # Panics
+/// The variable holds no bug's number. A typing error would otherwise give a bug-free node, which
+/// looks like a bug that the drill cannot find.
+#[cfg(feature = "planted-bugs")]
+#[must_use]
+pub fn chosen() -> Option<u8> {
+    static CHOSEN: std::sync::OnceLock<Option<u8>> = std::sync::OnceLock::new();
+    *CHOSEN.get_or_init(|| {
+        let text = std::env::var_os(VARIABLE)?;
+        let number = text
+            .to_str()
+            .and_then(|text| text.parse().ok())
+            .filter(|number| (FIRST..=LAST).contains(number));
+        Some(number.unwrap_or_else(|| {
+            panic!("{VARIABLE} must be a number from {FIRST} to {LAST}, not {}", text.display())
+        }))
+    })
+}
+
+/// Returns the number of the active bug.
+#[cfg(not(feature = "planted-bugs"))]
+#[must_use]
+pub const fn chosen() -> Option<u8> {
+    None
+}

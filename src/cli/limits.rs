@@ -1,0 +1,58 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+use std::time::Duration;
+
+/// Default of `--timeout`: time for an election and a few attempts.
+pub(crate) const CLI_TIMEOUT: Duration = Duration::from_secs(10);
+/// Timeout of a TCP connection to one server.
+pub const CLI_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout of one attempt, after which the CLI tries the next server with the same id.
+pub const CLI_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Time for a look-up without which a command can go on.
+pub(crate) const CLI_OPTIONAL_CALL_TIMEOUT: Duration = Duration::from_secs(3);
+/// Delay between two rounds over all servers.
+pub const CLI_RETRY_DELAY: Duration = Duration::from_millis(50);
+/// Default time for a request to the sealers, with its retries. A sealer may need 40 s, and one
+/// that hangs gets half of this.
+pub(crate) const CLI_SEALER_TIMEOUT: Duration = Duration::from_secs(90);
+/// That time grows with the file, as if it were sent and received over a link of 2 Mbit/s.
+pub(crate) const CLI_UPLOAD_BYTES_PER_SECOND_MIN: u64 = 125_000;
+/// The delay between two rounds over all sealers doubles up to this, because each is an upload.
+pub(crate) const CLI_SEALER_RETRY_DELAY_MAX: Duration = Duration::from_secs(2);
+/// Bytes at the start of a file in which PDF readers look for its header.
+pub(crate) const PDF_HEADER_SEARCH_BYTES: u64 = 1024;
+/// Bytes of a PDF that the CLI holds in memory: twice what any sealer accepts.
+pub(crate) const CLI_PDF_BYTES_MAX: u64 = 512 * 1024 * 1024;
+/// Bytes by which a sealer's response may exceed the original: far more than its largest update.
+pub(crate) const CLI_PDF_GROWTH_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Bytes of disk space that are reserved for a label and a signature: four times the usual size.
+pub(crate) const CLI_PDF_SPARE_BYTES: usize = 64 * 1024;
+/// `series open` asks before it accepts a shorter payment window, in which no person could pay.
+pub const PAYMENT_WINDOW_USUAL_MIN: Duration = Duration::from_secs(60);
+/// Polling interval while waiting for a new member to join or catch up.
+pub const MEMBER_POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Timeout per node for a command that polls all nodes.
+pub const HEALTH_POLL_TIMEOUT: Duration = Duration::from_secs(2);
+/// Polling interval while waiting for the cluster to become healthy.
+pub const HEALTH_POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Range of the refresh interval of a command that repeats its output.
+pub const REFRESH_INTERVAL_MIN: Duration = Duration::from_millis(100);
+pub const REFRESH_INTERVAL_MAX: Duration = Duration::from_secs(60 * 60);
+
+/// How long blocking work may delay the exit after everything else has stopped.
+pub const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Bytes that the CLI accepts from one node for a bundle, which is more than a node produces.
+pub const DEBUG_NODE_BYTES_MAX: usize = 64 << 20;
+/// Validity of a certificate from `generate`: a year, like the default of `cert create-node`.
+pub(crate) const GENERATED_CERTIFICATE_LIFETIME: Duration = Duration::from_secs(8_766 * 60 * 60);
+/// Validity of a CA from `generate`: ten years, because replacing it involves every client.
+pub(crate) const GENERATED_CA_LIFETIME: Duration =
+    GENERATED_CERTIFICATE_LIFETIME.saturating_mul(10);
+/// Size of a file of saved notifications, which is checked as a whole before any is sent.
+pub const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;
+/// Rows of a payout file or a statement that are sent at once.
+pub const ROWS_IN_FLIGHT: usize = 16;
+
+/// Bytes of a file of recovery receipts, which is read whole: about a million of them.
+pub(crate) const RECEIPTS_FILE_BYTES_MAX: u64 = 256 << 20;

@@ -1,0 +1,39 @@
+//! Consensus layer: replicates commands with openraft and returns their results once a quorum has
+//! committed them.
+//!
+//! The code is generic over openraft's async runtime, [`LogStore`](stampede_storage::LogStore),
+//! [`LedgerStore`](stampede_storage::LedgerStore) and [`PeerLink`], so that it also runs in the
+//! seeded simulation. Callers see [`Node`] and the plain values of [`api`]. No openraft type leaves
+//! this module, except the runtimes.
+
+pub mod admission;
+pub mod api;
+mod compaction;
+mod deprecated;
+pub mod fair_share;
+mod health;
+pub mod levels;
+pub mod limits;
+pub mod members;
+pub mod metrics;
+pub mod node;
+pub mod peer_link;
+#[cfg(feature = "planted-bugs")]
+mod planted;
+mod proposer;
+pub mod proto;
+mod raft;
+mod read_index;
+pub mod repair;
+mod types;
+
+pub use api::*;
+pub use levels::{LevelSurvey, MemberLevels, NodeLevels};
+pub use members::{MemberChange, MemberError, MemberPlan, Quorum};
+pub use metrics::Metrics;
+pub use node::{Node, StatusChanges};
+pub use openraft::AsyncRuntime;
+/// The production runtime. The simulation uses `openraft_rt_sim::SimRuntime`.
+pub use openraft_rt_tokio::TokioRuntime;
+pub use peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
+pub use proposer::priority_queue::StreamOrder;

@@ -1,0 +1,229 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+use std::time::Duration;
+
+// Membership
+
+/// Members of one cluster. Every entry is sent to each, so more would make writes slower but not
+/// safer.
+pub const MEMBERS_MAX: usize = 7;
+/// Learners waiting to be promoted or removed: one for each voter that a cluster of five may be
+/// about to replace.
+pub const LEARNERS_MAX: usize = 4;
+/// Replication lag, in entries, at which a learner can be promoted. A leader under full load sends
+/// this many in under a second, so the first commit that needs the new voter waits no longer than
+/// for a slow disk.
+pub const PROMOTE_LAG_ENTRIES_MAX: u64 = 1_000;
+/// A member that has not responded to heartbeats for this long counts as unreachable in a
+/// membership change. The timeout in effect is never shorter than an election.
+pub const MEMBER_CONTACT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Characters in a node's name.
+pub const NODE_NAME_CHARS_MAX: usize = 64;
+/// Replication lag, in entries, that the target of a leadership transfer may have. It catches up on
+/// that many almost at once.
+pub const TRANSFER_LAG_ENTRIES_MAX: u64 = 100;
+/// In an early election, a voter skips a round of turns for each of these that its unapplied
+/// entries exceed. The first is more than the batches that a node has in flight.
+pub(crate) const CAMPAIGN_LAG_STEPS_ENTRIES: [u64; 3] = [16, 48, 144];
+
+// Log and replication
+
+/// Entries and bytes of the log's tail that stay in memory after their sync. They cover seconds of
+/// load, so replication and apply rarely read from disk.
+pub const LOG_TAIL_ENTRIES_MAX: usize = 4_096;
+pub const LOG_TAIL_BYTES_MAX: usize = 32 << 20;
+/// Entries in one append to the log.
+pub const APPEND_ENTRIES_MERGED_MAX: u64 = 256;
+/// Bytes of entries in one AppendEntries message, and in one step of a replay. A single entry may
+/// exceed it.
+pub const APPEND_BYTES_MAX: usize = 1 << 20;
+/// Timeout of an AppendEntries call. It is sized for a sync on a stalled disk, not for detecting a
+/// dead peer.
+pub const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a follower may learn a commit late, so that the next entry can carry it. A lone
+/// client's next call arrives well within it.
+pub(crate) const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(2);
+/// How long frequent heartbeats share a stream. A new one has the peer's current address and
+/// certificate.
+pub(crate) const HEARTBEAT_STREAM_AGE_MAX: Duration = Duration::from_secs(1);
+/// Commits that may wait for the ledger before Raft itself waits: several seconds of load, which
+/// outlasts a replay.
+pub(crate) const APPLY_QUEUE_COMMITS_MAX: u64 = 8_192;
+/// Backoff before retrying an unreachable peer.
+pub const PEER_BACKOFF: Duration = Duration::from_millis(50);
+/// How long a peer's last clock reading is used to estimate its clock. At 50 ppm, two clocks drift
+/// a fifth of a second apart in this time.
+pub const PEER_CLOCK_AGE_MAX: Duration = Duration::from_secs(60 * 60);
+/// Entries and commands in one atomic write to the ledger.
+pub const APPLY_ENTRIES_MAX: usize = 64;
+pub const APPLY_COMMANDS_MAX: usize = 4_000;
+/// How stale the saved committed position of an idle node may be. Under load it is saved with every
+/// append.
+pub const COMMITTED_SAVE_INTERVAL: Duration = Duration::from_millis(200);
+/// Timeout of one ReadIndex round from a follower to the leader. Several rounds fit in a caller's
+/// deadline.
+pub const READ_INDEX_TIMEOUT: Duration = Duration::from_millis(500);
+/// Polling interval for changes of which openraft sends no notification.
+pub const RAFT_POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+// Snapshots and log compaction
+
+/// Default bytes of log between two snapshots, and behind the newest. Each is 37 seconds of 60,000
+/// orders a second.
+pub const LOG_BYTES_DEFAULT: u64 = 256 << 20;
+/// Default bytes of log kept for a node that catches up by snapshot: 20 minutes at the same rate.
+pub const CATCH_UP_LOG_BYTES_DEFAULT: u64 = 8 << 30;
+/// A node with a low disk divides its byte limits by this. With no log at all, it would snapshot
+/// continuously, and send the whole ledger to a follower that lags for a moment.
+pub const LOW_DISK_LOG_DIVISOR: u64 = 16;
+/// Interval at which the log is compared with its limits. Under full load it grows by 1 MiB.
+pub const LOG_COMPACTION_INTERVAL: Duration = Duration::from_millis(100);
+/// Resolution of the index of the log's size. It takes 256 KiB of memory for each GiB of log.
+pub const LOG_SIZE_MARK_BYTES: u64 = 64 << 10;
+/// Entries read after a start to estimate the size of the stored log: 30 MiB of full batches.
+pub const LOG_SIZE_SAMPLES: u64 = 512;
+/// Percentage of a limit from which the first member may take its snapshot, and how much earlier
+/// each further member may. The remaining quarter lasts a round of turns under full load.
+pub const SNAPSHOT_EARLY_PERCENT: u64 = 75;
+pub const SNAPSHOT_EARLY_PERCENT_STEP: u64 = 4;
+/// Length of a member's turn to take a snapshot, and the part of it in which one may start. The
+/// rest is for the flush, and for clock skew.
+pub const SNAPSHOT_TURN_MS: u64 = 2_000;
+pub const SNAPSHOT_TURN_START_MS: u64 = 500;
+/// Delay before a pending snapshot request is repeated.
+pub const SNAPSHOT_TRIGGER_INTERVAL: Duration = Duration::from_millis(200);
+/// Default bytes per second of one snapshot transfer: half of a slow network volume.
+pub const SNAPSHOT_RATE_DEFAULT: u64 = 64 << 20;
+/// The lowest rate. Several chunks fit in [`SNAPSHOT_STALL_TIMEOUT`].
+pub const SNAPSHOT_RATE_MIN: u64 = 64 << 10;
+/// How long a transfer, or the replication after it, may make no progress. A slow disk must be
+/// able to sync one table file in this time.
+pub const SNAPSHOT_STALL_TIMEOUT: Duration = Duration::from_secs(30);
+/// The same with a peer of release 0.1.0, which is silent while it scans the whole ledger.
+pub const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
+/// Longest backoff after a refused snapshot, which is how long freed disk space may go unnoticed.
+pub const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(10);
+/// Consecutive I/O errors on its own snapshot that stop a sender. The attempts span six seconds.
+pub const SNAPSHOT_READ_ATTEMPTS: u32 = 7;
+
+// Proposal queue (`consensus::admission`). Each limit is compared with the commands queued in all
+// priority classes together.
+
+/// Queued commands at which payment confirmations are shed: a few seconds of full load. A command
+/// takes under 300 bytes, so this also bounds memory. An admitted call may exceed it by one full
+/// batch.
+pub const QUEUE_COMMANDS_MAX: usize = 50_000;
+/// Queued commands at which commands on existing orders are shed. It leaves room for other
+/// portals' shares below `QUEUE_COMMANDS_OVERDRAFT_MAX`.
+pub const QUEUE_STAMPING_COMMANDS_MAX: usize = 20_000;
+/// Queued commands at which new orders are shed: half a second of single-order calls, so that
+/// admitted buyers have time to pay.
+pub const QUEUE_NEW_ORDER_COMMANDS_MAX: usize = 12_000;
+/// Queued commands at which batches are shed: two full streams.
+pub const QUEUE_BATCH_COMMANDS_MAX: usize = 10_000;
+/// Batches per priority class that a follower has in flight to the leader.
+pub const FORWARDS_IN_FLIGHT_MAX: usize = 4;
+/// Lower bound of the adaptive timeout after which a forwarded batch is sent again.
+pub const FORWARD_TIMEOUT_MIN: Duration = Duration::from_secs(1);
+/// Delay before retrying a proposal that certainly had no effect (no quorum, no connection). An
+/// election lasts many times as long.
+pub const PROPOSE_RETRY_DELAY: Duration = Duration::from_millis(10);
+/// Polling interval for orders to expire. The shortest payment window is one second.
+pub const EXPIRY_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Timeout of a proposal to expire orders.
+pub const EXPIRY_PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+// Failure detection
+
+/// A node is isolated once it has had no contact with a leader for this many maximum election
+/// timeouts. A normal election takes two.
+pub const ISOLATED_AFTER_ELECTION_TIMEOUTS: u32 = 4;
+/// Interval at which a node compares state digests with its peers, which is how long a diverged
+/// ledger may go on serving. A round is one small message to each peer.
+pub const DIGEST_INTERVAL: Duration = Duration::from_secs(1);
+/// Timeout of a digest request. The peer may first have to apply what this node has applied.
+pub const DIGEST_TIMEOUT: Duration = Duration::from_millis(500);
+/// Timeout of a request for a member's feature levels, which it answers from memory.
+pub const LEVEL_SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout of a member's pledge of a feature level, which takes two syncs.
+pub const LEVEL_PLEDGE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A disk has stalled if writes are pending and the log has synced nothing for this long, or
+/// likewise the ledger has applied nothing. Healthy network disks pause for hundreds of
+/// milliseconds, and a new leader must be serving three seconds after the last sync.
+pub const DISK_STALL_MAX: Duration = Duration::from_secs(1);
+/// Polling interval for the log's sync progress, for members with low disk space, and for
+/// divergence of the leader's ledger.
+pub const DISK_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Minimum interval between leadership transfers by a leader that is low on disk space. Each
+/// attempt pauses writes, and leadership must not bounce between nodes.
+pub const DISK_LOW_TRANSFER_INTERVAL: Duration = Duration::from_secs(5);
+
+// Limits of serial leases, and of the comparison of a cluster's history with its backup target.
+
+/// Refused commands that the leader keeps between two ticks. The others are noted when retried.
+pub(crate) const LEASE_REFUSALS_MAX: usize = 256;
+
+// CLI
+
+/// Interval of the check whether a drained node is the leader.
+pub const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Lifetime of a drain by a drill, which may be killed before it undoes the drain. It is far longer
+/// than a fault needs, and leaves slack for a promise of five minutes.
+pub(crate) const DRILL_DRAIN_MAX: Duration = Duration::from_secs(4 * 60);
+
+// Peer probes and timing
+
+/// Scales the timeout of an exchange between peers to their distance, for which the heartbeat
+/// interval stands. The timeouts are sized for heartbeats of up to 100 ms, and grow with longer
+/// ones to four times their value, which `raft.profile = "region"` reaches.
+#[must_use]
+pub fn scaled_timeout(timeout: Duration, heartbeat: Duration) -> Duration {
+    timeout.mul_f64(heartbeat.div_duration_f64(Duration::from_millis(100)).clamp(1.0, 4.0))
+}
+
+// Shutdown
+
+/// Timeout of one attempt to transfer leadership: a little more than an election.
+pub const TRANSFER_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(500);
+
+// Fair shares (`consensus::fair_share`). A caller below its share is admitted beyond a limit, up to
+// that limit's ceiling.
+
+/// Ceiling of the queued commands. It reserves half of the queue for payments.
+pub(crate) const QUEUE_COMMANDS_OVERDRAFT_MAX: usize = QUEUE_COMMANDS_MAX / 2;
+
+// Bounds of the detection and repair of disk faults.
+
+/// Interval between a node's inspections of its peers, while one is silent or in repair. It is
+/// about what a repair adds to a restart. Scaled with the heartbeat.
+pub(crate) const INSPECT_INTERVAL: Duration = Duration::from_millis(50);
+/// Interval at which a node saves its evidence and marks, and looks whether its repair is finished.
+pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(25);
+/// Time for a node to replace its stores and respond again, after a leader has permitted that. No
+/// other node gets a permit meanwhile.
+pub(crate) const REBUILD_START_MAX: Duration = Duration::from_secs(60);
+/// Timeout of one inspection, which may read a record from disk. Scaled with the heartbeat.
+pub(crate) const INSPECT_TIMEOUT: Duration = Duration::from_millis(500);
+
+// Deadlines and retries
+
+/// Deadline of a call that sets none, and of each batch in a stream.
+pub const CALL_DEADLINE_DEFAULT: Duration = Duration::from_secs(5);
+/// Longer deadlines are capped at this.
+pub const CALL_DEADLINE_MAX: Duration = Duration::from_secs(60);
+/// The response is sent this long before the caller's deadline, because a caller that has timed out
+/// learns nothing. At most an eighth of the deadline is reserved.
+pub const CALL_DEADLINE_RESERVE: Duration = Duration::from_millis(10);
+
+// Load shedding on the client port. The four `CALLS_` limits are compared with the calls in flight
+// in all priority classes together.
+
+/// Commands in flight per stream. Five full batches keep the log busy, and two such streams fit in
+/// `QUEUE_BATCH_COMMANDS_MAX`.
+pub const STREAM_COMMANDS_IN_FLIGHT_MAX: usize = 5 * stampede_domain::limits::BATCH_COMMANDS_MAX;
+
+// Reads, lists and streaming responses
+
+/// Reads that may wait for a read thread. As many again may wait for the node to catch up. Further
+/// reads are shed.
+pub const READS_WAITING_MAX: usize = 4_096;

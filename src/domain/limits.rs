@@ -1,0 +1,117 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+// Limits that are part of the on-disk format.
+//
+// `storage::codec` enforces them when it reads the disk or the log. Narrowing a range makes old
+// data unreadable. Widening one requires a new format version, because older nodes stop at data
+// that they cannot read. `tests/storage/strict.rs` pins the current ranges.
+
+/// Stamps in one order. This covers a distributor's invoice; a larger purchase takes several
+/// orders.
+pub const ORDER_QUANTITY_MAX: u32 = 10_000;
+/// Characters in an account id.
+pub const ACCOUNT_ID_CHARS_MAX: usize = 64;
+/// Characters in a gateway's name.
+pub const GATEWAY_CHARS_MAX: usize = 32;
+/// Characters in a gateway's payment id. Midtrans and Xendit use at most 36.
+pub const PAYMENT_ID_CHARS_MAX: usize = 64;
+/// Rupiah in one payment: the price of a hundred million stamps, and far too little to overflow a
+/// sum over all orders.
+pub const PAYMENT_AMOUNT_IDR_MAX: u64 = 1_000_000_000_000;
+/// Stamps in one series.
+pub const SERIES_CAPACITY_MAX: u64 = 1_000_000_000;
+/// The highest serial number. The printed code has nine base-32 digits for it.
+pub const STAMP_NUMBER_MAX: u64 = 32u64.pow(9) - 1;
+/// Face value of one stamp, in rupiah. The statutory value is 10,000. Multiplied by
+/// `ORDER_QUANTITY_MAX`, this is still a valid payment.
+pub const FACE_VALUE_IDR_MAX: u64 = 1_000_000;
+/// Range of the time that an order waits for its payment: one second to 31 days.
+pub const PAYMENT_WINDOW_MS_MIN: u64 = 1_000;
+pub const PAYMENT_WINDOW_MS_MAX: u64 = 31 * 24 * 60 * 60 * 1_000;
+/// Characters in the reference of a refund's settlement. Banks use at most 35.
+pub const SETTLEMENT_REFERENCE_CHARS_MAX: usize = 64;
+/// Percentage of the price that a void refunds until a policy is set, as in the rule published in
+/// 2024.
+pub const VOID_REFUND_PERCENT_DEFAULT: u32 = 75;
+/// Range of the time after its issue in which an order can be voided: one second to one year.
+pub const VOID_WINDOW_MS_MIN: u64 = 1_000;
+pub const VOID_WINDOW_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1_000;
+/// The void window until a policy is set: 3 days, as in the rule published in 2024.
+pub const VOID_WINDOW_MS_DEFAULT: u64 = 3 * 24 * 60 * 60 * 1_000;
+/// Outstanding join tokens: those that have not expired and whose node is not a voter yet.
+pub const JOIN_TOKENS_MAX: usize = 64;
+/// Range of a join token's lifetime: one minute to one week.
+pub const JOIN_TOKEN_VALID_MS_MIN: u64 = 60 * 1_000;
+pub const JOIN_TOKEN_VALID_MS_MAX: u64 = 7 * 24 * 60 * 60 * 1_000;
+/// The highest node id, which is also the highest that the configuration accepts.
+pub const NODE_ID_MAX: u64 = u32::MAX as u64;
+/// Commands in one batch call, and in one log entry.
+pub const BATCH_COMMANDS_MAX: usize = 1_000;
+/// Orders that one `ExpireOrders` command expires. This bounds the work of one log entry.
+pub const EXPIRE_ORDERS_MAX: u32 = 1_000;
+/// Characters in the prefix of a portal's account ids. The rest of an id tells its accounts apart.
+pub const ACCOUNT_PREFIX_CHARS_MAX: usize = 40;
+/// Characters in the audit record of an operator's request: a verb and two node ids.
+pub const REQUEST_CHARS_MAX: usize = 64;
+/// API keys, and revoked certificates, each. They are part of the metadata that every apply writes.
+pub const API_KEYS_MAX: usize = 256;
+/// Names whose credentials are all revoked. None is ever dropped, because nothing tells when the
+/// last certificate of a name expires. Each adds about 30 bytes to the same metadata.
+pub const REVOKED_NAMES_MAX: usize = 1_024;
+/// A revoked name also refuses certificates that become valid this much later, because the CA's
+/// clock may be fast.
+pub const REVOKED_NAME_MARGIN_MS: u64 = 5 * 60 * 1_000;
+/// Recorded keys of node certificates, which are in the same metadata. Daily renewals fill it only
+/// if each stays valid for weeks, and then displace the oldest of them.
+pub const NODE_KEYS_MAX: usize = 256;
+/// Further ids in one report of a payment. A Xendit notification has at most two.
+pub const PAYMENT_OTHER_IDS_MAX: usize = 3;
+/// Partial reversals of one payment. One more is accepted if it returns all that is left.
+pub const PARTIAL_REVERSALS_MAX: usize = 16;
+/// Failed transfers of one payment: far more than its reversals, disputes and attempts.
+pub(crate) const FAILED_TRANSFERS_MAX: usize = 256;
+/// A payment with so many takes no failure of a transfer that it does not know. That leaves room
+/// for the ones that move money.
+pub(crate) const UNRECORDED_FAILURES_MAX: usize = 64;
+/// Disputes of one payment. Card schemes allow a few stages of one.
+pub(crate) const DISPUTES_MAX: usize = 16;
+/// Transfers that a gateway may fail for one refund before it goes another way.
+pub const REFUND_FAILURES_MAX: u32 = 5;
+/// Upper bounds of the buckets of the time from due to paid: from 10 s, which a gateway's API
+/// meets, to 30 days, which even a clerk should.
+pub const REFUND_WAIT_BOUNDS_MS: [u64; 10] = [
+    10_000,
+    60_000,
+    300_000,
+    900_000,
+    3_600_000,
+    21_600_000,
+    86_400_000,
+    259_200_000,
+    604_800_000,
+    2_592_000_000,
+];
+/// How long after its last request an attempt can be abandoned: far longer than any request lives.
+pub(crate) const ABANDON_AFTER_MS: u64 = 10 * 60 * 1_000;
+/// How long an approval holds: a week covers a bank transfer across a long holiday.
+pub(crate) const APPROVAL_VALID_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
+/// Bytes in the reason for a correction: a sentence or two.
+pub const CORRECTION_REASON_BYTES_MAX: usize = 200;
+/// Serials that receipts can add to one stamping: one for each lost history that stamped the same
+/// document from the same order.
+pub(crate) const OTHER_SERIALS_MAX: usize = 3;
+
+// Limits of document references and seals. They are rules of feature level 2.
+
+/// Characters in a document reference: room for a UUID or a SHA-256 in hexadecimal.
+pub const DOCUMENT_REF_CHARS_MAX: usize = 64;
+/// Sealed files of one stamp: the first, a few moves of the label, and a change of the signing key.
+pub const SEALS_MAX: u32 = 8;
+/// Sealed files of one stamp, with those that receipts put back. Each history that a restore lost
+/// may have had [`SEALS_MAX`] of its own.
+pub(crate) const SEALS_RESTORED_MAX: u32 = 4 * SEALS_MAX;
+
+// Quotas.
+
+/// The highest quota, in stamps. It is above the capacity of all series together.
+pub(crate) const QUOTA_STAMPS_MAX: u64 = 1_000_000_000_000_000;

@@ -1,0 +1,76 @@
+//! The commands that pay refunds, undo transfers and guard both.
+
+use super::approval::ManualEntry;
+use super::failure::FailedTransferOf;
+use super::obstacle::Obstacle;
+use super::payout::Channel;
+use crate::names::{PaymentName, Rupiah, SettlementReference};
+use crate::payment::ReversedAmount;
+use crate::refund::policy::RefundPolicy;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RefundCommand {
+    SetPolicy(RefundPolicy),
+    /// Any id of the payment will do, except that an approval must use the id of its entry.
+    Of(PaymentName, RefundStep),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RefundStep {
+    /// Consents to another clerk's entry.
+    Approve(ManualEntry),
+    /// Reserves the refund for a clerk, who then pays it by hand and settles it.
+    Claim { batch: SettlementReference },
+    /// Ends a claim without a payout.
+    Unclaim { batch: SettlementReference },
+    /// Hands the refund back to the leader, which checks it at the gateway again.
+    Retry,
+    /// States that the gateway will not pay the open attempt.
+    Abandon { number: u32 },
+    /// Holds the payment's refund until a reversal or a failed transfer has this reference.
+    OpenDispute { reference: SettlementReference },
+    /// Records that the transfer with this reference did not reach the buyer, or came back.
+    FailTransfer { reference: SettlementReference },
+    /// Records why the leader does not pay the refund, which has had so many attempts.
+    Defer { attempts: u32, obstacle: Obstacle },
+    /// Opens an attempt. Unless the reply is a replay, the proposer may send its request once.
+    Start { number: u32, channel: Channel, amount: Rupiah },
+    /// Allows one more request for an attempt that had `sends` of them. It is never replayed.
+    Resend { number: u32, sends: u32 },
+    /// Records that the gateway is paying this attempt. It opens an attempt that only a lost
+    /// history had started, whatever the policy says.
+    Accept { number: u32, channel: Channel, amount: Rupiah, reference: SettlementReference },
+    /// Ends an attempt that had `sends` requests and moved no money. `reference` is the gateway's
+    /// id of its failed transfer, if it had one.
+    Fail { number: u32, sends: u32, obstacle: Obstacle, reference: Option<SettlementReference> },
+    /// Records what the gateway has paid, and ends the attempt with this number if it is open.
+    RecordPayout { number: u32, paid: PaidOut, reference: SettlementReference },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PaidOut {
+    /// A refund at the payment's gateway, stated as its notification states it. It is recorded as
+    /// a reversal, so whichever of the two comes second is a replay.
+    Refund(ReversedAmount),
+    /// The payout link with this number paid this amount. It is recorded as a settlement.
+    Link(u32, Rupiah),
+}
+
+impl PaidOut {
+    /// The link's number, or 0 for a refund, and the amount.
+    #[must_use]
+    pub const fn link_and_amount(self) -> (u32, ReversedAmount) {
+        match self {
+            Self::Refund(amount) => (0, amount),
+            Self::Link(link, amount) => (link, ReversedAmount::Part(amount)),
+        }
+    }
+}
+
+/// `RecordPayout` has the outcome of a reversal or a settlement, unless it only ends its attempt.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RefundOutcome {
+    /// The command says all that happened.
+    Done,
+    TransferFailed(FailedTransferOf),
+}

@@ -1,0 +1,174 @@
+//! Refunds: money that is due for one payment until it is settled.
+//!
+//! A payment that could not issue stamps is due in full, from the entry that recorded it. For a
+//! voided order, the share that is due is set by the policy in force at the void.
+
+pub mod approval;
+pub mod command;
+pub mod failure;
+pub mod key;
+pub mod obstacle;
+pub mod payout;
+pub mod policy;
+pub(crate) mod settlement;
+pub mod status;
+pub mod waits;
+
+use crate::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah};
+use crate::payment::{Payment, PaymentOutcome};
+use crate::refund::payout::{PaidPart, Payout};
+pub use crate::refund::settlement::Settlement;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Refund {
+    /// Identifies the refund, because a payment has at most one.
+    pub payment: PaymentName,
+    pub order: OrderId,
+    /// What is due, or what the settlement paid.
+    pub amount: Rupiah,
+    pub reason: RefundReason,
+    /// The entry that made it due, or due again after a wrong settlement.
+    pub due: Place,
+    pub due_at: LedgerTime,
+    /// None as long as it is due.
+    pub settled: Option<Settlement>,
+    /// What was paid of it before, such as by partial reversals. That is no longer part of
+    /// `amount`.
+    pub returned: Rupiah,
+    pub payout: Payout,
+}
+
+impl Refund {
+    pub(crate) fn new(
+        payment: &Payment,
+        reason: RefundReason,
+        amount: Rupiah,
+        due: Place,
+        due_at: LedgerTime,
+    ) -> Self {
+        let order = payment.order;
+        let payment = payment.name.clone();
+        Self {
+            payment,
+            order,
+            amount,
+            reason,
+            due,
+            due_at,
+            settled: None,
+            returned: Rupiah::ZERO,
+            payout: Payout::default(),
+        }
+    }
+
+    /// The amount that is due now.
+    pub const fn owed(&self) -> Rupiah {
+        if self.settled.is_some() { Rupiah::ZERO } else { self.amount }
+    }
+
+    /// An open attempt stays open: the gateway may still pay it, and the refund may fall due again.
+    pub fn settle(&mut self, settlement: Settlement) {
+        self.settled = Some(settlement);
+        self.payout.claim = None;
+    }
+
+    /// Records a payout of less than is due.
+    pub(crate) fn settle_part(&mut self, part: PaidPart) {
+        self.amount = self.amount.minus(part.amount);
+        self.returned = self.returned.plus(part.amount);
+        self.payout.parts.push(part);
+        self.payout.revisions += 1;
+    }
+
+    /// Makes `amount` due. A refund that was settled joins the end of the list, and keeps its age.
+    pub fn reopen(&mut self, amount: Rupiah, returned: Rupiah, parts: Vec<PaidPart>, place: Place) {
+        if self.settled.take().is_some() {
+            self.due = place;
+        }
+        self.amount = amount;
+        self.returned = returned;
+        self.payout.parts = parts;
+        self.payout.revisions += 1;
+    }
+
+    /// The settlements that are not reversals of `payment`, oldest first.
+    pub fn payouts_by_hand(&self, payment: &Payment) -> Vec<PaidPart> {
+        let is_by_hand =
+            |it: &Settlement| payment.reversals.iter().all(|reversal| reversal.place != it.place);
+        let last = self
+            .settled
+            .clone()
+            .filter(is_by_hand)
+            .map(|settlement| PaidPart { settlement, amount: self.amount });
+        self.payout.parts.iter().cloned().chain(last).collect()
+    }
+
+    /// The amount that fell due.
+    #[must_use]
+    pub const fn total(&self) -> Rupiah {
+        self.amount.plus(self.returned)
+    }
+}
+
+/// The cause of a refund: the payment's outcome, or a later void of its order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RefundReason {
+    OrderUnknown,
+    OrderCancelled,
+    /// The order was voided before this payment came.
+    OrderVoided,
+    AlreadyPaid,
+    WrongAmount,
+    NoStock,
+    /// The payment issued stamps, and they were voided.
+    Void,
+    /// The payment issued stamps, and the seller voided them for its own fault.
+    SellerFault,
+    /// A reversal voided stamps of the payment, and its money came back to the seller.
+    ReversalUndone,
+}
+
+impl RefundReason {
+    /// In the order of the variants.
+    pub const ALL: [Self; 9] = [
+        Self::OrderUnknown,
+        Self::OrderCancelled,
+        Self::OrderVoided,
+        Self::AlreadyPaid,
+        Self::WrongAmount,
+        Self::NoStock,
+        Self::Void,
+        Self::SellerFault,
+        Self::ReversalUndone,
+    ];
+
+    /// Stable: a label of metrics, and `REFUND_REASON_` of the wire.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::OrderUnknown => "order_unknown",
+            Self::OrderCancelled => "order_cancelled",
+            Self::OrderVoided => "order_voided",
+            Self::AlreadyPaid => "already_paid",
+            Self::WrongAmount => "wrong_amount",
+            Self::NoStock => "no_stock",
+            Self::Void => "void",
+            Self::SellerFault => "seller_fault",
+            Self::ReversalUndone => "reversal_undone",
+        }
+    }
+
+    /// The reason for a payment that issued nothing, or `None` if it issued stamps.
+    #[must_use]
+    pub const fn of(outcome: &PaymentOutcome) -> Option<Self> {
+        match outcome {
+            PaymentOutcome::Applied(_) => None,
+            PaymentOutcome::OrderUnknown => Some(Self::OrderUnknown),
+            PaymentOutcome::OrderCancelled => Some(Self::OrderCancelled),
+            PaymentOutcome::OrderVoided => Some(Self::OrderVoided),
+            PaymentOutcome::AlreadyPaid => Some(Self::AlreadyPaid),
+            PaymentOutcome::WrongAmount => Some(Self::WrongAmount),
+            PaymentOutcome::NoStock => Some(Self::NoStock),
+        }
+    }
+}

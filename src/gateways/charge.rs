@@ -1,0 +1,482 @@
+//! Recording of a Midtrans transaction that is confirmed as paid, with all that has gone back.
+//!
+//! A payment is named by its `order_id`, and has its transaction as an alias. Another confirmed
+//! transaction of that `order_id` is new money, and is named by its own id.
+//!
+//! The status and the ledger are not read at one instant. So a status undoes a reversal only if
+//! the payment was the same before and after it was fetched.
+
+use stampede_consensus::Consistency;
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::refund::command::RefundStep;
+use stampede_domain::refund::key::attempt_of_key;
+use stampede_domain::{
+    Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, ReversedAmount, Rupiah,
+};
+use stampede_transport::ledger_node::LedgerNode;
+
+use super::confirm::{Handled, reversed, unavailable, unknown};
+use super::deadline::Deadline;
+use super::http::WebhookServer;
+use super::midtrans::returns::{Books, Gone, Returned, refund_reference};
+use super::midtrans::{Charge, ChargeStatus, Confirmed, Origin};
+use super::response::WebhookResponse;
+use super::subject::{Recorded, Subject};
+use super::{Notification, Outcome};
+use crate::limits::{MIDTRANS_DECISIONS_MAX, MIDTRANS_STATUS_LAG_MS};
+
+/// The place of a confirmed transaction in the ledger.
+enum Target {
+    /// It is to be recorded under the first name, after which the second names it alone.
+    New(PaymentName, PaymentName),
+    Recorded(Recorded),
+    /// Its `order_id` is recorded, and the ledger cannot tell for which transaction.
+    Uncertain(Recorded),
+}
+
+enum Decided {
+    Done(WebhookResponse),
+    /// Another transaction may have taken the name.
+    Raced,
+    /// The status is at odds with this record, and may be older.
+    Contradicts(Box<Payment>),
+}
+
+impl<N: LedgerNode> WebhookServer<N> {
+    /// Brings the ledger in line with what Midtrans confirms.
+    pub async fn follow(
+        &self,
+        words: &str,
+        notification: &Notification,
+        mut confirmed: Confirmed,
+        deadline: &mut Deadline,
+    ) -> Handled {
+        let subject = Subject::of(notification)
+            .filter(|_| confirmed.returned.is_none() || self.has_level_one());
+        let Some(subject) = subject else { return Ok(reversed(words)) };
+        let mut has_raced = false;
+        let mut seen = None;
+        for _ in 0..MIDTRANS_DECISIONS_MAX {
+            let decided = match self.locate(subject, &confirmed, deadline).await? {
+                Target::New(..) if self.has_ended(subject.charge, deadline).await? => {
+                    return Ok(reversed("notified as paid, but now cancelled or denied"));
+                }
+                Target::New(name, own) => {
+                    self.record_new(words, subject, &confirmed, [name, own], has_raced, deadline)
+                        .await?
+                }
+                Target::Recorded(recorded) => {
+                    self.update(words, subject, &confirmed, recorded, seen.as_deref(), deadline)
+                        .await?
+                }
+                Target::Uncertain(_)
+                    if (confirmed.has_twin || subject.charge.is_snap())
+                        && confirmed.returned.is_some() =>
+                {
+                    return Ok(reversed(words));
+                }
+                Target::Uncertain(recorded) => {
+                    let response = self
+                        .repeat(words, subject, &confirmed, &recorded, Vec::new(), deadline)
+                        .await?;
+                    return Ok(response.needing_review(
+                        "the recorded payment may be another transaction of this order_id",
+                    ));
+                }
+            };
+            match decided {
+                Decided::Done(response) => return Ok(response),
+                Decided::Raced => has_raced = true,
+                Decided::Contradicts(payment) => {
+                    match self.current_status(notification, deadline).await.transpose()? {
+                        Some(ChargeStatus::Paid(current)) => {
+                            (seen, confirmed) = (Some(payment), current)
+                        }
+                        _ => break,
+                    }
+                }
+            }
+        }
+        Err(WebhookResponse::new(
+            Outcome::Unavailable,
+            Some("the payment changed while it was checked".to_owned()),
+        ))
+    }
+
+    /// Returns the payment that `transaction` names, and the one that the `order_id` names.
+    pub(super) async fn find_charge(
+        &self,
+        subject: Subject<'_>,
+        transaction: Option<&PaymentId>,
+        deadline: &Deadline,
+    ) -> Result<[Option<Recorded>; 2], WebhookResponse> {
+        let names =
+            [transaction.map(|id| subject.name.with_id(id.clone())), Some(subject.name.clone())];
+        let look_up = move |view: &N::View| {
+            let mut found = [None, None];
+            for (found, name) in found.iter_mut().zip(&names) {
+                if let Some(payment) =
+                    name.as_ref().map_or(Ok(None), |name| payment_ids::find(view, name))?
+                {
+                    let has_refund_due =
+                        view.refund(&payment.name)?.is_some_and(|refund| refund.settled.is_none());
+                    *found = Some(Recorded { payment, has_refund_due });
+                }
+            }
+            Ok(found)
+        };
+        Ok(self
+            .handler
+            .read(Consistency::Linearizable, deadline.left(), look_up)
+            .await
+            .map_err(unavailable)?
+            .1)
+    }
+
+    async fn locate(
+        &self,
+        subject: Subject<'_>,
+        confirmed: &Confirmed,
+        deadline: &mut Deadline,
+    ) -> Result<Target, WebhookResponse> {
+        let [by_transaction, by_name] =
+            self.find_charge(subject, confirmed.transaction.as_ref(), deadline).await?;
+        let own = confirmed
+            .transaction
+            .clone()
+            .filter(|_| by_transaction.is_none())
+            .map(|id| subject.name.with_id(id));
+        let is_exclusive = confirmed.is_sole_link || subject.charge.is_snap();
+        if let Some(recorded) =
+            by_transaction.filter(|it| is_exclusive || it.payment.order == subject.order)
+        {
+            return Ok(Target::Recorded(recorded));
+        }
+        let unproven = |why| {
+            unknown(format!(
+                "{why}: check the transaction at Midtrans, and record it under its own id"
+            ))
+        };
+        // The holder of one signed notification could name any other buyer's transaction.
+        let not_linked = "this order_id has another transaction, and GET Status does not show the \
+                          order of this one";
+        if confirmed.is_sole_link && confirmed.has_twin {
+            return Err(unproven(not_linked));
+        }
+        let Some(first) = by_name else {
+            return Ok(Target::New(subject.name.clone(), own.unwrap_or(subject.name.clone())));
+        };
+        let others = subject.transactions(&first.payment);
+        let Some(own) = own.filter(|_| !others.is_empty()) else {
+            let is_uncertain = confirmed.has_twin || confirmed.is_sole_link;
+            return Ok(if is_uncertain {
+                Target::Uncertain(first)
+            } else {
+                Target::Recorded(first)
+            });
+        };
+        if confirmed.is_sole_link {
+            return Err(unproven(not_linked));
+        }
+        // A caller of `RecordPayment` may have given the payment any alias.
+        let has_money = first.payment.reversed_at_gateway() < first.payment.amount;
+        if has_money && !self.is_any_a_transaction(subject.charge, others, deadline).await? {
+            return Ok(Target::Uncertain(first));
+        }
+        // An older node would take its refund for one of the first.
+        if !self.has_level_two() {
+            return Err(unproven("a second transaction of one order_id needs feature level 2"));
+        }
+        Ok(Target::New(own.clone(), own))
+    }
+
+    async fn is_any_a_transaction(
+        &self,
+        charge: &Charge,
+        ids: Vec<PaymentId>,
+        deadline: &mut Deadline,
+    ) -> Result<bool, WebhookResponse> {
+        let Some(client) = &self.midtrans.status else { return Ok(false) };
+        let secrets = self.secrets.load_full();
+        for id in ids {
+            let asked = deadline
+                .at_gateway(|until| client.has_transaction(charge, id, &secrets.midtrans, until))
+                .await;
+            if asked.map_err(|why| WebhookResponse::new(Outcome::Unavailable, Some(why)))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether Midtrans has cancelled or denied the transaction of a SNAP notification that came
+    /// late. The status check need not find it, because the notification proves the rest.
+    async fn has_ended(
+        &self,
+        charge: &Charge,
+        deadline: &mut Deadline,
+    ) -> Result<bool, WebhookResponse> {
+        let client = self
+            .midtrans
+            .status
+            .as_ref()
+            .filter(|_| charge.is_snap() && charge.transaction.is_some());
+        let (Some(client), secrets) = (client, self.secrets.load_full()) else { return Ok(false) };
+        let status =
+            deadline.at_gateway(|until| client.query(charge, &secrets.midtrans, until)).await;
+        let status = status.map_err(|why| WebhookResponse::new(Outcome::Unavailable, Some(why)))?;
+        Ok(
+            matches!(status, ChargeStatus::Ended(_, id) | ChargeStatus::Superseded(id) if id == charge.transaction),
+        )
+    }
+
+    /// Returns the commands that record a SNAP notification's failed refunds, and the sum that
+    /// they undo.
+    fn failures(&self, charge: &Charge, books: &Books<'_>) -> (Vec<Command>, Rupiah) {
+        let keys = charge.failed_refunds.iter().filter(|_| self.has_level_two());
+        let failed: Vec<_> = keys.filter_map(|key| refund_reference(books.name, key)).collect();
+        let undone = books
+            .payment
+            .iter()
+            .flat_map(|payment| &payment.reversals)
+            .filter(|it| failed.contains(&it.reference));
+        let sum = undone.fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount));
+        (
+            failed
+                .into_iter()
+                .map(|reference| RefundStep::FailTransfer { reference }.of(books.address.clone()))
+                .collect(),
+            sum,
+        )
+    }
+
+    /// Records a payment and its reversals in one log entry, so that returned money never has
+    /// valid stamps.
+    async fn record_new(
+        &self,
+        words: &str,
+        subject: Subject<'_>,
+        confirmed: &Confirmed,
+        [name, own]: [PaymentName; 2],
+        has_raced: bool,
+        deadline: &Deadline,
+    ) -> Result<Decided, WebhookResponse> {
+        let gross = confirmed.amount;
+        // The status check stops a late notification, and the order stays payable.
+        if !subject.charge.is_snap()
+            && confirmed
+                .returned
+                .as_ref()
+                .is_some_and(|it| it.of(None).amount == ReversedAmount::Whole)
+        {
+            return Ok(Decided::Done(reversed(words)));
+        }
+        let books =
+            Books { name: &name, address: &own, payment: None, gross, has_refund_due: false };
+        let mut commands = vec![
+            self.payment_command(subject, name.clone(), gross, Some(confirmed), deadline).await?,
+        ];
+        commands.extend(self.failures(subject.charge, &books).0);
+        if let Some(returned) = &confirmed.returned {
+            commands.extend(self.reversals(returned, &books, false)?);
+        }
+        let response = self.submit_for(subject, commands, deadline).await.naming(name);
+        let is_taken = matches!(response.outcome, Outcome::Replayed | Outcome::Conflict);
+        Ok(if is_taken && !has_raced { Decided::Raced } else { Decided::Done(response) })
+    }
+
+    /// Undoes what a current status no longer shows, and records what it adds.
+    async fn update(
+        &self,
+        words: &str,
+        subject: Subject<'_>,
+        confirmed: &Confirmed,
+        recorded: Recorded,
+        seen: Option<&Payment>,
+        deadline: &Deadline,
+    ) -> Result<Decided, WebhookResponse> {
+        let payment = &recorded.payment;
+        let gross = confirmed.amount;
+        let returned = confirmed.returned.as_ref();
+        let sum = |returned: Option<&Returned>| returned.map_or(Rupiah::ZERO, |it| it.sum(gross));
+        // A notification of more than the status shows may be the newer of the two.
+        let is_current =
+            !subject.charge.is_snap() && sum(subject.charge.returned.as_ref()) <= sum(returned);
+        if !is_current || !self.has_level_two() || payment.order != subject.order {
+            let (failures, undone) = self.failures(subject.charge, &recorded.books(gross));
+            let failures = if payment.order == subject.order { failures } else { Vec::new() };
+            let response =
+                self.repeat(words, subject, confirmed, &recorded, failures, deadline).await?;
+            let is_new = |key: &String| {
+                refund_reference(&payment.name, key).is_none_or(|it| payment.failure(&it).is_none())
+            };
+            let may_be_recorded = subject.charge.failed_refunds.iter().any(is_new)
+                && payment.reversed_at_gateway().minus(undone) > sum(returned);
+            let doubt = subject.is_notified_as_paid().then(|| subject.doubt(payment)).flatten();
+            let doubt = doubt
+                .or(may_be_recorded
+                    .then_some("a refund has failed that may be recorded as a reversal"));
+            return Ok(Decided::Done(
+                doubt.into_iter().fold(response, WebhookResponse::needing_review),
+            ));
+        }
+        let books = recorded.books(gross);
+        let gone = Gone::of(payment, returned, gross);
+        let is_renewed = returned.is_some_and(|it| {
+            it.renewed_reference(&books).is_some_and(|it| !payment.has_reversal(&it))
+        });
+        if (!gone.steps.is_empty() || gone.unexplained > Rupiah::ZERO || is_renewed)
+            && seen != Some(payment)
+        {
+            return Ok(Decided::Contradicts(Box::new(recorded.payment)));
+        }
+        let young_from = stampede_base::clock::unix_ms().saturating_sub(MIDTRANS_STATUS_LAG_MS);
+        if gone.reversals.iter().any(|it| {
+            attempt_of_key(&payment.name, it.reference.as_str()).is_some() && it.at.0 > young_from
+        }) {
+            let why = "GET Status does not show a refund that was paid moments ago".to_owned();
+            return Err(WebhookResponse::new(Outcome::Unavailable, Some(why)));
+        }
+        let mut commands: Vec<_> =
+            gone.steps.into_iter().map(|step| step.of(payment.name.clone())).collect();
+        if let Some(returned) = returned {
+            self.check_same_charge(words, subject, gross, Some(confirmed), payment)?;
+            commands.extend(self.reversals(returned, &books, true)?);
+        } else if commands.is_empty() {
+            commands.push(
+                self.payment_command(
+                    subject,
+                    payment.name.clone(),
+                    gross,
+                    Some(confirmed),
+                    deadline,
+                )
+                .await?,
+            );
+        }
+        let response =
+            self.submit_for(subject, commands, deadline).await.naming(payment.name.clone());
+        let idr = gone.unexplained.as_idr();
+        let why = format!(
+            "GET Status lacks Rp{idr} of the recorded reversals, which `stampede payment \
+             reinstate` undoes"
+        );
+        Ok(Decided::Done(if idr > 0 { response.needing_review(&why) } else { response }))
+    }
+
+    /// Reports a recorded payment again, or its reversals, after the given commands.
+    async fn repeat(
+        &self,
+        words: &str,
+        subject: Subject<'_>,
+        confirmed: &Confirmed,
+        recorded: &Recorded,
+        mut commands: Vec<Command>,
+        deadline: &Deadline,
+    ) -> Handled {
+        let payment = &recorded.payment;
+        let gross = confirmed.amount;
+        if let Some(returned) = &confirmed.returned {
+            self.check_same_charge(words, subject, gross, Some(confirmed), payment)?;
+            commands.extend(self.reversals(returned, &recorded.books(gross), false)?);
+        } else {
+            commands.push(
+                self.payment_command(
+                    subject,
+                    payment.name.clone(),
+                    gross,
+                    Some(confirmed),
+                    deadline,
+                )
+                .await?,
+            );
+        }
+        Ok(self.submit_for(subject, commands, deadline).await.naming(payment.name.clone()))
+    }
+
+    /// A clerk's wrong entry must be corrected first, which a reversal would rule out.
+    pub(super) fn check_same_charge(
+        &self,
+        words: &str,
+        subject: Subject<'_>,
+        gross: Rupiah,
+        confirmed: Option<&Confirmed>,
+        payment: &Payment,
+    ) -> Result<(), WebhookResponse> {
+        let price = gross.minus(self.trusted_details(subject, confirmed).fee);
+        if payment.order == subject.order && [gross, price].contains(&payment.amount) {
+            return Ok(());
+        }
+        let why = format!("{words}, but the payment is recorded with another order or amount");
+        Err(WebhookResponse::new(Outcome::Conflict, Some(why)))
+    }
+
+    /// Below level 2 nothing can be held or undone, and older nodes know only the totals.
+    pub(super) fn reversals(
+        &self,
+        returned: &Returned,
+        books: &Books<'_>,
+        is_current: bool,
+    ) -> Result<Vec<Command>, WebhookResponse> {
+        if self.has_level_two() {
+            let commands =
+                returned.commands(books, returned.renewed_reference(books).filter(|_| is_current));
+            return commands.ok_or_else(|| {
+                reversed("a refund awaits its bank, and has no key by which to hold what is due")
+            });
+        }
+        Ok(vec![returned.of(None).command(books.address.clone())])
+    }
+
+    /// Returns the details that may be recorded with a charge's payment.
+    fn trusted_details(
+        &self,
+        subject: Subject<'_>,
+        confirmed: Option<&Confirmed>,
+    ) -> PaymentDetails {
+        let stated = subject.notification.details.clone();
+        let unconfirmed =
+            if stated.fee <= self.midtrans.unconfirmed_fee_max { stated.fee } else { Rupiah::ZERO };
+        let Some(confirmed) = confirmed else {
+            return PaymentDetails { fee: unconfirmed, ..stated };
+        };
+        let details = PaymentDetails {
+            fee: confirmed.fee.unwrap_or(unconfirmed),
+            method: confirmed.method.or(stated.method),
+            ..stated
+        };
+        if confirmed.is_sole_link || subject.charge.is_snap() {
+            return PaymentDetails { exclusive_id: confirmed.transaction.clone(), ..details };
+        }
+        PaymentDetails { other_ids: confirmed.transaction.iter().cloned().collect(), ..details }
+    }
+
+    pub(super) async fn payment_command(
+        &self,
+        subject: Subject<'_>,
+        payment: PaymentName,
+        amount: Rupiah,
+        confirmed: Option<&Confirmed>,
+        deadline: &Deadline,
+    ) -> Result<Command, WebhookResponse> {
+        let command = Command::RecordPayment { payment, order: subject.order, amount };
+        self.with_details(command, self.trusted_details(subject, confirmed), deadline).await
+    }
+
+    pub(super) async fn submit_for(
+        &self,
+        subject: Subject<'_>,
+        commands: Vec<Command>,
+        deadline: &Deadline,
+    ) -> WebhookResponse {
+        if commands.is_empty() {
+            let why =
+                "no refund is new and confirmed: each awaits its bank, or is recorded as failed";
+            return WebhookResponse::new(Outcome::Ignored, Some(why.to_owned()));
+        }
+        if matches!(subject.charge.origin, Origin::Poll) {
+            return self.commit(commands, deadline).await;
+        }
+        self.record(commands, deadline).await
+    }
+}

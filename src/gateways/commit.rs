@@ -1,0 +1,157 @@
+//! Submission of a notification's commands, and the response that the ledger's replies make.
+
+use stampede_base::planted::Bug;
+use stampede_consensus::admission::PriorityClass;
+use stampede_domain as domain;
+use stampede_domain::refund::command::{RefundCommand, RefundOutcome};
+use stampede_domain::{
+    Caller, Command, Credential, FeatureLevel, PaymentName, Refusal, Reply, Role,
+};
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::ledger_node::LedgerNode;
+use stampede_transport::methods::CallKind;
+use stampede_transport::wire;
+use tokio::time::{Instant, timeout_at};
+
+use super::confirm::unavailable;
+use super::deadline::Deadline;
+use super::http::WebhookServer;
+use super::response::WebhookResponse;
+use super::{Outcome, Source};
+
+fn payment_of(command: &Command) -> Option<&PaymentName> {
+    match command {
+        Command::RecordPayment { payment, .. }
+        | Command::RecordDetailedPayment { payment, .. }
+        | Command::ReversePayment { payment, .. } => Some(payment),
+        Command::Refund(command) => match &**command {
+            RefundCommand::Of(payment, _) => Some(payment),
+            RefundCommand::SetPolicy(_) => None,
+        },
+        _ => None,
+    }
+}
+
+impl<N: LedgerNode> WebhookServer<N> {
+    /// Whether the ledger takes callers, fees, aliases and reversals.
+    pub(super) fn has_level_one(&self) -> bool {
+        self.handler.node().level() >= FeatureLevel::ONE
+    }
+
+    /// Whether the ledger takes methods, disputes and failed transfers.
+    pub(super) fn has_level_two(&self) -> bool {
+        self.handler.node().level() >= FeatureLevel::TWO
+    }
+
+    /// Commits the commands of one notification in one log entry.
+    pub async fn record(&self, commands: Vec<Command>, deadline: &Deadline) -> WebhookResponse {
+        self.admit(commands.into_iter().map(|command| self.signed(command)).collect(), deadline)
+            .await
+    }
+
+    /// Like [`Self::record`], for commands that may be about another gateway's payment. No gateway
+    /// has that right, so the node gives those itself.
+    pub(super) async fn record_from(
+        &self,
+        source: Source,
+        commands: Vec<Command>,
+        deadline: &Deadline,
+    ) -> WebhookResponse {
+        let is_own = commands
+            .iter()
+            .filter_map(payment_of)
+            .all(|payment| payment.gateway.as_str() == source.name());
+        if is_own {
+            self.record(commands, deadline).await
+        } else {
+            self.admit(commands, deadline).await
+        }
+    }
+
+    async fn admit(&self, commands: Vec<Command>, deadline: &Deadline) -> WebhookResponse {
+        let Some(_permit) = self.handler.limiter().try_acquire(CallKind::Webhook) else {
+            return self.shed();
+        };
+        let committed = self.commit(commands, deadline);
+        if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
+            // Respond with 2xx before the commit. Dropping the future does not cancel the proposal.
+            let unawaited = timeout_at(Instant::now(), committed).await;
+            return unawaited.unwrap_or_else(|_| WebhookResponse::new(Outcome::Recorded, None));
+        }
+        committed.await
+    }
+
+    /// Sheds a notification. While notifications are shed, the handler admits no new orders.
+    fn shed(&self) -> WebhookResponse {
+        self.metrics.turned_away.add(1);
+        self.handler.node().shed(PriorityClass::Confirmation);
+        unavailable(Failure::new(
+            Reason::Overloaded,
+            self.handler.limiter().shed_message(CallKind::Webhook),
+        ))
+    }
+
+    /// Marks a command as coming from a signed notice, once the log has room for that.
+    fn signed(&self, command: Command) -> Command {
+        let role = if self.handler.drill().is_some() { Role::Drill } else { Role::Gateway };
+        match payment_of(&command)
+            .map(|payment| Caller::new(role, payment.gateway.as_str(), Credential::SignedNotice))
+        {
+            Some(Ok(gateway)) if self.has_level_one() => command.given_by(gateway),
+            _ => command,
+        }
+    }
+
+    /// Responds with the first refusal, else with the last result that is new, else with the last.
+    pub(super) async fn commit(
+        &self,
+        commands: Vec<Command>,
+        deadline: &Deadline,
+    ) -> WebhookResponse {
+        let (replies, term) = match self.handler.submit(commands, deadline.left()).await {
+            Ok(submitted) => (submitted.replies, submitted.term),
+            Err(failure) => return unavailable(failure),
+        };
+        let is_refused = |reply: &Reply| matches!(reply.outcome, domain::Outcome::Refused(_));
+        if !replies.iter().all(is_refused) {
+            deadline.mark_written();
+        }
+        let refused = replies.iter().find(|reply| is_refused(reply));
+        let reply =
+            refused.or_else(|| replies.iter().rfind(|reply| !reply.replayed)).or(replies.last());
+        reply.and_then(|reply| respond(reply, term)).unwrap_or_else(|| {
+            WebhookResponse::new(
+                Outcome::Unavailable,
+                Some("the ledger's reply does not match the command".to_owned()),
+            )
+        })
+    }
+}
+
+fn respond(reply: &Reply, term: u64) -> Option<WebhookResponse> {
+    Some(match &reply.outcome {
+        domain::Outcome::PaymentRecorded(payment) => {
+            WebhookResponse::from_payment(payment, reply, term)
+        }
+        domain::Outcome::PaymentReversed(reversed) => {
+            WebhookResponse::from_reversal(reversed, reply, term)
+        }
+        domain::Outcome::Refund(outcome) => match &**outcome {
+            RefundOutcome::Done => WebhookResponse::from_hold(reply, term),
+            RefundOutcome::TransferFailed(failed) => {
+                WebhookResponse::from_failed_transfer(failed, reply, term)
+            }
+        },
+        domain::Outcome::Refused(refusal) => {
+            let receipt = wire::receipt(reply.place, reply.replayed, term);
+            // These say nothing against the notification, so the gateway must send it again.
+            let is_not_now = matches!(
+                refusal,
+                Refusal::TrafficHeld | Refusal::LeaseExhausted | Refusal::Rehearsal
+            );
+            let outcome = if is_not_now { Outcome::Unavailable } else { Outcome::Conflict };
+            WebhookResponse::from_failure(outcome, Failure::refused(*refusal, Some(receipt)))
+        }
+        _ => return None,
+    })
+}

@@ -1,0 +1,309 @@
+//! Checks of an authentic notification against the ledger, and against the gateway's current
+//! status.
+
+use stampede_consensus::Consistency;
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::{
+    Command, LedgerView, OrderId, Payment, PaymentDetails, PaymentId, PaymentName, Rupiah,
+};
+use stampede_transport::errors::Failure;
+use stampede_transport::ledger_node::LedgerNode;
+
+use super::deadline::Deadline;
+use super::http::WebhookServer;
+use super::midtrans::{ChargeStatus, Confirmed, Origin};
+use super::response::WebhookResponse;
+use super::subject::{Recorded, Subject};
+use super::{Notification, Outcome, ReportedStatus};
+use crate::limits::{SESSION_FEE_IDR_MAX, SESSION_FEE_PERCENT_MAX};
+
+/// The response. An error is one that ends the handling early.
+pub(crate) type Handled = Result<WebhookResponse, WebhookResponse>;
+
+impl<N: LedgerNode> WebhookServer<N> {
+    /// Moves a notification to the order with which its merchant id begins, if that order exists. A
+    /// payment that is already recorded keeps its name and order, so that a repeat is only
+    /// replayed.
+    pub(super) async fn find_extended_order(
+        &self,
+        notification: &mut Notification,
+        deadline: &Deadline,
+    ) -> Result<(), WebhookResponse> {
+        let Some(ours) =
+            notification.extends.filter(|_| notification.told != ReportedStatus::NotYet)
+        else {
+            return Ok(());
+        };
+        // A clerk records a Midtrans payment under the merchant's id itself.
+        let by_hand = notification.charge.as_ref().zip(notification.about.payment.as_ref());
+        let by_hand = by_hand
+            .and_then(|(charge, name)| Some(name.with_id(PaymentId::new(&charge.order_id).ok()?)));
+        let names = [notification.about.payment.clone(), by_hand];
+        let look_up = move |view: &N::View| {
+            let recorded = names
+                .iter()
+                .flatten()
+                .find_map(|name| view.payment(name).transpose())
+                .transpose()?;
+            // A restore may have lost the order. The payment then waits until it is placed again.
+            Ok((recorded, view.order(ours)?.is_some() || view.totals()?.recovery.open.is_some()))
+        };
+        let (_, (recorded, exists)) = self
+            .handler
+            .read(Consistency::Linearizable, deadline.left(), look_up)
+            .await
+            .map_err(unavailable)?;
+        if !recorded.as_ref().map_or(exists, |payment| payment.order == ours) {
+            return Ok(());
+        }
+        let about = &mut notification.about;
+        about.order = Some(ours);
+        about.payment =
+            recorded.as_ref().map(|payment| payment.name.clone()).or(about.payment.take());
+        if let ReportedStatus::Paid(Command::RecordPayment { order, payment, .. }) =
+            &mut notification.told
+        {
+            *order = ours;
+            *payment = about.payment.clone().unwrap_or_else(|| payment.clone());
+        } else if notification.reversal.is_none() {
+            return Ok(());
+        }
+        let is_ambiguous = notification.charge.as_ref().is_some_and(|charge| charge.is_ambiguous);
+        if is_ambiguous && recorded.is_none() && self.midtrans.status.is_none() {
+            let why = "its signature also fits another order_id, status and amount, so only GET \
+                       Status can confirm it: set gateways.midtrans_status_url, or check it at \
+                       Midtrans and record it by hand";
+            return Err(unknown(why.to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Returns the status that Midtrans vouches for: that of a SNAP notification, or else GET
+    /// Status if it is configured.
+    pub(super) async fn current_status(
+        &self,
+        notification: &Notification,
+        deadline: &mut Deadline,
+    ) -> Option<Result<ChargeStatus, WebhookResponse>> {
+        let charge = notification.charge.as_ref()?;
+        if let Origin::Snap(status) = &charge.origin {
+            return Some(Ok((**status).clone()));
+        }
+        let client = self.midtrans.status.as_ref()?;
+        let secrets = self.secrets.load_full();
+        Some(
+            match deadline.at_gateway(|until| client.query(charge, &secrets.midtrans, until)).await
+            {
+                // Without aliases, nothing would keep that transaction from confirming a second
+                // payment.
+                Ok(ChargeStatus::Paid(Confirmed { is_sole_link: true, .. }))
+                    if !self.has_level_one() =>
+                {
+                    Ok(ChargeStatus::NotFound)
+                }
+                current => {
+                    current.map_err(|why| WebhookResponse::new(Outcome::Unavailable, Some(why)))
+                }
+            },
+        )
+    }
+
+    /// Returns an order's price. It never changes, so this node's own state will do if it has the
+    /// order.
+    async fn price_of(
+        &self,
+        order: OrderId,
+        deadline: &Deadline,
+    ) -> Result<Option<Rupiah>, WebhookResponse> {
+        for consistency in [Consistency::Stale, Consistency::Linearizable] {
+            let read = self
+                .handler
+                .read(consistency, deadline.left(), move |view| view.order(order))
+                .await;
+            if let (_, Some(found)) = read.map_err(unavailable)? {
+                return Ok(Some(found.amount));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Adds to a `RecordPayment` the details that the ledger takes.
+    pub(super) async fn with_details(
+        &self,
+        command: Command,
+        mut details: PaymentDetails,
+        deadline: &Deadline,
+    ) -> Result<Command, WebhookResponse> {
+        let (Command::RecordPayment { payment, order, amount }, true) =
+            (command.clone(), self.has_level_one())
+        else {
+            return Ok(command);
+        };
+        // A seller may list a fee without adding it to the price.
+        if details.fee > Rupiah::ZERO && self.price_of(order, deadline).await? == Some(amount) {
+            details.fee = Rupiah::ZERO;
+        }
+        details.method = details.method.filter(|_| self.has_level_two());
+        Ok(Command::record_payment(payment, order, amount, details))
+    }
+
+    /// Takes what the capture of a Xendit session pays above the price as the session's fee. More
+    /// than a fee is left to the session's own notification, which lists its items.
+    pub(super) async fn infer_fee(
+        &self,
+        notification: &mut Notification,
+        deadline: &Deadline,
+    ) -> Result<(), WebhookResponse> {
+        let ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) =
+            &notification.told
+        else {
+            return Ok(());
+        };
+        let Some(price) = self
+            .price_of(*order, deadline)
+            .await?
+            .filter(|price| price < amount && self.has_level_one())
+        else {
+            return Ok(());
+        };
+        if self.find_payment(std::slice::from_ref(payment), deadline).await?.is_some() {
+            return Ok(());
+        }
+        let fee = amount.minus(price);
+        if fee.as_idr() > SESSION_FEE_IDR_MAX + price.as_idr() * SESSION_FEE_PERCENT_MAX / 100 {
+            let idr = fee.as_idr();
+            return Err(unknown(format!(
+                "Rp{idr} above the price may be a fee, which only payment_session.completed lists"
+            )));
+        }
+        notification.details.fee = fee;
+        Ok(())
+    }
+
+    /// Records a payment unless Midtrans says that it is not paid. A payment that is already in the
+    /// ledger needs no confirmation, because it is only replayed.
+    pub(super) async fn handle_paid(
+        &self,
+        command: Command,
+        notification: &Notification,
+        deadline: &mut Deadline,
+    ) -> Handled {
+        let (Some(subject), Command::RecordPayment { amount, .. }) =
+            (Subject::of(notification), &command)
+        else {
+            let command =
+                self.with_details(command, notification.details.clone(), deadline).await?;
+            return Ok(self.record(vec![command], deadline).await);
+        };
+        let unconfirmed = match self.current_status(notification, deadline).await {
+            None => return self.record_unconfirmed(subject, *amount, deadline).await,
+            Some(Ok(ChargeStatus::Paid(confirmed))) => {
+                return self
+                    .follow(
+                        "notified as paid, but the money has gone back",
+                        notification,
+                        confirmed,
+                        deadline,
+                    )
+                    .await;
+            }
+            Some(Ok(status @ ChargeStatus::Superseded(_))) => {
+                return self
+                    .reverse_if_ended(
+                        "notified as paid, but now ended",
+                        notification,
+                        Some(status),
+                        deadline,
+                    )
+                    .await;
+            }
+            Some(Ok(ChargeStatus::Ended(words, _))) => {
+                return Err(reversed(&format!("notified as paid, but now {words}")));
+            }
+            Some(Ok(ChargeStatus::NotPaid(words))) => {
+                unknown(format!("notified as paid, but GET Status reports {words}"))
+            }
+            Some(Ok(ChargeStatus::NotFound)) => {
+                unknown("notified as paid, but GET Status finds no such charge".to_owned())
+            }
+            Some(Err(failed)) => failed,
+        };
+        let found = match self.find_notified(subject, deadline).await {
+            Err(failed) if unconfirmed.outcome != Outcome::Unavailable => return Err(failed),
+            found => found.ok().flatten().map(|recorded| recorded.payment),
+        };
+        // Only the status could show that a reversal is gone.
+        let Some(payment) = found
+            .filter(|payment| payment.reversals.is_empty() && subject.doubt(payment).is_none())
+        else {
+            return Err(unconfirmed);
+        };
+        let command =
+            self.payment_command(subject, payment.name.clone(), *amount, None, deadline).await?;
+        Ok(self.record(vec![command], deadline).await.naming(payment.name))
+    }
+
+    /// Records a Midtrans payment on its signature alone, which cannot prove a second transaction.
+    async fn record_unconfirmed(
+        &self,
+        subject: Subject<'_>,
+        amount: Rupiah,
+        deadline: &Deadline,
+    ) -> Handled {
+        let command =
+            self.payment_command(subject, subject.name.clone(), amount, None, deadline).await?;
+        let response = self.record(vec![command], deadline).await;
+        if response.outcome != Outcome::Replayed {
+            return Ok(response);
+        }
+        let doubt = self
+            .find_notified(subject, deadline)
+            .await?
+            .and_then(|recorded| subject.doubt(&recorded.payment));
+        Ok(doubt.into_iter().fold(response, WebhookResponse::needing_review))
+    }
+
+    /// Returns the payment of the order that a notification's unsigned ids name.
+    pub(super) async fn find_notified(
+        &self,
+        subject: Subject<'_>,
+        deadline: &Deadline,
+    ) -> Result<Option<Recorded>, WebhookResponse> {
+        let [by_transaction, by_name] =
+            self.find_charge(subject, subject.charge.transaction.as_ref(), deadline).await?;
+        Ok(by_transaction.filter(|recorded| recorded.payment.order == subject.order).or(by_name))
+    }
+
+    /// Returns the payment that the first known one of `names` means.
+    pub(super) async fn find_payment(
+        &self,
+        names: &[PaymentName],
+        deadline: &Deadline,
+    ) -> Result<Option<Payment>, WebhookResponse> {
+        let names = names.to_vec();
+        let look_up = move |view: &N::View| {
+            names.iter().find_map(|name| payment_ids::find(view, name).transpose()).transpose()
+        };
+        Ok(self
+            .handler
+            .read(Consistency::Linearizable, deadline.left(), look_up)
+            .await
+            .map_err(unavailable)?
+            .1)
+    }
+}
+
+pub(super) fn reversed(words: &str) -> WebhookResponse {
+    WebhookResponse::new(
+        Outcome::Reversed,
+        Some(format!("{words}: nothing was recorded, so check it at the gateway")),
+    )
+}
+
+pub(super) fn unknown(why: String) -> WebhookResponse {
+    WebhookResponse::new(Outcome::Unknown, Some(why))
+}
+
+pub(super) fn unavailable(failure: Failure) -> WebhookResponse {
+    WebhookResponse::from_failure(Outcome::Unavailable, failure)
+}

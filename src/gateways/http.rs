@@ -1,0 +1,535 @@
+//! HTTP server of the webhook port: `POST /v1/webhooks/midtrans` and `/v1/webhooks/xendit`, and the
+//! paths of Midtrans' SNAP notifications.
+//!
+//! A request goes through these steps: check its size, read the raw bytes, authenticate them, parse
+//! them, confirm with the gateway if that is configured, commit and apply `RecordPayment`, respond
+//! with 2xx. Gateways resend a notification a few times, and give up on a silent server.
+//! So anything that prevents recording the payment yields a 503 within
+//! [`limits::WEBHOOK_RESPONSE_TIMEOUT`], plus the wait for Midtrans' status, and a duplicate yields
+//! a 200 without a second effect.
+//!
+//! | status | `outcome` | meaning |
+//! |---|---|---|
+//! | 200 | `recorded`, `refund_due` | a payment, a dispute or a failed transfer is in the ledger, and no refund or one fell due |
+//! | 200 | `replayed` | it was already in the ledger |
+//! | 200 | `ignored` | authentic, but a test, or an unpaid or pending charge that is not in the ledger |
+//! | 200 | `reversed` | the gateway took money back, which is recorded if there is a `reversal`, or it disagrees with the ledger and needs review |
+//! | 400 | `malformed` | not a valid notification, from any sender: `message` names the field |
+//! | 400 | `unusable` | authentic, but the ledger cannot accept it: money may have arrived, needs review |
+//! | 401 | `forged` | not signed for this merchant |
+//! | 404 | `not_configured` | no secret is configured for this gateway, or the path is unknown |
+//! | 409 | `conflict` | the id was reported earlier with a different order or amount |
+//! | 413 | `oversized` | the body exceeds the size limit |
+//! | 422 | `unknown` | authentic, but its status is not recognised: money may have arrived, needs review |
+//! | 503 | `unavailable` | not recorded, or the outcome is unknown: resend it |
+//!
+//! For a payment that is in the ledger, `payment` holds the result of its `RecordPayment`. If the
+//! ledger refused the command or consensus failed, `error` holds what a gRPC client would receive.
+//! `about` holds the ledger's ids for an authentic notification, and so does the log line of one
+//! that needs review.
+//!
+//! Gateways retry after any response other than 2xx. Xendit retries six times within a day,
+//! whatever the status, but not after a timeout. Midtrans retries four times within about two hours
+//! after a 503, and less often after other statuses.
+
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
+use axum::response::{IntoResponse, Response};
+use axum::routing::post;
+use bytes::Bytes;
+use stampede_domain::serial_code::SerialKey;
+use stampede_domain::{DrillId, Rupiah};
+use stampede_input::gateway::SnapService;
+use stampede_transport::connection::listener::Listener;
+use stampede_transport::drill_ledger;
+use stampede_transport::handler::Handler;
+use stampede_transport::ledger_node::LedgerNode;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout_at};
+
+use super::confirm::{Handled, unavailable, unknown};
+use super::deadline::Deadline;
+use super::midtrans::snap;
+use super::response::WebhookResponse;
+use super::{
+    ForeignIds, MidtransSettings, OTHER_GATEWAY, Outcome, Received, Rejected, ReportedStatus,
+    Secret, Secrets, SharedSecrets, SharedSnapKeys, Source, WebhookMetrics, connections, midtrans,
+    xendit,
+};
+use crate::limits;
+use crate::link_checker::LinkChecker;
+
+pub struct WebhookServer<N> {
+    pub handler: Handler<N>,
+    pub secrets: SharedSecrets,
+    pub snap_keys: SharedSnapKeys,
+    pub midtrans: MidtransSettings,
+    /// Checks a notified payout link at Xendit.
+    pub links: Option<Arc<dyn LinkChecker>>,
+    pub metrics: Arc<WebhookMetrics>,
+}
+
+/// Serves webhooks until `stop` becomes true, and then answers the notifications in flight.
+/// Each notification is authenticated with the secrets that are current when it arrives.
+pub async fn serve_with_shared_secrets<N: LedgerNode>(
+    listener: impl Into<Listener>,
+    handler: Handler<N>,
+    secrets: SharedSecrets,
+    midtrans: MidtransSettings,
+    metrics: Arc<WebhookMetrics>,
+    stop: watch::Receiver<bool>,
+) {
+    let snap_keys = SharedSnapKeys::default();
+    serve(
+        listener,
+        WebhookServer { handler, secrets, snap_keys, midtrans, links: None, metrics },
+        stop,
+    )
+    .await;
+}
+
+/// Like [`serve_with_shared_secrets`], also for SNAP notifications and payout links.
+pub async fn serve<N: LedgerNode>(
+    listener: impl Into<Listener>,
+    server: WebhookServer<N>,
+    stop: watch::Receiver<bool>,
+) {
+    let counted = Arc::clone(&server.metrics);
+    let mut bounds = connections::LIMITS;
+    if server.midtrans.status.is_some() || server.links.is_some() {
+        bounds.response_timeout += limits::MIDTRANS_STATUS_TIMEOUT;
+    }
+    let mut router = Router::new()
+        .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
+        .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))
+        .route("/v1/webhooks/drill/{drill}/{gateway}", post(drill_webhook::<N>));
+    for (path, service) in SnapService::PATHS {
+        let webhook = move |State(port), headers: HeaderMap, body: Body| {
+            snap_webhook::<N>(port, path, service, headers, body)
+        };
+        router = router.route(path, post(webhook));
+    }
+    let server = Arc::new(server);
+    let router = router.fallback(unknown_path::<N>).with_state(Arc::clone(&server));
+    tokio::select! {
+        () = connections::serve(listener, router, bounds, counted, stop) => {}
+        () = server.poll() => {}
+    }
+}
+
+async fn midtrans_webhook<N: LedgerNode>(
+    State(port): State<Arc<WebhookServer<N>>>,
+    body: Body,
+) -> Response {
+    let secrets = port.secrets.load_full();
+    if secrets.midtrans.is_empty() {
+        return port.not_configured(Source::Midtrans, "gateways.midtrans_keys_file").into_http();
+    }
+    let read = |body: &Bytes, foreign: &ForeignIds| {
+        midtrans::read(body, &secrets.midtrans, foreign).map(Received::from)
+    };
+    port.handle(Source::Midtrans, body, read).await.into_http()
+}
+
+async fn snap_webhook<N: LedgerNode>(
+    port: Arc<WebhookServer<N>>,
+    path: &'static str,
+    service: SnapService,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
+    let keys = port.snap_keys.load_full();
+    let mut signed = Vec::new();
+    let read = |body: &Bytes, foreign: &ForeignIds| {
+        signed = snap::authenticate(path, &headers, body, &keys)?;
+        snap::read(service, &signed, foreign).map(Received::from)
+    };
+    let response = if keys.is_empty() {
+        port.not_configured(Source::Midtrans, "gateways.midtrans_snap_key_file")
+    } else {
+        port.handle(Source::Midtrans, body, read).await
+    };
+    let now = humantime::format_rfc3339_seconds(
+        UNIX_EPOCH + Duration::from_millis(stampede_base::clock::unix_ms()),
+    );
+    let response =
+        response.into_http_with(|status| snap::response_members(service, status, &signed));
+    ([(snap::TIMESTAMP_HEADER, now.to_string())], response).into_response()
+}
+
+async fn xendit_webhook<N: LedgerNode>(
+    State(port): State<Arc<WebhookServer<N>>>,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
+    let secrets = port.secrets.load_full();
+    if secrets.xendit.is_empty() {
+        return port.not_configured(Source::Xendit, "gateways.xendit_tokens_file").into_http();
+    }
+    let token = headers.get(xendit::TOKEN_HEADER).map(HeaderValue::as_bytes);
+    let read =
+        |body: &Bytes, foreign: &ForeignIds| xendit::receive(token, body, &secrets.xendit, foreign);
+    port.handle(Source::Xendit, body, read).await.into_http()
+}
+
+/// Handles a notification for a drill's ledger, which has its own secret and counts in no metric.
+async fn drill_webhook<N: LedgerNode>(
+    State(port): State<Arc<WebhookServer<N>>>,
+    Path((drill, gateway)): Path<(String, String)>,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
+    let (Some(drill), Some(source)) =
+        (DrillId::parse(&drill), Source::ALL.into_iter().find(|it| it.name() == gateway))
+    else {
+        return StatusCode::NOT_FOUND.into_response();
+    };
+    let secrets = drill_ledger::webhook_secrets(port.handler.presumed_original_key(), drill)
+        .map(Secret::new)
+        .to_vec();
+    let port = State(Arc::new(WebhookServer {
+        handler: port.handler.of_ledger(Some(drill)),
+        secrets: SharedSecrets::new(
+            Arc::new(Secrets { midtrans: secrets.clone(), xendit: secrets }).into(),
+        ),
+        midtrans: MidtransSettings {
+            status: None,
+            unconfirmed_fee_max: Rupiah::from_idr(limits::UNCONFIRMED_FEE_IDR_DEFAULT),
+            polling: None,
+        },
+        snap_keys: SharedSnapKeys::default(),
+        links: None,
+        metrics: Arc::default(),
+    }));
+    match source {
+        Source::Midtrans => midtrans_webhook(port, body).await,
+        Source::Xendit => xendit_webhook(port, headers, body).await,
+    }
+}
+
+/// Handles an unknown path: an unsupported gateway, or a mistyped webhook URL.
+async fn unknown_path<N: LedgerNode>(
+    State(port): State<Arc<WebhookServer<N>>>,
+    method: Method,
+) -> Response {
+    if method != Method::POST {
+        return StatusCode::NOT_FOUND.into_response();
+    }
+    port.metrics.elsewhere.add(1);
+    let paths = "notifications are accepted at /v1/webhooks/midtrans and /v1/webhooks/xendit";
+    let response = WebhookResponse::new(Outcome::NotConfigured, Some(paths.to_owned()));
+    response.log(OTHER_GATEWAY);
+    response.into_http()
+}
+
+impl<N: LedgerNode> WebhookServer<N> {
+    async fn handle(
+        &self,
+        source: Source,
+        body: Body,
+        read: impl FnOnce(&Bytes, &ForeignIds) -> Result<Received, Rejected>,
+    ) -> WebhookResponse {
+        let mut deadline = Deadline::start();
+        let key = self.handler.presumed_original_key();
+        let response =
+            match receive(body, deadline.at, |body| read(body, &ForeignIds::of(key))).await {
+                Ok(mut received) => {
+                    let (Ok(response) | Err(response)) =
+                        self.process(&mut received, key, &mut deadline).await;
+                    let response =
+                        if deadline.has_written() { response.after_write() } else { response };
+                    response.about(received.notification.about)
+                }
+                Err(response) => response,
+            };
+        self.counted(source, response)
+    }
+
+    fn not_configured(&self, source: Source, key: &str) -> WebhookResponse {
+        let why =
+            format!("this node does not accept notifications from this gateway: {key} is not set");
+        self.counted(source, WebhookResponse::new(Outcome::NotConfigured, Some(why)))
+    }
+
+    fn counted(&self, source: Source, response: WebhookResponse) -> WebhookResponse {
+        self.metrics.of(source, response.outcome).add(1);
+        // Operators must not take a drill's notification for a real one.
+        if self.handler.drill().is_none() {
+            response.log(source.name());
+        }
+        response
+    }
+
+    async fn process(
+        &self,
+        received: &mut Received,
+        key: &SerialKey,
+        deadline: &mut Deadline,
+    ) -> Handled {
+        let Received { notification, transfer, may_hide_fee } = received;
+        if let Some(transfer) = transfer {
+            return self.handle_transfer(transfer, deadline).await;
+        }
+        // With the wrong key, this node would derive a different id and record the payment twice.
+        if notification.about.order.is_some_and(ForeignIds::may_include) {
+            self.handler
+                .check_original_key(key, deadline.at.into_std())
+                .await
+                .map_err(unavailable)?;
+        }
+        self.find_extended_order(notification, deadline).await?;
+        if *may_hide_fee {
+            self.infer_fee(notification, deadline).await?;
+        }
+        match notification.told.clone() {
+            ReportedStatus::Paid(command) => {
+                self.handle_paid(command, notification, deadline).await
+            }
+            ReportedStatus::NotYet => Ok(WebhookResponse::new(Outcome::Ignored, None)),
+            ReportedStatus::Ended(words) => self.handle_ended(&words, notification, deadline).await,
+            ReportedStatus::Reversed(words) => {
+                self.handle_reversed(&words, notification, deadline).await
+            }
+            ReportedStatus::Unknown(words) => Err(unknown(format!("{words} is not recognised"))),
+        }
+    }
+}
+
+/// Reads a body from any sender, and authenticates and parses it with `read`.
+async fn receive(
+    body: Body,
+    deadline: Instant,
+    read: impl FnOnce(&Bytes) -> Result<Received, Rejected>,
+) -> Result<Received, WebhookResponse> {
+    let body = match timeout_at(deadline, to_bytes(body, limits::WEBHOOK_BODY_BYTES_MAX)).await {
+        Ok(Ok(body)) => body,
+        Ok(Err(error)) if is_too_long(&error) => {
+            let limit = limits::WEBHOOK_BODY_BYTES_MAX;
+            return Err(WebhookResponse::new(
+                Outcome::Oversized,
+                Some(format!("body must have at most {limit} bytes")),
+            ));
+        }
+        Ok(Err(error)) if !is_timeout(&error) => {
+            return Err(WebhookResponse::new(
+                Outcome::Malformed,
+                Some(format!("body ended early: {error}")),
+            ));
+        }
+        _ => {
+            return Err(WebhookResponse::new(
+                Outcome::Unavailable,
+                Some("body was not received in time".to_owned()),
+            ));
+        }
+    };
+    read(&body).map_err(|why| match why {
+        Rejected::Forged(why) => WebhookResponse::new(Outcome::Forged, Some(why.to_owned())),
+        Rejected::Malformed(failure) => {
+            WebhookResponse::new(Outcome::Malformed, Some(failure.message))
+        }
+        Rejected::Unusable(failure, about) => {
+            WebhookResponse::new(Outcome::Unusable, Some(failure.message)).about(*about)
+        }
+    })
+}
+
+fn is_too_long(error: &axum::Error) -> bool {
+    std::error::Error::source(error)
+        .is_some_and(|source| source.is::<http_body_util::LengthLimitError>())
+}
+
+/// Returns whether [`connections`] stopped waiting for the body.
+fn is_timeout(error: &axum::Error) -> bool {
+    let causes = std::iter::successors(std::error::Error::source(error), |error| error.source());
+    causes
+        .filter_map(|error| error.downcast_ref::<io::Error>())
+        .any(|error| error.kind() == io::ErrorKind::TimedOut)
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_consensus::{
+        Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted,
+    };
+    use stampede_domain::Command;
+    use stampede_domain::serial_keys::KeyRing;
+    use stampede_proto::v1;
+    use stampede_transport::errors::Reason;
+    use stampede_transport::ledger_node::ClusterNode;
+    use stampede_transport::methods::CallKind;
+    use stampede_transport::wire;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    const LONG: Duration = Duration::from_secs(60);
+    const ORDER: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
+
+    /// Node that accepts every command and returns no replies.
+    #[derive(Clone, Default)]
+    struct AcceptingNode {
+        /// The time that each submission was allowed.
+        timeouts: Arc<parking_lot::Mutex<Vec<Duration>>>,
+    }
+
+    impl LedgerNode for AcceptingNode {
+        type View = <ClusterNode as LedgerNode>::View;
+
+        async fn submit(
+            &self,
+            _: Vec<Command>,
+            within: Duration,
+        ) -> Result<Submitted, SubmitError> {
+            self.timeouts.lock().push(within);
+            Ok(Submitted { term: 1, replies: Vec::new() })
+        }
+
+        async fn read(&self, _: Consistency, _: Duration) -> Result<Read<Self::View>, ReadError> {
+            Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader })
+        }
+
+        fn client_address(&self, _: u64) -> Option<String> {
+            None
+        }
+    }
+
+    /// Sends a request and reads until the server closes the connection.
+    async fn answer(address: &str, sent: &str) -> String {
+        let mut stream = TcpStream::connect(address).await.unwrap();
+        stream.write_all(sent.as_bytes()).await.unwrap();
+        let mut response = String::new();
+        tokio::time::timeout(LONG, stream.read_to_string(&mut response)).await.unwrap().unwrap();
+        response
+    }
+
+    fn notice() -> String {
+        let body =
+            format!(r#"{{"id":"inv-1","external_id":"{ORDER}","status":"PAID","amount":10000}}"#);
+        let head = "POST /v1/webhooks/xendit HTTP/1.1\r\nhost: node\r\nconnection: \
+                    close\r\nx-callback-token: token";
+        format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len())
+    }
+
+    /// Returns whether an order is shed as a unary call, in a batch, and on a stream.
+    async fn orders_shed(handler: &Handler<AcceptingNode>) -> [bool; 3] {
+        let account_id = "portal-1".to_owned();
+        let series_code = "AAA".to_owned();
+        let order = v1::PlaceOrderRequest {
+            order_id: ORDER.to_owned(),
+            account_id,
+            series_code,
+            quantity: 1,
+        };
+        let orders = |count| vec![wire::validate::place_order(&order).unwrap(); count];
+        [
+            handler.submit(orders(1), LONG).await,
+            handler.submit_from(None, orders(2), LONG).await,
+            handler.submit_from(Some(&StreamOrder::default()), orders(2), LONG).await,
+        ]
+        .map(|submitted| submitted.is_err_and(|failure| failure.reason == Reason::Overloaded))
+    }
+
+    /// Serves webhooks until the sender is dropped.
+    async fn serve(
+        node: AcceptingNode,
+        metrics: Arc<WebhookMetrics>,
+    ) -> (String, Handler<AcceptingNode>, watch::Sender<bool>) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let keys = KeyRing::new(SerialKey::from_bytes([7; 32]));
+        let handler = Handler::start_with_keys(node, keys, Arc::new(|_| ())).unwrap();
+        let secrets = Secrets { midtrans: Vec::new(), xendit: vec![Secret::new("token")] };
+        let secrets = SharedSecrets::new(Arc::new(secrets).into());
+        let midtrans =
+            MidtransSettings { status: None, unconfirmed_fee_max: Rupiah::ZERO, polling: None };
+        let (port, stop) = watch::channel(false);
+        tokio::spawn(serve_with_shared_secrets(
+            listener,
+            handler.clone(),
+            secrets,
+            midtrans,
+            metrics,
+            stop,
+        ));
+        (address, handler, port)
+    }
+
+    #[tokio::test]
+    async fn submit_timeout_is_within_the_webhook_deadline() {
+        let node = AcceptingNode::default();
+        let (address, _handler, _port) = serve(node.clone(), Arc::default()).await;
+        answer(&address, &notice()).await;
+        let timeouts = node.timeouts.lock();
+        assert!(
+            matches!(timeouts[..], [within] if within <= limits::WEBHOOK_RESPONSE_TIMEOUT),
+            "{timeouts:?}"
+        );
+    }
+
+    #[tokio::test]
+    async fn shedding_notifications_also_sheds_new_orders() {
+        let metrics = Arc::<WebhookMetrics>::default();
+        let (address, handler, _port) = serve(AcceptingNode::default(), metrics.clone()).await;
+        let mut permits: Vec<_> =
+            std::iter::from_fn(|| handler.limiter().try_acquire(CallKind::Webhook)).collect();
+        assert_eq!(permits.len(), stampede_transport::limits::WEBHOOKS_IN_FLIGHT_MAX);
+
+        let response = answer(&address, &notice()).await;
+        assert!(
+            response.starts_with("HTTP/1.1 503 ") && response.contains("retry-after: 1"),
+            "{response}"
+        );
+        let response: serde_json::Value =
+            serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1).unwrap();
+        let error = &response["error"];
+        assert_eq!(
+            (&error["reason"], &error["metadata"]["effect"]),
+            (&"OVERLOADED".into(), &"retry".into()),
+            "{response}"
+        );
+        assert_eq!(metrics.turned_away.get(), 1);
+        assert_eq!(orders_shed(&handler).await, [true; 3]);
+
+        permits.pop();
+        assert_eq!(orders_shed(&handler).await, [false; 3]);
+        assert!(!answer(&address, &notice()).await.contains("OVERLOADED"), "one permit is free");
+    }
+
+    #[tokio::test]
+    async fn evicted_partial_request_gets_503() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let take = |body: Body| async {
+            let taken =
+                receive(body, Instant::now() + LONG, |_| panic!("a partial body was parsed")).await;
+            taken.expect_err("the body is incomplete").into_http()
+        };
+        let bounds = connections::ConnectionLimits {
+            connections_max: 1,
+            grace_period: Duration::from_millis(50),
+            ..connections::LIMITS
+        };
+        let (_port, stop) = watch::channel(false);
+        tokio::spawn(connections::serve(
+            listener,
+            Router::new().fallback(take),
+            bounds,
+            Arc::default(),
+            stop,
+        ));
+        let response =
+            answer(&address, "POST / HTTP/1.1\r\nhost: node\r\ncontent-length: 100\r\n\r\n{").await;
+        assert!(
+            response.starts_with("HTTP/1.1 503 ") && response.contains("retry-after: 1"),
+            "{response}"
+        );
+    }
+}

@@ -1,0 +1,304 @@
+//! Webhook notifications from payment gateways, received over [`http`].
+//!
+//! One file per gateway turns a raw request into a [`Notification`]. It authenticates the sender
+//! first and interprets the rest afterwards. The ledger decides what a payment means: a
+//! notification becomes the same `RecordPayment` command as a gRPC call.
+//!
+//! Money is never dropped. A payment for another system's order is still recorded, under an id that
+//! no buyer can have chosen ([`ForeignIds`]), and becomes a refund due. A notification with an
+//! unrecognised status is not acknowledged, so the gateway resends it and an operator has time to
+//! investigate.
+
+mod charge;
+mod commit;
+mod confirm;
+mod connections;
+mod deadline;
+pub mod endpoint;
+pub mod fields;
+#[cfg(test)]
+mod fuzz;
+pub mod http;
+pub mod limits;
+pub mod link_checker;
+pub mod midtrans;
+mod poll;
+mod response;
+mod reverse;
+mod subject;
+pub mod testing;
+mod transfers;
+pub mod xendit;
+
+use std::fmt;
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+pub use fields::ForeignIds;
+pub use midtrans::StatusClient;
+pub use midtrans::snap::{SharedSnapKeys, SnapKey};
+pub use poll::Polling;
+use stampede_base::counters::Counter;
+use stampede_domain::{
+    Command, OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah,
+    SettlementReference,
+};
+pub use stampede_input::gateway::Source;
+use stampede_transport::errors::Failure;
+
+/// Authenticated notification from a gateway.
+#[derive(Debug, Clone)]
+pub struct Notification {
+    pub about: NotificationIds,
+    pub told: ReportedStatus,
+    /// Identifies the charge when asking the gateway for its current status.
+    pub charge: Option<midtrans::Charge>,
+    /// The order id with which the merchant's id begins, if something was appended to it. If that
+    /// order exists, it replaces the derived one in `about` and `told`.
+    pub extends: Option<OrderId>,
+    /// The fee and the further ids of a paid notification, as it states them.
+    pub details: PaymentDetails,
+    /// Set if it is [`ReportedStatus::Reversed`] and says enough to be recorded.
+    pub reversal: Option<ReportedReversal>,
+}
+
+/// A notification, with what only the webhook port reads of it.
+#[derive(Debug)]
+pub(crate) struct Received {
+    pub(crate) notification: Notification,
+    /// Set if it is about a dispute, a failed refund or a payout.
+    transfer: Option<xendit::transfers::Transfer>,
+    /// It is the capture of a session, which lists no fee.
+    may_hide_fee: bool,
+}
+
+impl From<Notification> for Received {
+    fn from(notification: Notification) -> Self {
+        Self { notification, transfer: None, may_hide_fee: false }
+    }
+}
+
+/// A refund or chargeback that a gateway reported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReportedReversal {
+    /// The ids by which it may name its payment, the most specific first.
+    pub names: Vec<PaymentName>,
+    pub reference: SettlementReference,
+    pub kind: ReversalKind,
+    pub amount: ReversedAmount,
+}
+
+/// Ids that the ledger has, or would have, for the subject of a notification. They are short and
+/// never contain personal numbers.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct NotificationIds {
+    pub payment: Option<PaymentName>,
+    pub order: Option<OrderId>,
+    /// The gateway's own id, if it is neither of the above. Its dashboard finds the payment by it.
+    pub transaction: Option<uuid::Uuid>,
+}
+
+/// Payment status that a gateway reported. The strings are in the gateway's own terms.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ReportedStatus {
+    /// Paid. Holds the `RecordPayment` command.
+    Paid(Command),
+    /// Still pending, a test of the webhook URL, or an event in which no money moves.
+    NotYet,
+    /// Ended unpaid. The ledger knows whether it was paid earlier.
+    Ended(String),
+    /// The gateway took the money back from the merchant.
+    Reversed(String),
+    /// An unrecognised status.
+    Unknown(String),
+}
+
+/// Reason why a notification failed authentication or parsing.
+#[derive(Debug, Clone)]
+pub enum Rejected {
+    Forged(&'static str),
+    /// Invalid, and from an unauthenticated sender.
+    Malformed(Failure),
+    /// Authentic but invalid. Money may have arrived, so an operator has to investigate.
+    Unusable(Failure, Box<NotificationIds>),
+}
+
+impl Rejected {
+    /// Reclassifies an error in a notification that has been authenticated.
+    fn authenticated(self, about: NotificationIds) -> Self {
+        match self {
+            Self::Malformed(failure) => Self::Unusable(failure, Box::new(about)),
+            other => other,
+        }
+    }
+}
+
+fn malformed(field: &str, limit: impl fmt::Display) -> Rejected {
+    Rejected::Malformed(Failure::invalid(field, limit))
+}
+
+/// Secret that authenticates a gateway. It is compared in constant time and by digest, so timing
+/// reveals neither a matching prefix nor its length.
+#[derive(Clone)]
+pub struct Secret(String);
+
+impl Secret {
+    #[must_use]
+    pub fn new(secret: impl Into<String>) -> Self {
+        Self(secret.into())
+    }
+
+    fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+/// Redacts the secret.
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Secret(…)")
+    }
+}
+
+/// Compares in constant time, which the equality of `blake3::Hash` guarantees.
+fn constant_time_eq(given: &[u8], expected: &[u8]) -> bool {
+    blake3::hash(given) == blake3::hash(expected)
+}
+
+/// Active secrets of each gateway. A gateway without one is disabled. Two are active during a
+/// rotation.
+#[derive(Debug, Clone, Default)]
+pub struct Secrets {
+    /// Server keys.
+    pub midtrans: Vec<Secret>,
+    /// Callback tokens.
+    pub xendit: Vec<Secret>,
+}
+
+impl Secrets {
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.midtrans.is_empty() && self.xendit.is_empty()
+    }
+}
+
+/// Secrets that can be replaced while the webhook port is open.
+pub type SharedSecrets = Arc<ArcSwap<Secrets>>;
+
+/// Gateway settings: which are accepted, and which are asked for confirmation.
+#[derive(Debug, Clone, Default)]
+pub struct Gateways {
+    pub secrets: Secrets,
+    /// `host:port` of Midtrans' GET Status, which is queried before a payment is recorded.
+    pub midtrans_status: Option<String>,
+}
+
+/// How the notifications of Midtrans are checked.
+pub struct MidtransSettings {
+    /// Asked before anything is recorded.
+    pub status: Option<StatusClient>,
+    /// The largest fee that is taken from a notification's unsigned fields.
+    pub unconfirmed_fee_max: Rupiah,
+    /// Needs `status`.
+    pub polling: Option<Polling>,
+}
+
+/// Label for a gateway that is not a [`Source`].
+pub const OTHER_GATEWAY: &str = "other";
+
+/// Result of handling a notification.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outcome {
+    Recorded,
+    RefundDue,
+    Replayed,
+    Ignored,
+    Reversed,
+    Unknown,
+    Forged,
+    Malformed,
+    Unusable,
+    Oversized,
+    Conflict,
+    Unavailable,
+    NotConfigured,
+    /// Its response says `reversed`, but it needs no operator.
+    ReversalRecorded,
+}
+
+impl Outcome {
+    pub const ALL: [Self; 14] = [
+        Self::Recorded,
+        Self::RefundDue,
+        Self::Replayed,
+        Self::Ignored,
+        Self::Reversed,
+        Self::Unknown,
+        Self::Forged,
+        Self::Malformed,
+        Self::Unusable,
+        Self::Oversized,
+        Self::Conflict,
+        Self::Unavailable,
+        Self::NotConfigured,
+        Self::ReversalRecorded,
+    ];
+
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Recorded => "recorded",
+            Self::RefundDue => "refund_due",
+            Self::Replayed => "replayed",
+            Self::Ignored => "ignored",
+            Self::Reversed => "reversed",
+            Self::Unknown => "unknown",
+            Self::Forged => "forged",
+            Self::Malformed => "malformed",
+            Self::Unusable => "unusable",
+            Self::Oversized => "oversized",
+            Self::Conflict => "conflict",
+            Self::Unavailable => "unavailable",
+            Self::NotConfigured => "not_configured",
+            Self::ReversalRecorded => "reversal_recorded",
+        }
+    }
+}
+
+/// Webhook counters since the node started.
+#[derive(Debug, Default)]
+pub struct WebhookMetrics {
+    /// Notifications by gateway and outcome.
+    notices: [[Counter; Outcome::ALL.len()]; Source::ALL.len()],
+    /// Requests to an unknown path, reported as [`Outcome::NotConfigured`] of [`OTHER_GATEWAY`].
+    pub elsewhere: Counter,
+    /// Authentic notifications that were shed because too many were in flight.
+    pub turned_away: Counter,
+    /// Idle or slow connections that were closed because the port was full.
+    pub made_room: Counter,
+    /// Orders about which Midtrans was asked before their expiry, by what it said.
+    pub polled_paid: Counter,
+    pub polled_unpaid: Counter,
+    /// Such questions that got no answer, or whose payment could not be recorded.
+    pub polls_failed: Counter,
+}
+
+impl WebhookMetrics {
+    #[must_use]
+    pub fn of(&self, source: Source, outcome: Outcome) -> &Counter {
+        &self.notices[source as usize][outcome as usize]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn debug_output_redacts_secrets() {
+        assert!(
+            !format!("{:?}", Secrets { midtrans: vec![Secret::new("hush")], xendit: Vec::new() })
+                .contains("hush")
+        );
+    }
+}

@@ -1,0 +1,49 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+use std::time::Duration;
+
+/// Midtrans' status may lag behind a refund that is this young, so its absence there undoes
+/// nothing yet. Midtrans resends the notification after two minutes.
+pub(crate) const MIDTRANS_STATUS_LAG_MS: u64 = 10_000;
+/// Decisions about one Midtrans notification: one that loses a race for the payment's name, one
+/// that finds the status at odds with the ledger, and one that has seen both again.
+pub(crate) const MIDTRANS_DECISIONS_MAX: usize = 3;
+/// The capture of a Xendit session lists no fee. What it pays above the price counts as one up to
+/// this sum plus [`SESSION_FEE_PERCENT_MAX`] of the price, which covers transfers and cards.
+pub(crate) const SESSION_FEE_IDR_MAX: u64 = 7_500;
+/// See [`SESSION_FEE_IDR_MAX`]. Cards cost about 3%, plus tax.
+pub(crate) const SESSION_FEE_PERCENT_MAX: u64 = 5;
+/// Sizes of the RSA keys whose signatures `ring` verifies.
+pub(crate) const SNAP_KEY_BITS: std::ops::RangeInclusive<usize> = 2_048..=8_192;
+
+/// Bytes in a webhook notification. Real ones have at most about 2,000.
+pub const WEBHOOK_BODY_BYTES_MAX: usize = 64 * 1024;
+/// Characters in the message of a webhook's response and log line. Text quoted from the
+/// notification is truncated to fit.
+pub const WEBHOOK_MESSAGE_CHARS_MAX: usize = 300;
+/// Time from a notification's headers to its response, apart from a wait for Midtrans' status.
+/// Gateways are promised two seconds.
+pub const WEBHOOK_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// Timeout of Midtrans' GET Status call, which adds to the response time. Midtrans waits 15 seconds
+/// for a response, and a graceful shutdown 7.5.
+pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long an idle connection to Midtrans is kept. Reuse saves a TLS handshake, but a firewall may
+/// silently drop a connection that is idle for minutes.
+pub const MIDTRANS_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The default of the largest fee that is believed without Midtrans' confirmation, in rupiah. It is
+/// below the price of a stamp, and above the flat fees of banks and shops.
+pub const UNCONFIRMED_FEE_IDR_DEFAULT: u64 = 7_500;
+/// How long before an unpaid order's expiry Midtrans is asked about it, at most.
+pub const MIDTRANS_POLL_LEAD_MS: u64 = 60_000;
+/// Time between two searches for orders that are about to expire.
+pub const MIDTRANS_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Concurrent connections on the webhook port. It is twice the limit on notifications, so that a
+/// shed notification gets its rejection without waiting.
+pub const WEBHOOK_CONNECTIONS_MAX: usize = 2 * stampede_transport::limits::WEBHOOKS_IN_FLIGHT_MAX;
+/// Time that a connection is given to send its notification while others wait for a slot. It is
+/// many times the network latency from a gateway.
+pub const WEBHOOK_EVICTION_GRACE: Duration = Duration::from_millis(500);
+/// Timeout for a notification's request headers, and for an idle connection.
+pub const WEBHOOK_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Valid secrets per gateway: the old one and the new one during a rotation.
+pub const GATEWAY_SECRETS_MAX: usize = 2;

@@ -1,0 +1,274 @@
+//! HTTP response to a webhook notification, and the log line of one that needs review.
+
+use axum::Json;
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use serde_json::{Value, json};
+use stampede_domain::refund::failure::FailedTransferOf;
+use stampede_domain::{Payment, PaymentName, PaymentOutcome, Refusal, Reply, ReversedPayment};
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::wire;
+
+use super::{NotificationIds, Outcome};
+use crate::limits;
+
+pub struct WebhookResponse {
+    pub outcome: Outcome,
+    /// Human-readable text, unless it is a success. It may quote the notification, so it is
+    /// truncated.
+    message: Option<String>,
+    /// Set only for an authenticated notification.
+    about: NotificationIds,
+    /// Name and value of one additional member of the JSON body.
+    extra: Option<(&'static str, Value)>,
+}
+
+impl WebhookResponse {
+    pub(super) fn new(outcome: Outcome, message: Option<String>) -> Self {
+        let message = message
+            .map(|message| message.chars().take(limits::WEBHOOK_MESSAGE_CHARS_MAX).collect());
+        Self { outcome, message, about: NotificationIds::default(), extra: None }
+    }
+
+    pub(super) fn from_failure(outcome: Outcome, failure: Failure) -> Self {
+        let more = Some(("error", failure.error_info()));
+        Self { extra: more, ..Self::new(outcome, Some(failure.message)) }
+    }
+
+    /// Builds the response for a payment that is in the ledger.
+    pub(super) fn from_payment(payment: &PaymentOutcome, reply: &Reply, term: u64) -> Self {
+        let outcome = match payment {
+            _ if reply.replayed => Outcome::Replayed,
+            PaymentOutcome::Applied(_) => Outcome::Recorded,
+            _ => Outcome::RefundDue,
+        };
+        let details = json!({
+            "outcome": wire::payment_outcome(payment).as_str_name(),
+            "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
+        });
+        let name = wire::payment_outcome(payment)
+            .as_str_name()
+            .trim_start_matches("PAYMENT_OUTCOME_REFUND_DUE_");
+        let why = (outcome == Outcome::RefundDue)
+            .then(|| format!("no stamps were issued: {}", name.to_ascii_lowercase()));
+        Self { extra: Some(("payment", details)), ..Self::new(outcome, why) }
+    }
+
+    /// Builds the response for a reversal that is in the ledger.
+    pub(super) fn from_reversal(reversed: &ReversedPayment, reply: &Reply, term: u64) -> Self {
+        let ReversedPayment { payment, order, reversal } = reversed;
+        let [amount, refund_part, loss] =
+            [reversal.amount, reversal.refund_part, reversal.loss].map(wire::idr);
+        let details = json!({
+            "kind": reversal.kind.name(), "amount_idr": amount, "refund_part_idr": refund_part,
+            "stamps_voided": reversal.stamps_voided, "loss_idr": loss,
+            "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
+        });
+        let kind = reversal.kind.name();
+        let stamps = reversal.stamps_voided;
+        let void = if stamps == 1 {
+            "1 stamp is void".to_owned()
+        } else {
+            format!("{stamps} stamps are void")
+        };
+        let what = format!(
+            "{kind} of Rp{amount} recorded: Rp{refund_part} paid a refund, {void}, Rp{loss} is \
+             lost"
+        );
+        let about = NotificationIds {
+            payment: Some(payment.clone()),
+            order: Some(*order),
+            transaction: None,
+        };
+        Self {
+            about,
+            extra: Some(("reversal", details)),
+            ..Self::new(Outcome::ReversalRecorded, Some(what))
+        }
+    }
+
+    /// Builds the response for a dispute, or an unconfirmed refund, that holds the refund due.
+    pub(super) fn from_hold(reply: &Reply, term: u64) -> Self {
+        let details = json!({
+            "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
+        });
+        let what = (!reply.replayed)
+            .then(|| "no refund of this payment is paid until the gateway has decided".to_owned());
+        let outcome = if reply.replayed { Outcome::Replayed } else { Outcome::Recorded };
+        Self { extra: Some(("dispute", details)), ..Self::new(outcome, what) }
+    }
+
+    /// Builds the response for a failed transfer that is in the ledger.
+    pub(super) fn from_failed_transfer(
+        failed: &FailedTransferOf,
+        reply: &Reply,
+        term: u64,
+    ) -> Self {
+        let [amount, made_due] = [failed.failure.amount, failed.failure.made_due].map(wire::idr);
+        let details = json!({
+            "amount_idr": amount, "made_due_idr": made_due,
+            "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
+        });
+        let outcome = match made_due {
+            _ if reply.replayed => Outcome::Replayed,
+            0 => Outcome::Recorded,
+            _ => Outcome::RefundDue,
+        };
+        let what = format!("Rp{amount} came back, and Rp{made_due} fell due");
+        let about = NotificationIds {
+            payment: Some(failed.payment.clone()),
+            order: Some(failed.order),
+            transaction: None,
+        };
+        Self { about, extra: Some(("failure", details)), ..Self::new(outcome, Some(what)) }
+    }
+
+    /// Turns a failure that follows a write into an unknown outcome, since "not done" would be
+    /// false. The gateway resends the notification either way.
+    pub(super) fn after_write(self) -> Self {
+        if self.outcome != Outcome::Unavailable {
+            return self;
+        }
+        let cause = self.message.unwrap_or_default();
+        let message =
+            format!("it may be recorded, but a later step failed, so send it again: {cause}");
+        Self {
+            about: self.about,
+            ..Self::from_failure(self.outcome, Failure::new(Reason::OutcomeUnknown, message))
+        }
+    }
+
+    /// Puts the gateway's words, or a reason, before the message.
+    pub(super) fn explained(self, words: &str) -> Self {
+        let message =
+            self.message.map_or_else(|| words.to_owned(), |message| format!("{words}: {message}"));
+        Self { about: self.about, extra: self.extra, ..Self::new(self.outcome, Some(message)) }
+    }
+
+    /// Raises the alert about unrecorded notifications, unless it is refused or resent anyway.
+    pub(super) fn needing_review(self, why: &str) -> Self {
+        if matches!(self.outcome, Outcome::Conflict | Outcome::Unavailable) {
+            return self;
+        }
+        Self { outcome: Outcome::Reversed, ..self }
+            .explained(&format!("{why}, so check it at the gateway"))
+    }
+
+    /// Acknowledges a late success of a refund that is recorded as failed.
+    pub(super) fn ignoring_failed_transfer(self) -> Self {
+        let is_late = self
+            .extra
+            .as_ref()
+            .is_some_and(|(_, error)| error["reason"] == Refusal::TransferFailed.reason());
+        if is_late { Self { outcome: Outcome::Ignored, ..self } } else { self }
+    }
+
+    /// Names the payment, which may have another name than the notification suggests.
+    pub(super) fn naming(mut self, payment: PaymentName) -> Self {
+        self.about.payment = Some(payment);
+        self
+    }
+
+    pub(super) fn of_payment(mut self, payment: &Payment) -> Self {
+        self.about.order = Some(payment.order);
+        self.naming(payment.name.clone())
+    }
+
+    /// Adds the ids that the response does not have yet.
+    pub fn about(mut self, about: NotificationIds) -> Self {
+        let payment = self.about.payment.take().or(about.payment);
+        let order = self.about.order.or(about.order);
+        Self { about: NotificationIds { payment, order, transaction: about.transaction }, ..self }
+    }
+
+    /// Logs the outcome with the ledger's ids, by which an operator finds the payment here and at
+    /// the gateway. No other id from the notification is logged.
+    pub fn log(&self, gateway: &str) {
+        let outcome = self.outcome.name();
+        let message = self.message.as_deref().unwrap_or_default();
+        match (self.outcome, self.about == NotificationIds::default()) {
+            (Outcome::Replayed | Outcome::Ignored, _) => {}
+            (Outcome::Recorded, _) if self.message.is_none() => {}
+            // Any sender can cause these, including by a partial request. The metric counts them,
+            // and debug level keeps them from flooding the log.
+            (
+                Outcome::Forged | Outcome::Malformed | Outcome::Oversized | Outcome::NotConfigured,
+                _,
+            )
+            | (Outcome::Unavailable, true) => {
+                tracing::debug!(
+                    event = "webhook_notice",
+                    gateway,
+                    outcome,
+                    "webhook notification: {message}"
+                );
+            }
+            _ => {
+                let NotificationIds { payment, order, transaction } = &self.about;
+                tracing::warn!(
+                    event = "webhook_notice",
+                    gateway,
+                    outcome,
+                    payment = payment.as_ref().map(tracing::field::display),
+                    order = order.as_ref().map(tracing::field::display),
+                    transaction = transaction.as_ref().map(tracing::field::display),
+                    "webhook notification: {message}"
+                );
+            }
+        }
+    }
+
+    pub(super) fn into_http(self) -> Response {
+        self.into_http_with(|_| json!({}))
+    }
+
+    /// `members` returns the JSON object to which the response's own members are added.
+    pub(super) fn into_http_with(self, members: impl FnOnce(StatusCode) -> Value) -> Response {
+        let status = status_of(self.outcome);
+        let outcome = if self.outcome == Outcome::ReversalRecorded {
+            Outcome::Reversed
+        } else {
+            self.outcome
+        };
+        let mut body = members(status);
+        body["outcome"] = outcome.name().into();
+        if let Some(message) = self.message {
+            body["message"] = message.into();
+        }
+        let NotificationIds { payment, order, transaction } = self.about;
+        let names = [
+            ("payment", payment.map(|name| name.to_string())),
+            ("order", order.map(|id| id.to_string())),
+            ("transaction", transaction.map(|id| id.to_string())),
+        ];
+        for (name, id) in names {
+            if let Some(id) = id {
+                body["about"][name] = id.into();
+            }
+        }
+        if let Some((name, value)) = self.extra {
+            body[name] = value;
+        }
+        let mut response = (status, Json(body)).into_response();
+        if self.outcome == Outcome::Unavailable {
+            response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
+        }
+        response
+    }
+}
+
+fn status_of(outcome: Outcome) -> StatusCode {
+    match outcome {
+        Outcome::Recorded | Outcome::RefundDue | Outcome::Replayed | Outcome::Ignored => {
+            StatusCode::OK
+        }
+        Outcome::Reversed | Outcome::ReversalRecorded => StatusCode::OK,
+        Outcome::Malformed | Outcome::Unusable => StatusCode::BAD_REQUEST,
+        Outcome::Forged => StatusCode::UNAUTHORIZED,
+        Outcome::NotConfigured => StatusCode::NOT_FOUND,
+        Outcome::Conflict => StatusCode::CONFLICT,
+        Outcome::Oversized => StatusCode::PAYLOAD_TOO_LARGE,
+        Outcome::Unknown => StatusCode::UNPROCESSABLE_ENTITY,
+        Outcome::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+    }
+}

@@ -1,0 +1,171 @@
+//! Notifications that money went back to the buyer.
+//!
+//! A reversal voids stamps for good, so it is recorded only if it is certain. Midtrans' status, if
+//! it is configured, decides over the notification. A cancelled or denied charge may be an earlier
+//! attempt of a paid one, so without that status it is left to an operator.
+
+use stampede_domain::{Command, PaymentName};
+use stampede_transport::ledger_node::LedgerNode;
+
+use super::confirm::{Handled, reversed, unknown};
+use super::deadline::Deadline;
+use super::http::WebhookServer;
+use super::midtrans::ChargeStatus;
+use super::midtrans::returns::{Books, Returned};
+use super::response::WebhookResponse;
+use super::subject::Subject;
+use super::{Notification, Outcome, ReportedReversal};
+
+fn ignored() -> WebhookResponse {
+    WebhookResponse::new(Outcome::Ignored, None)
+}
+
+impl ReportedReversal {
+    pub(super) fn command(&self, payment: PaymentName) -> Command {
+        Command::ReversePayment {
+            payment,
+            reference: self.reference.clone(),
+            kind: self.kind,
+            amount: self.amount,
+        }
+    }
+}
+
+impl<N: LedgerNode> WebhookServer<N> {
+    pub(super) async fn handle_reversed(
+        &self,
+        words: &str,
+        notification: &Notification,
+        deadline: &mut Deadline,
+    ) -> Handled {
+        if !self.has_level_one() {
+            return Ok(reversed(words));
+        }
+        match (
+            self.current_status(notification, deadline).await.transpose()?,
+            &notification.reversal,
+        ) {
+            (None, None) => Ok(reversed(words)),
+            (None, Some(_)) if notification.charge.is_some() => {
+                self.reverse_unconfirmed(words, notification, deadline).await
+            }
+            (None, Some(reversal)) => {
+                // The gateway resends it, by when its payment may have arrived.
+                let payment = self.find_payment(&reversal.names, deadline).await?;
+                let payment =
+                    payment.ok_or_else(|| unknown(format!("{words} names no recorded payment")))?;
+                Ok(self
+                    .record(vec![reversal.command(payment.name)], deadline)
+                    .await
+                    .ignoring_failed_transfer())
+            }
+            (Some(ChargeStatus::Paid(confirmed)), _) if confirmed.returned.is_some() => {
+                self.follow(words, notification, confirmed, deadline).await
+            }
+            (Some(ChargeStatus::Paid(_)), _)
+                if words.starts_with("cancel") || words.starts_with("deny") =>
+            {
+                Ok(ignored())
+            }
+            (Some(ChargeStatus::Paid(_)), _) => {
+                Err(unknown(format!("notified as {words}, but GET Status reports it as paid")))
+            }
+            (status, _) => self.reverse_if_ended(words, notification, status, deadline).await,
+        }
+    }
+
+    /// Handles a charge that has ended. It is a reversal if the ledger has it, unless the gateway
+    /// says that it is paid: then only an earlier attempt has ended.
+    pub(super) async fn handle_ended(
+        &self,
+        words: &str,
+        notification: &Notification,
+        deadline: &mut Deadline,
+    ) -> Handled {
+        let Some(name) = &notification.about.payment else {
+            return Err(unknown(format!("{words} does not identify a payment")));
+        };
+        let is_recorded = match Subject::of(notification) {
+            Some(subject) => self.find_notified(subject, deadline).await?.is_some(),
+            // Only its own name counts: a failed attempt may share an alias with the one that paid.
+            None => self
+                .find_payment(std::slice::from_ref(name), deadline)
+                .await?
+                .is_some_and(|payment| payment.name == *name),
+        };
+        if !is_recorded {
+            return Ok(ignored());
+        }
+        match self.current_status(notification, deadline).await.transpose()? {
+            Some(ChargeStatus::Paid(_)) => Ok(ignored()),
+            status => self.reverse_if_ended(words, notification, status, deadline).await,
+        }
+    }
+
+    /// Reverses a recorded payment if Midtrans has cancelled or denied the transaction that paid
+    /// it.
+    pub(super) async fn reverse_if_ended(
+        &self,
+        words: &str,
+        notification: &Notification,
+        status: Option<ChargeStatus>,
+        deadline: &Deadline,
+    ) -> Handled {
+        let Some(subject) = Subject::of(notification) else { return Ok(reversed(words)) };
+        let (transaction, is_superseded) = match status {
+            Some(ChargeStatus::Ended(_, Some(transaction))) => (Some(transaction), false),
+            Some(ChargeStatus::Superseded(transaction)) => (transaction, true),
+            Some(ChargeStatus::Ended(_, None)) if subject.charge.is_snap() => (None, false),
+            _ => return Ok(reversed(words)),
+        };
+        let [by_transaction, by_name] =
+            self.find_charge(subject, transaction.as_ref(), deadline).await?;
+        let ids =
+            by_name.map(|recorded| subject.transactions(&recorded.payment)).unwrap_or_default();
+        let ended = transaction.as_ref().or(subject.charge.transaction.as_ref());
+        match by_transaction
+            .map(|recorded| recorded.payment)
+            .filter(|payment| payment.order == subject.order)
+        {
+            Some(payment) if self.has_level_one() => Ok(self
+                .record(vec![Returned::WHOLE.of(None).command(payment.name)], deadline)
+                .await),
+            // Another transaction paid it.
+            None if is_superseded
+                || (!ids.is_empty() && ended.is_some_and(|id| !ids.contains(id))) =>
+            {
+                Ok(ignored())
+            }
+            _ => Ok(reversed(words)),
+        }
+    }
+
+    /// Reverses a Midtrans charge on its signature alone. If its payment is not recorded yet, both
+    /// take effect in one log entry, so that a late notification of the payment issues no stamps.
+    async fn reverse_unconfirmed(
+        &self,
+        words: &str,
+        notification: &Notification,
+        deadline: &Deadline,
+    ) -> Handled {
+        let stated = Subject::of(notification)
+            .and_then(|it| Some((it, it.charge.amount?, it.charge.returned.as_ref()?)));
+        let Some((subject, gross, returned)) = stated else { return Ok(reversed(words)) };
+        let commands = if let Some(recorded) = self.find_notified(subject, deadline).await? {
+            self.check_same_charge(words, subject, gross, None, &recorded.payment)?;
+            self.reversals(returned, &recorded.books(gross), false)?
+        } else {
+            let books = Books {
+                name: subject.name,
+                address: subject.name,
+                payment: None,
+                gross,
+                has_refund_due: false,
+            };
+            let payment =
+                self.payment_command(subject, subject.name.clone(), gross, None, deadline).await?;
+            [vec![payment], self.reversals(returned, &books, false)?].concat()
+        };
+        Ok(self.submit_for(subject, commands, deadline).await)
+    }
+}

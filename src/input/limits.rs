@@ -1,0 +1,25 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+/// Hexadecimal digits of the digest that ends a rewritten reference. References are compared only
+/// within one payment, so 64 bits rule out a collision.
+pub(crate) const REFERENCE_DIGEST_DIGITS: usize = 16;
+/// Skipped rows of one file that are named one by one. More would hide the result.
+pub(crate) const SKIPPED_ROWS_NAMED_MAX: u64 = 10;
+
+/// Bytes of one saved notification: the largest body with every byte escaped, and its headers.
+pub const REPLAY_NOTIFICATION_BYTES_MAX: usize = 1 << 20;
+/// Bytes in a row of a table, and in all rows up to its header.
+pub const TABLE_ROW_BYTES_MAX: usize = 256 * 1024;
+/// Size of an xlsx workbook, packed or unpacked. A full sheet of 25 columns unpacks to about 1 GiB.
+pub const WORKBOOK_BYTES_MAX: u64 = 4 << 30;
+/// Ratio of a workbook's unpacked size to its size. A zip bomb reaches 1,000.
+pub const WORKBOOK_EXPANSION_MAX: u64 = 200;
+/// Unpacked size of a workbook's shared strings, which are held in memory: a million rows with
+/// eight ids each.
+pub const WORKBOOK_STRINGS_BYTES_MAX: u64 = 512 << 20;
+/// Unpacked size of each other part that is held in memory, such as the styles.
+pub const WORKBOOK_METADATA_BYTES_MAX: u64 = 32 << 20;
+/// Files in a workbook's archive.
+pub const WORKBOOK_PARTS_MAX: usize = 10_000;
+/// Sheets of a workbook, each of which is searched for the header: more than one a day for a year.
+pub const WORKBOOK_SHEETS_MAX: usize = 400;

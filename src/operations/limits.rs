@@ -1,0 +1,104 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+use std::time::Duration;
+
+// Limits of the background work behind the metrics.
+
+/// Pause between two surveys: less than a usual scrape interval.
+pub(crate) const REFUND_SURVEY_PAUSE: Duration = Duration::from_secs(5);
+
+// Health
+
+/// Committed but unapplied entries with which a node still reports ready: well under a second of
+/// work.
+pub const READY_APPLY_LAG_ENTRIES_MAX: u64 = 1_000;
+/// Polling interval of the readiness checks, for gRPC health.
+pub const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
+/// Interval of the check that logs changes of status, such as a peer that becomes unreachable.
+pub const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+// Peer probes and timing
+
+/// Failed probes in a row before a problem is reported. A quick restart fails only one.
+pub const PEER_PROBE_FAILURES_MIN: u32 = 2;
+/// Age at which a measured round trip or sync is forgotten: about fifteen probes.
+pub const TIMING_WINDOW: Duration = Duration::from_secs(15);
+/// Samples needed for a median that one outlier cannot decide.
+pub const TIMING_SAMPLES_MIN: usize = 3;
+
+// Disk space
+
+/// Default of `node.disk_floor`, the free space required to accept new orders. It covers a snapshot
+/// install and minutes of full-load payments for existing orders.
+pub const DISK_FLOOR_BYTES_DEFAULT: u64 = 1 << 30;
+/// The highest `node.disk_floor`. A larger value is taken to be a typo.
+pub const DISK_FLOOR_BYTES_MAX: u64 = 1 << 40;
+/// Hysteresis: a low disk recovers once its free space exceeds the floor by the floor divided by
+/// this. A short-lived table file then cannot make the node flap between rejecting and accepting
+/// orders.
+pub const DISK_FLOOR_HYSTERESIS_DIVISOR: u64 = 4;
+/// Polling interval for free disk space. Even a fast disk needs this long to write a quarter of the
+/// default floor.
+pub const DISK_SPACE_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+// Shutdown
+
+/// Delay between two attempts to transfer leadership at shutdown.
+pub const TRANSFER_RETRY_DELAY: Duration = Duration::from_millis(20);
+
+// Metrics
+
+/// Refresh interval of the metrics that are too expensive, or too likely to block, to collect on
+/// every scrape.
+pub const STATS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
+
+// Logging
+
+/// Bytes of recent log lines kept in memory for debug bundles: hours of output on a quiet node.
+pub const LOG_LINES_KEPT_BYTES: usize = 1 << 20;
+/// Bytes kept of one log line. The node's own lines have a few hundred.
+pub const LOG_LINE_KEPT_BYTES_MAX: usize = 16 * 1024;
+/// Bytes of log lines that wait for standard error to be read, beyond which the oldest are dropped:
+/// thousands of lines, which covers the restart of a log collector.
+pub const LOG_QUEUE_BYTES_MAX: usize = 1 << 20;
+/// How long an exit waits for the last log lines to be written.
+pub const LOG_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+/// Characters in a log filter: enough for a level and a dozen library targets.
+pub const LOG_FILTER_CHARS_MAX: usize = 256;
+
+// Debug bundles
+
+/// File names in one directory listing of a bundle.
+pub const DEBUG_NAMES_MAX: usize = 2_000;
+/// The most recent digests included in a bundle, for comparison with other nodes.
+pub const DEBUG_DIGESTS_MAX: usize = 200;
+/// Interval at which certificates and secrets are compared with their files. A change is loaded
+/// when it is seen twice, so that a file is not read while it is being written.
+pub const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
+/// Size of a file of certificates or keys. A system's whole CA bundle has a quarter of it.
+pub const PEM_FILE_BYTES_MAX: u64 = 1024 * 1024;
+/// A new certificate is valid from this long ago, because the machines' clocks differ.
+pub const CERTIFICATE_BACKDATE: Duration = Duration::from_secs(60 * 60);
+/// Serial keys that one node can hold, and therefore that one ledger can use. A forged code is
+/// checked against each.
+pub const SERIAL_KEYS_MAX: usize = 64;
+
+// Limits of recovery receipts, and of the work after a restore.
+
+/// Interval at which the leader looks for payments whose lost orders were placed again. A portal
+/// that reads the order right after placing it should rarely see it unpaid twice.
+pub(crate) const EARLY_PAYMENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+// Bounds of the detection and repair of disk faults.
+
+/// Timeout of the request for that permit, which takes an inspection and a commit. Scaled with the
+/// heartbeat.
+pub(crate) const REBUILD_PERMIT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Interval between those requests.
+pub(crate) const REBUILD_RETRY_DELAY: Duration = Duration::from_millis(250);
+
+// Limits of the sealer: requests in flight, worker processes and calls to the nodes.
+
+/// Lifetime of a new root for signing certificates, unless they are to last longer: 30 years.
+/// Readers must trust it for as long as documents are kept.
+pub(crate) const SIGNING_ROOT_LIFETIME: Duration = Duration::from_secs(10_958 * 24 * 60 * 60);

@@ -1,0 +1,42 @@
+//! Translation of the log targets that released filters name, such as `stampede::consensus`.
+//!
+//! A line's target is the path of its module, which begins with the name of its crate.
+
+/// Released modules that log, and where each is today.
+const MODULES: [(&str, &str); 19] = [
+    ("stampede::cli", "stampede_cli"),
+    ("stampede::consensus", "stampede_consensus"),
+    ("stampede::operations", "stampede_operations"),
+    ("stampede::operations::audit", "stampede_audit"),
+    ("stampede::operations::backup", "stampede_backup"),
+    ("stampede::operations::restore", "stampede_restore"),
+    ("stampede::sealer", "stampede_sealer"),
+    ("stampede::storage", "stampede_storage"),
+    ("stampede::transport", "stampede_transport"),
+    ("stampede::transport::admin", "stampede_admin"),
+    ("stampede::transport::gateways", "stampede_gateways"),
+    ("stampede::transport::gateways::refunds", "stampede_refunds"),
+    ("stampede::transport::peer_service", "stampede_server::peer_service"),
+    ("stampede::transport::portals::endpoints", "stampede_webhooks::endpoints"),
+    ("stampede::transport::portals::events", "stampede_transport::events"),
+    ("stampede::transport::portals::quotas", "stampede_admin::quotas"),
+    ("stampede::transport::portals::webhooks", "stampede_webhooks"),
+    ("stampede::transport::server::admin", "stampede_admin::port"),
+    ("stampede::transport::server::client", "stampede_server::client"),
+];
+
+/// Returns today's targets that a released one stands for. A target covers all that begin with it.
+pub(super) fn translate(target: &str) -> Vec<String> {
+    if !target.starts_with("stampede::") {
+        return Vec::new();
+    }
+    let mut targets = Vec::new();
+    for (released, current) in MODULES {
+        if released.starts_with(target) {
+            targets.push(current.to_owned());
+        } else if let Some(rest) = target.strip_prefix(released) {
+            targets.push(format!("{current}{rest}"));
+        }
+    }
+    targets
+}

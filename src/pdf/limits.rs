@@ -1,0 +1,48 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+/// Stamps in one file: one for each party of a contract. Verification makes two calls for each.
+pub const STAMPS_PER_FILE_MAX: usize = 10;
+/// Characters of the public URL. With the path and the code it fits a QR code of 41 modules a side,
+/// which scans at 150 dpi on the narrowest label.
+pub const PUBLIC_URL_CHARS_MAX: usize = 72;
+/// Bytes that a stamp adds to a file, because portals cap uploads. Only copied objects beyond
+/// [`COPIED_BYTES_USUAL`] come on top.
+pub(crate) const UPDATE_BYTES_MAX: usize = 15_000;
+/// Bytes of the label's compressed drawing. A usual label has 2,700. One with the longest URL,
+/// every digit, and the 22 most intricate characters as its code has 3,850.
+pub(crate) const LABEL_BYTES_MAX: usize = 4_000;
+/// Bytes of an update's own dictionaries and cross-references.
+pub(crate) const UPDATE_SYNTAX_BYTES_MAX: usize = 1_100;
+/// Bytes of the page, form and trailer that an update repeats. Usual files need about half.
+pub(crate) const COPIED_BYTES_USUAL: usize = 1_000;
+/// Bytes of a signature with its certificates: what the rest leaves, halved for hexadecimal.
+pub(crate) const SIGNATURE_BYTES_MAX: usize =
+    (UPDATE_BYTES_MAX - LABEL_BYTES_MAX - UPDATE_SYNTAX_BYTES_MAX - COPIED_BYTES_USUAL) / 2;
+/// Bytes that an update may repeat at most: room for a form of 20,000 fields.
+pub(crate) const COPIED_BYTES_MAX: usize = 256 * 1024;
+/// Bytes of a plan or a rejection as JSON, in which the copied bytes are base64.
+pub const PLAN_BYTES_MAX: usize = COPIED_BYTES_MAX / 3 * 4 + 4 * 1024;
+/// Levels of arrays and dictionaries, which is lopdf's own limit, and of the page and field trees.
+pub(crate) const PDF_NESTING_MAX: usize = 100;
+/// Decompressed bytes of one object stream or cross-reference stream. Pictures, fonts and the
+/// contents of pages are never decompressed.
+pub(crate) const PDF_STREAM_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// Decompressed bytes of all object streams: a tagged document of some thousand pages.
+pub(crate) const PDF_STREAMS_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Bytes after the last `%%EOF` with which readers still find the index, in the last 1,024 bytes.
+/// With more they search for the objects, so the file must have only one version of each.
+pub(crate) const PDF_PADDING_BYTES_MAX: usize = 990;
+/// The highest object number that readers must support (ISO 32000-1, annex C).
+pub(crate) const PDF_OBJECT_NUMBER_MAX: u32 = 8_388_607;
+/// Distance of a page's edge from the origin, in its own units. Readers stop at 14,400.
+pub(crate) const PDF_COORDINATE_MAX: f64 = 1e6;
+/// The narrowest label, in millimetres. Below it, the code cannot be read on paper.
+pub(crate) const LABEL_WIDTH_MM_MIN: f64 = 25.0;
+/// The label's default width on a page up to A4, in millimetres. It grows with larger pages.
+pub(crate) const LABEL_WIDTH_MM: f64 = 30.0;
+/// The widest label on a page up to A4, in millimetres, because it hides what is below it.
+pub(crate) const LABEL_WIDTH_MM_MAX: f64 = 60.0;
+/// The label's default distance from the edges, in millimetres. Printers cut off less than this.
+pub(crate) const LABEL_MARGIN_MM: f64 = 15.0;
+/// Positions that are tried along each edge to find a free place: enough to cross any paper size.
+pub(crate) const LABEL_POSITIONS_MAX: u32 = 32;

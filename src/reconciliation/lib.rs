@@ -1,0 +1,278 @@
+//! Reconciliation of the ledger's payments with the books of gateways and banks.
+//!
+//! An [`Intake`] takes a gateway's statement and then the ledger's payments. The [`Reconciliation`]
+//! that it becomes compares them order by order, and says which missing payments may be recorded.
+//! [`payouts`] reads a file of refunds that were paid out, and [`sums`] adds up payments.
+//!
+//! Nothing here calls a node or prints: the caller fetches the payments and sends the requests.
+
+mod compare;
+#[cfg(test)]
+mod fixtures;
+pub mod limits;
+mod movement;
+pub mod payouts;
+mod problem;
+mod recorded;
+mod returns;
+mod rows;
+mod spool;
+mod statement;
+pub mod sums;
+#[cfg(test)]
+mod tests;
+mod unplaced;
+
+use std::io;
+use std::ops::Range;
+
+use stampede_domain::{FeatureLevel, OrderId};
+use stampede_input::gateway::{Source, is_reserved_order_id};
+use stampede_input::table::Location;
+use stampede_proto::v1::{Payment, RecordPaymentRequest};
+
+pub use self::compare::Verdict;
+use self::compare::{Finding, Scope};
+use self::problem::Problem;
+use self::recorded::Recorded;
+use self::rows::Rows;
+use self::spool::{Item, Order, Sorted, Spool};
+pub use self::statement::Statement;
+use self::unplaced::Unplaced;
+
+#[derive(Debug)]
+pub enum IntakeError {
+    /// What is wrong with the statement. It never quotes the file.
+    Statement(String),
+    /// The statement has no payment, and no period was given.
+    UnknownPeriod,
+    TemporaryFile(io::Error),
+}
+
+/// A statement that has been read, and the payments of the ledger so far.
+pub struct Intake {
+    source: Source,
+    period: Range<i64>,
+    spool: Spool,
+    unplaced: Unplaced,
+    not_compared: Sum,
+}
+
+impl Intake {
+    /// Reads a statement for the period `[from, until]`, in Unix milliseconds. A bound of 0 is
+    /// taken from its payments. `advance` is given the bytes that were read.
+    pub fn read(
+        mut statement: Statement,
+        [from, until]: [i64; 2],
+        advance: impl Fn(u64),
+    ) -> Result<Self, IntakeError> {
+        let mut spool = Spool::new().map_err(IntakeError::TemporaryFile)?;
+        let source = statement.source;
+        let mut unplaced = Unplaced::default();
+        let mut not_compared = Sum::default();
+        let mut reported = 0;
+        while let Some(line) = statement.next().map_err(IntakeError::Statement)? {
+            match line.order {
+                _ if source == Source::Xendit && line.entry.movement.is_transfer() => {
+                    unplaced.add(line).map_err(IntakeError::Statement)?;
+                }
+                Some(order) => spool
+                    .add(&order.to_string(), &Item::Statement(line.entry))
+                    .map_err(IntakeError::TemporaryFile)?,
+                None if line.entry.movement.is_payment() => {
+                    not_compared.add(line.entry.amount_idr, 0)
+                }
+                None => {}
+            }
+            let read = statement.table.bytes_read();
+            advance(read - std::mem::replace(&mut reported, read));
+        }
+        advance(statement.table.bytes_read() - reported);
+        let span = statement
+            .span
+            .or((from > 0 && until > 0).then_some(from..until))
+            .ok_or(IntakeError::UnknownPeriod)?;
+        let period =
+            if from > 0 { from } else { span.start }..if until > 0 { until } else { span.end };
+        Ok(Self { source, period, spool, unplaced, not_compared })
+    }
+
+    /// Adds a payment of the ledger. Add those of every gateway and time, because a row may have
+    /// been recorded by hand, or long after it was paid.
+    pub fn add(&mut self, payment: &Payment) -> io::Result<()> {
+        let recorded = Recorded::of(payment);
+        let transfers = self.unplaced.take(&recorded);
+        if OrderId::parse(&payment.order_id).is_ok_and(is_reserved_order_id) {
+            return Ok(());
+        }
+        let mut items = transfers.into_iter().map(Item::Statement).chain([Item::Ledger(recorded)]);
+        items.try_for_each(|item| self.spool.add(&payment.order_id, &item))
+    }
+
+    /// `level` is the cluster's feature level.
+    pub fn finish(mut self, level: FeatureLevel) -> io::Result<Reconciliation> {
+        self.unplaced
+            .rest()
+            .try_for_each(|(order, entry)| self.spool.add(&order, &Item::Statement(entry)))?;
+        let sorted = self.spool.sort()?;
+        let unplaced_refunds =
+            if self.source == Source::Xendit { UnplacedRefunds::find(&sorted)? } else { None };
+        let unplaced_refund_idr = unplaced_refunds.map(|refunds| refunds.smallest_idr);
+        let scope = Scope { source: self.source, period: self.period, unplaced_refund_idr, level };
+        Ok(Reconciliation { scope, sorted, not_compared: self.not_compared, unplaced_refunds })
+    }
+}
+
+/// Refunds that name no known order: at Xendit, the reference of a refund may be its own.
+#[derive(Debug, Clone, Copy)]
+pub struct UnplacedRefunds {
+    pub count: u64,
+    pub example: Location,
+    smallest_idr: i64,
+}
+
+impl UnplacedRefunds {
+    fn find(sorted: &Sorted) -> io::Result<Option<Self>> {
+        let mut found = Self { count: 0, example: Location::default(), smallest_idr: i64::MAX };
+        for order in sorted.orders()? {
+            let Order { entries, ledger, .. } = order?;
+            let has_payment =
+                !ledger.is_empty() || entries.iter().any(|entry| !entry.movement.is_transfer());
+            let refunds =
+                if has_payment { Vec::new() } else { Rows::of(&entries, &ledger).returns };
+            for refund in refunds.into_iter().filter(|entry| entry.takes_money()) {
+                found.count += 1;
+                found.example = refund.location;
+                found.smallest_idr = found.smallest_idr.min(refund.amount_idr);
+            }
+        }
+        Ok((found.count > 0).then_some(found))
+    }
+}
+
+pub struct Reconciliation {
+    scope: Scope,
+    sorted: Sorted,
+    /// The statement's payments for other systems.
+    pub not_compared: Sum,
+    pub unplaced_refunds: Option<UnplacedRefunds>,
+}
+
+impl Reconciliation {
+    /// Returns the time in which the statement should have every payment, in Unix milliseconds.
+    pub fn period(&self) -> Range<i64> {
+        self.scope.period.clone()
+    }
+
+    /// Compares one order after another. Every call gives the same results in the same sequence.
+    pub fn comparisons(&self) -> io::Result<impl Iterator<Item = io::Result<Comparison>>> {
+        Ok(self.sorted.orders()?.flat_map(|order| match order {
+            Ok(Order { id, entries, ledger }) => self
+                .scope
+                .compare(&id, &entries, &ledger)
+                .iter()
+                .map(|finding| Ok(self.comparison(&id, finding)))
+                .collect(),
+            Err(error) => vec![Err(error)],
+        }))
+    }
+
+    fn comparison(&self, order: &str, finding: &Finding<'_>) -> Comparison {
+        Comparison {
+            order_id: order.to_owned(),
+            verdict: finding.verdict,
+            problem: finding.problem,
+            next: finding.next.clone(),
+            location: finding.entry.map(|entry| entry.location),
+            gateway_idr: finding.entry.map(|entry| entry.amount_idr),
+            payment: finding.recorded.map(Recorded::name),
+            ledger_idr: finding.recorded.map(|recorded| recorded.amount_idr),
+            request: self.request(order, finding),
+        }
+    }
+
+    fn request(&self, order: &str, finding: &Finding<'_>) -> Option<RecordPaymentRequest> {
+        let entry = finding.entry?;
+        let mut ids = finding.ids.iter().cloned();
+        Some(RecordPaymentRequest {
+            gateway: self.scope.source.name().to_owned(),
+            payment_id: ids.next()?,
+            order_id: order.to_owned(),
+            amount_idr: entry.amount_idr,
+            other_ids: ids.collect(),
+            method: entry
+                .method
+                .clone()
+                .filter(|_| self.scope.level >= FeatureLevel::TWO)
+                .unwrap_or_default(),
+            ..RecordPaymentRequest::default()
+        })
+    }
+}
+
+/// A row of the statement, a payment of the ledger, or both.
+pub struct Comparison {
+    pub order_id: String,
+    pub verdict: Verdict,
+    pub problem: Option<Problem>,
+    /// The command that settles the difference, if one does.
+    pub next: Option<String>,
+    pub location: Option<Location>,
+    pub gateway_idr: Option<i64>,
+    /// For a row that is missing in the ledger, this is a payment that may be the same money.
+    pub payment: Option<String>,
+    pub ledger_idr: Option<i64>,
+    /// Records a missing payment that cannot count twice.
+    pub request: Option<RecordPaymentRequest>,
+}
+
+/// Returns the fee in a payment. A statement shows only what the buyer paid, so a fee is its
+/// distance from the price.
+pub fn fee_idr(paid_idr: i64, price_idr: i64, fee_max_idr: i64) -> i64 {
+    Some(paid_idr - price_idr).filter(|fee| (1..=fee_max_idr).contains(fee)).unwrap_or(0)
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Sum {
+    pub payments: u64,
+    pub gateway_idr: i64,
+    pub ledger_idr: i64,
+}
+
+impl Sum {
+    fn add(&mut self, gateway_idr: i64, ledger_idr: i64) {
+        self.payments += 1;
+        self.gateway_idr = self.gateway_idr.saturating_add(gateway_idr);
+        self.ledger_idr = self.ledger_idr.saturating_add(ledger_idr);
+    }
+}
+
+/// Sums of the comparisons.
+#[derive(Debug, Default)]
+pub struct Totals {
+    by_verdict: [Sum; Verdict::ALL.len()],
+    /// The missing payments that have a request.
+    pub recordable: Sum,
+}
+
+impl Totals {
+    pub fn add(&mut self, comparison: &Comparison) {
+        let gateway_idr = comparison.gateway_idr.unwrap_or(0);
+        let ledger_idr =
+            comparison.ledger_idr.filter(|_| comparison.verdict != Verdict::MissingInLedger);
+        self.by_verdict[comparison.verdict as usize].add(gateway_idr, ledger_idr.unwrap_or(0));
+        if comparison.request.is_some() {
+            self.recordable.add(gateway_idr, 0);
+        }
+    }
+
+    pub const fn with_verdict(&self, verdict: Verdict) -> Sum {
+        self.by_verdict[verdict as usize]
+    }
+
+    /// Counts the payments that do not match.
+    pub fn differences(&self) -> u64 {
+        self.by_verdict.iter().map(|sum| sum.payments).sum::<u64>()
+            - self.with_verdict(Verdict::Matches).payments
+    }
+}

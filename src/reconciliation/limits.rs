@@ -1,0 +1,14 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+/// Refunds and payout links in one of Xendit's statements. They are held in memory until their
+/// payments are found, at about 500 bytes each.
+pub(crate) const STATEMENT_TRANSFERS_MAX: usize = 1_000_000;
+
+/// Rows of a payout file, which is checked as a whole before any row is settled.
+pub const PAYOUTS_MAX: usize = 1_000_000;
+/// A reconciliation lists orders by their hash modulo this number, and then by id.
+pub const RECONCILE_PARTITIONS: usize = 128;
+/// Rows that a reconciliation sorts in memory before it spills them: about 50,000 of each side.
+pub(crate) const RECONCILE_SORT_BYTES: usize = 32 * 1024 * 1024;
+/// Difference between a payment's times in a statement and in the ledger, if it has no id to go by.
+pub const STATEMENT_TIME_TOLERANCE_MS: i64 = 60 * 60 * 1_000;

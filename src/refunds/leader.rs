@@ -1,0 +1,240 @@
+//! Leader task that finds the refunds which need a gateway, and has them examined.
+//!
+//! Each gateway has its own loop, so one that is down does not delay the other. A loop reads the
+//! end of the list of refunds due for new ones, and passes over the rest again for those that have
+//! changed. While nothing new can start, it makes one pass, for the attempts that are still open.
+
+use std::sync::Arc;
+
+use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+use stampede_domain::refund::payout::Channel;
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::{FeatureLevel, LedgerView, PaymentName, Place, Totals};
+use stampede_input::gateway::Source;
+use stampede_transport::ledger_node::LedgerNode;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, MissedTickBehavior, interval};
+
+use super::examine::{Examined, Progress};
+use super::schedule::{Mark, Pace, Schedule};
+use super::{Refunder, records_of};
+use crate::limits;
+
+/// Conditions under which every refund has to be read again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Conditions {
+    term: u64,
+    policy: RefundPolicy,
+    is_recovery_open: bool,
+}
+
+/// The leader's work at one gateway during one term.
+struct Work {
+    conditions: Conditions,
+    schedule: Schedule,
+    pace: Pace,
+    examinations: JoinSet<(PaymentName, Progress, Examined)>,
+    /// The last refund that was read, and whether it was the last one due.
+    newest: (Option<Place>, bool),
+    /// The position of the repeated pass, and when it goes on.
+    pass: (Option<Place>, Instant),
+}
+
+impl Drop for Work {
+    /// A request that is in flight gets its answer recorded, also after this node has stepped down.
+    fn drop(&mut self) {
+        self.examinations.detach_all();
+    }
+}
+
+fn is_needed(policy: &RefundPolicy, source: Source) -> bool {
+    match source {
+        Source::Midtrans => policy.midtrans,
+        Source::Xendit => policy.xendit || (policy.payout_links && policy.midtrans),
+    }
+}
+
+impl<N: LedgerNode> Refunder<N> {
+    /// Never returns. `state` gives this node's ledger, and its term if it leads. Polling that does
+    /// not count as a client's read.
+    pub async fn run(self: Arc<Self>, state: impl Fn() -> (N::View, Option<u64>) + Sync) {
+        tokio::join!(self.run_for(Source::Midtrans, &state), self.run_for(Source::Xendit, &state));
+    }
+
+    async fn run_for(
+        self: &Arc<Self>,
+        source: Source,
+        state: &(impl Fn() -> (N::View, Option<u64>) + Sync),
+    ) {
+        let mut work = None::<Work>;
+        let mut ticks = interval(limits::REFUND_SCAN_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            let examined = async { work.as_mut()?.examinations.join_next().await };
+            tokio::select! {
+                _ = ticks.tick() => self.survey(source, state(), &mut work).await,
+                Some(examined) = examined => match (examined, &mut work) {
+                    (Ok(examined), Some(work)) => work.finish(source, examined),
+                    // A panic was reported where it happened. Its refund is found again.
+                    _ => work = None,
+                },
+            }
+            if let Some(work) = &mut work {
+                self.begin_examinations(source, work);
+            }
+        }
+    }
+
+    /// Starts or ends the work, and schedules the refunds of up to two pages.
+    async fn survey(
+        &self,
+        source: Source,
+        (view, term): (N::View, Option<u64>),
+        work: &mut Option<Work>,
+    ) {
+        if self.handler.node().level() < FeatureLevel::TWO {
+            return;
+        }
+        let Ok(totals) = view.totals().map_err(|error| self.handler.stop_for(error)) else {
+            return;
+        };
+        let is_configured = if source == Source::Midtrans {
+            self.midtrans.is_some()
+        } else {
+            self.xendit.is_some()
+        };
+        self.metrics
+            .unconfigured(source)
+            .set((is_needed(&totals.payouts.policy, source) && !is_configured).into());
+        let Some(conditions) =
+            term.filter(|_| is_configured).and_then(|term| conditions(&totals, source, term))
+        else {
+            return *work = None;
+        };
+        let view = Arc::new(view);
+        let now = Instant::now();
+        let work = match work {
+            Some(work) if work.conditions.term == conditions.term => work,
+            _ => work.insert(Work {
+                conditions,
+                schedule: Schedule::new(limits::REFUNDS_SCHEDULED_MAX),
+                pace: Pace::new(self.settings.per_second, self.settings.retry_interval, now),
+                examinations: JoinSet::new(),
+                newest: (None, false),
+                pass: (None, now),
+            }),
+        };
+        if std::mem::replace(&mut work.conditions, conditions) != conditions {
+            work.newest = (None, false);
+            work.schedule.hasten(now);
+        }
+        let is_active = conditions.is_recovery_open || is_needed(&conditions.policy, source);
+        if is_active || !work.newest.1 {
+            work.newest =
+                self.read_page(source, view.clone(), work.newest.0, &mut work.schedule).await;
+        }
+        if is_active && work.pass.1 <= now {
+            work.pass = match self.read_page(source, view, work.pass.0, &mut work.schedule).await {
+                (_, true) => (None, now + limits::REFUND_RESCAN_PAUSE),
+                (last, false) => (last, now),
+            };
+        }
+    }
+
+    /// Schedules the refunds of one page. Returns how far it came, and whether that is the end.
+    async fn read_page(
+        &self,
+        source: Source,
+        view: Arc<N::View>,
+        mut after: Option<Place>,
+        schedule: &mut Schedule,
+    ) -> (Option<Place>, bool) {
+        let look_up = move || {
+            let mut page = Vec::new();
+            for refund in view.refunds_due(after, limits::REFUND_SCAN_PAGE)? {
+                let has_link = refund
+                    .payout
+                    .open_attempt()
+                    .is_some_and(|attempt| attempt.channel != Channel::Refund);
+                let may_be_its = has_link || refund.payment.gateway.as_str() == source.name();
+                let payment = if may_be_its { view.payment(&refund.payment)? } else { None };
+                let records =
+                    payment.map(|payment| records_of(&*view, payment)).transpose()?.flatten();
+                let mark = records
+                    .filter(|it| it.gateway_to_ask() == Some(source))
+                    .map(|it| Mark::of(&it));
+                page.push((refund.due, refund.payment, mark));
+            }
+            Ok(page)
+        };
+        let Ok(page) =
+            self.handler.look_up_page(Instant::now() + CALL_DEADLINE_DEFAULT, look_up).await
+        else {
+            return (after, false);
+        };
+        let now = Instant::now();
+        for (due, name, mark) in &page {
+            if mark.is_some_and(|mark| !schedule.offer(name, mark, now)) {
+                return (after, false);
+            }
+            after = Some(*due);
+        }
+        (after, page.len() < limits::REFUND_SCAN_PAGE)
+    }
+
+    fn begin_examinations(self: &Arc<Self>, source: Source, work: &mut Work) {
+        let now = Instant::now();
+        while work.examinations.len() < limits::REFUNDS_IN_FLIGHT_MAX
+            && work.pace.allows(now)
+            && let Some((name, mut progress)) = work.schedule.next(now)
+        {
+            work.pace.spend(now);
+            let refunder = Arc::clone(self);
+            work.examinations.spawn(async move {
+                let examined = refunder.examine(source, &name, &mut progress).await;
+                (name, progress, examined)
+            });
+        }
+    }
+}
+
+/// Returns `None` if no refund can need the leader.
+fn conditions(totals: &Totals, source: Source, term: u64) -> Option<Conditions> {
+    let policy = totals.payouts.policy;
+    let is_recovery_open = totals.recovery.open.is_some();
+    let has_had_attempt = totals.payouts.day > 0;
+    let may_have_work = is_needed(&policy, source) || is_recovery_open || has_had_attempt;
+    (may_have_work && !totals.recovery.terms.is_rehearsal).then_some(Conditions {
+        term,
+        policy,
+        is_recovery_open,
+    })
+}
+
+impl Work {
+    fn finish(
+        &mut self,
+        source: Source,
+        (name, progress, examined): (PaymentName, Progress, Examined),
+    ) {
+        let Examined::Again { at, failure } = examined else {
+            self.pace.give_back();
+            self.pace.discount(Instant::now());
+            return self.schedule.forget(&name);
+        };
+        self.schedule.put(name, progress, at);
+        // A refund that keeps failing has its own backoff, and must not hold up the others.
+        if progress.failures > 1 {
+            self.pace.discount(Instant::now());
+        } else if self.pace.note(failure.is_some(), Instant::now()) {
+            let gateway = source.name();
+            let reason = failure.unwrap_or_default();
+            tracing::warn!(
+                event = "refunds_paused",
+                gateway,
+                reason,
+                "refunds are tried one at a time until the gateway takes one"
+            );
+        }
+    }
+}

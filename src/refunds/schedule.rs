@@ -1,0 +1,248 @@
+//! Schedule of the refunds that the leader examines at one gateway, and the pace at which it does.
+
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+use stampede_domain::PaymentName;
+use stampede_domain::refund::obstacle::Obstacle;
+use tokio::time::Instant;
+
+use super::examine::Progress;
+use super::plan::Records;
+use crate::limits;
+
+/// The parts of a refund's records whose change ends its wait, such as a clerk's retry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Mark {
+    attempts: u32,
+    is_open: bool,
+    is_disputed: bool,
+    obstacle: Option<Obstacle>,
+}
+
+impl Mark {
+    pub(super) fn of(records: &Records) -> Self {
+        let payout = &records.refund.payout;
+        let is_disputed = records.payment.is_disputed();
+        Self {
+            attempts: payout.attempts(),
+            is_open: records.open().is_some(),
+            is_disputed,
+            obstacle: payout.obstacle,
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Entry {
+    /// Its key in the queue, or `None` while it is being examined.
+    queued: Option<(Instant, u64)>,
+    /// As first read after its last examination.
+    mark: Option<Mark>,
+    progress: Progress,
+}
+
+#[derive(Debug)]
+pub(super) struct Schedule {
+    capacity: usize,
+    entries: HashMap<PaymentName, Entry>,
+    /// By time, and then in order of arrival.
+    queue: BTreeSet<((Instant, u64), PaymentName)>,
+    arrivals: u64,
+}
+
+impl Schedule {
+    pub(super) fn new(capacity: usize) -> Self {
+        Self { capacity, entries: HashMap::new(), queue: BTreeSet::new(), arrivals: 0 }
+    }
+
+    /// Schedules a refund that needs the leader. A full schedule forgets the refund that waits
+    /// longest, which a later pass finds again. Returns false if none is waiting.
+    pub(super) fn offer(&mut self, name: &PaymentName, mark: Mark, now: Instant) -> bool {
+        if let Some(entry) = self.entries.get_mut(name) {
+            let waiting = entry.queued.filter(|(at, _)| *at > now);
+            if let Some(key) = waiting.filter(|_| *entry.mark.get_or_insert(mark) != mark) {
+                let progress = entry.progress;
+                self.queue.remove(&(key, name.clone()));
+                self.put(name.clone(), progress, now);
+            }
+            return true;
+        }
+        if self.entries.len() >= self.capacity {
+            let Some(latest) = self.queue.last().filter(|((at, _), _)| *at > now).cloned() else {
+                return false;
+            };
+            self.queue.remove(&latest);
+            self.entries.remove(&latest.1);
+        }
+        self.put(name.clone(), Progress::default(), now);
+        true
+    }
+
+    /// Takes the next refund whose time has come. It has to be [`Self::put`] or [`Self::forget`].
+    pub(super) fn next(&mut self, now: Instant) -> Option<(PaymentName, Progress)> {
+        self.queue.first().filter(|((at, _), _)| *at <= now)?;
+        let (_, name) = self.queue.pop_first()?;
+        let entry = self.entries.get_mut(&name)?;
+        entry.queued = None;
+        Some((name, entry.progress))
+    }
+
+    pub(super) fn put(&mut self, name: PaymentName, progress: Progress, at: Instant) {
+        self.arrivals += 1;
+        self.entries.insert(
+            name.clone(),
+            Entry { queued: Some((at, self.arrivals)), mark: None, progress },
+        );
+        self.queue.insert(((at, self.arrivals), name));
+    }
+
+    /// Ends every wait.
+    pub(super) fn hasten(&mut self, now: Instant) {
+        while let Some(latest) = self.queue.last().filter(|((at, _), _)| *at > now).cloned() {
+            self.queue.remove(&latest);
+            let progress =
+                self.entries.get(&latest.1).map(|entry| entry.progress).unwrap_or_default();
+            self.put(latest.1, progress, now);
+        }
+    }
+
+    pub(super) fn forget(&mut self, name: &PaymentName) {
+        self.entries.remove(name);
+    }
+}
+
+/// Token bucket for the examinations at one gateway, which pauses while the gateway keeps failing.
+#[derive(Debug)]
+pub(super) struct Pace {
+    interval: Duration,
+    pause: Duration,
+    /// When the next examination may begin.
+    next: Instant,
+    failures: u32,
+}
+
+impl Pace {
+    pub(super) fn new(per_second: u64, retry_interval: Duration, now: Instant) -> Self {
+        let interval = Duration::from_nanos(1_000_000_000 / per_second);
+        let pause = retry_interval.min(limits::GATEWAY_PAUSE_MAX);
+        Self { interval, pause, next: now, failures: 0 }
+    }
+
+    const fn is_paused(&self) -> bool {
+        self.failures >= limits::GATEWAY_FAILURES_BEFORE_PAUSE
+    }
+
+    pub(super) fn allows(&self, now: Instant) -> bool {
+        self.next <= now
+    }
+
+    /// A burst is at most what accrues between two reads of the refunds due.
+    pub(super) fn spend(&mut self, now: Instant) {
+        let earliest = now.checked_sub(limits::REFUND_SCAN_INTERVAL).unwrap_or(now);
+        self.next = if self.is_paused() {
+            now + self.pause
+        } else {
+            self.next.max(earliest) + self.interval
+        };
+    }
+
+    /// Takes back an examination that did not call the gateway.
+    pub(super) fn give_back(&mut self) {
+        self.next = self.next.checked_sub(self.interval).unwrap_or(self.next);
+    }
+
+    /// Lets another refund test a paused gateway, after an examination that says nothing about it.
+    pub(super) fn discount(&mut self, now: Instant) {
+        self.next = self.next.min(now + self.interval);
+    }
+
+    /// Notes how an examination went. Returns true if that begins a pause.
+    pub(super) fn note(&mut self, has_failed: bool, now: Instant) -> bool {
+        let was_paused = self.is_paused();
+        self.failures = if has_failed { self.failures.saturating_add(1) } else { 0 };
+        if was_paused != self.is_paused() {
+            self.next = if has_failed { now + self.pause } else { now };
+        }
+        has_failed && !was_paused && self.is_paused()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_domain::{Gateway, PaymentId};
+
+    use super::*;
+
+    const MARK: Mark = Mark { attempts: 0, is_open: false, is_disputed: false, obstacle: None };
+    const MINUTE: Duration = Duration::from_secs(60);
+
+    fn name(id: &str) -> PaymentName {
+        PaymentName {
+            gateway: Gateway::new("xendit").unwrap(),
+            payment_id: PaymentId::new(id).unwrap(),
+        }
+    }
+
+    fn next(schedule: &mut Schedule, now: Instant) -> Option<String> {
+        schedule.next(now).map(|(name, _)| name.payment_id.to_string())
+    }
+
+    #[test]
+    fn refund_is_examined_once_at_a_time_and_waits_unless_it_changes() {
+        let mut schedule = Schedule::new(10);
+        let now = Instant::now();
+        for id in ["b", "a", "b"] {
+            assert!(schedule.offer(&name(id), MARK, now));
+        }
+        assert_eq!([(); 2].map(|()| next(&mut schedule, now).unwrap()), ["b", "a"]);
+        schedule.offer(&name("a"), Mark { attempts: 1, ..MARK }, now);
+        assert_eq!(next(&mut schedule, now), None);
+
+        schedule.put(name("a"), Progress::default(), now + MINUTE);
+        for _ in 0..2 {
+            schedule.offer(&name("a"), Mark { obstacle: Some(Obstacle::LowBalance), ..MARK }, now);
+            assert_eq!(next(&mut schedule, now), None);
+        }
+        schedule.offer(&name("a"), MARK, now);
+        assert_eq!(
+            (next(&mut schedule, now).unwrap().as_str(), next(&mut schedule, now + MINUTE)),
+            ("a", None)
+        );
+    }
+
+    #[test]
+    fn waiting_refunds_do_not_keep_a_new_one_out() {
+        let mut schedule = Schedule::new(2);
+        let now = Instant::now();
+        assert_eq!(
+            ["a", "b", "c"].map(|id| schedule.offer(&name(id), MARK, now)),
+            [true, true, false]
+        );
+        let (first, progress) = schedule.next(now).unwrap();
+        schedule.put(first, progress, now + MINUTE);
+        assert!(schedule.offer(&name("c"), MARK, now));
+        assert_eq!(
+            [(); 3].map(|()| next(&mut schedule, now + MINUTE)),
+            [Some("b".into()), Some("c".into()), None]
+        );
+    }
+
+    #[test]
+    fn pace_bounds_bursts_and_tests_a_failing_gateway_with_one_refund() {
+        let burst = |pace: &mut Pace, now| {
+            std::iter::from_fn(|| pace.allows(now).then(|| pace.spend(now))).count()
+        };
+        let mut pace = Pace::new(100, MINUTE, Instant::now());
+        let now = Instant::now() + MINUTE;
+        assert_eq!(burst(&mut pace, now), 21);
+        let pauses =
+            (0..2 * limits::GATEWAY_FAILURES_BEFORE_PAUSE).filter(|_| pace.note(true, now)).count();
+        assert_eq!((pauses, burst(&mut pace, now + Duration::from_secs(1))), (1, 0));
+        assert_eq!(burst(&mut pace, now + MINUTE), 1);
+        pace.discount(now + MINUTE);
+        assert_eq!(burst(&mut pace, now + MINUTE + Duration::from_secs(1)), 1);
+        pace.note(false, now + MINUTE + Duration::from_secs(1));
+        assert_eq!(burst(&mut pace, now + MINUTE + Duration::from_secs(2)), 21);
+    }
+}

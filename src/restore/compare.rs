@@ -1,0 +1,234 @@
+//! Comparison of the histories in the data directories of one cluster, after a fork.
+//!
+//! The records after the last common one are read twice: first for the serials of each sale, which
+//! stay in memory, and then to list the events, which do not.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::restore::Discarded;
+use stampede_domain::{LedgerTime, OrderId, SeriesCode};
+use stampede_storage::LogPosition;
+use stampede_storage::audit::AuditRecord;
+
+use super::Floors;
+use super::events::{Event, Serials};
+use super::evidence::is_executed;
+use super::survivors::{Directories, Survivor};
+use super::trail::Relation;
+
+pub struct Comparison {
+    pub directories: Directories,
+    /// The worst relation between any two directories.
+    pub relation: Relation,
+    /// The last log index that all histories share, if any.
+    pub common_index: Option<u64>,
+    /// For each series that can go on, the lowest number above the serials of all directories.
+    /// Empty unless the histories differ, and nothing shows that records are missing.
+    pub floors: Floors,
+    /// One for each directory, in the same order.
+    parts: Vec<Part>,
+}
+
+/// The records that one directory adds to its history.
+struct Part {
+    /// Counts from 1.
+    history: usize,
+    first_index: u64,
+    /// The end and the order of each sale, by its first serial. No two overlap.
+    sales: BTreeMap<(SeriesCode, u64), (u64, OrderId)>,
+}
+
+/// An event after the last common log index.
+pub struct Listed {
+    pub history: usize,
+    pub position: LogPosition,
+    pub time: LedgerTime,
+    /// Otherwise the entry may or may not have been acknowledged.
+    pub is_committed: bool,
+    pub event: Event,
+    /// Those of its serials that another history sold to `other_orders`.
+    pub sold_twice: Vec<Serials>,
+    pub other_orders: BTreeSet<OrderId>,
+}
+
+impl Comparison {
+    /// Opens and locks the directories. Blocks for a time proportional to what they do not share.
+    ///
+    /// # Errors
+    /// There is only one directory, or one is in use, damaged or of another cluster.
+    pub async fn open(dirs: &[PathBuf]) -> Result<Self, Failure> {
+        if Directories::distinct(dirs).len() < 2 {
+            let next = "pass one --from for the data directory of each stopped node";
+            return Err(Failure::new(
+                Code::Usage,
+                "a comparison needs at least two different directories",
+                next,
+            ));
+        }
+        let directories = Directories::open(dirs).await?;
+        let mut comparison = Self {
+            directories,
+            relation: Relation::OneHistory,
+            common_index: None,
+            floors: Floors::new(),
+            parts: Vec::new(),
+        };
+        comparison.group()?;
+        if comparison.relation != Relation::OneHistory {
+            comparison.read_sales()?;
+        }
+        Ok(comparison)
+    }
+
+    /// Each directory with the number of its history. The first of a history knows the most of it.
+    pub fn histories(&self) -> impl Iterator<Item = (usize, &Survivor)> {
+        self.parts.iter().map(|part| part.history).zip(&self.directories.all)
+    }
+
+    /// Puts each directory into the history that it shares the most with, among those that it does
+    /// not contradict.
+    fn group(&mut self) -> Result<(), Failure> {
+        let mut common: Option<u64> = None;
+        for survivor in &self.directories.all {
+            let mut shared = BTreeMap::<usize, u64>::new();
+            let mut contradicted = BTreeSet::new();
+            for (part, earlier) in self.parts.iter().zip(&self.directories.all) {
+                let overlap = survivor.overlap(earlier)?;
+                let longest = shared.entry(part.history).or_default();
+                *longest = overlap.shared.max(*longest);
+                if overlap.relation != Relation::OneHistory {
+                    contradicted.insert(part.history);
+                    self.relation = self.relation.max(overlap.relation);
+                    common =
+                        Some(common.map_or(overlap.shared, |common| common.min(overlap.shared)));
+                }
+            }
+            let fitting =
+                shared.iter().rev().filter(|(history, _)| !contradicted.contains(*history));
+            let (history, first_index) = fitting
+                .max_by_key(|(_, shared)| **shared)
+                .map_or((shared.len() + 1, 0), |(history, shared)| (*history, *shared));
+            self.parts.push(Part { history, first_index, sales: BTreeMap::new() });
+        }
+        let mut seen = BTreeSet::new();
+        for part in self.parts.iter_mut().filter(|part| seen.insert(part.history)) {
+            part.first_index = common.unwrap_or_default();
+        }
+        let least_committed = self.directories.all.iter().map(Survivor::committed_index).min();
+        self.common_index = common.map_or(least_committed, |common| common.checked_sub(1));
+        Ok(())
+    }
+
+    fn read_sales(&mut self) -> Result<(), Failure> {
+        let mut later = Discarded::default();
+        for (part, survivor) in self.parts.iter_mut().zip(&self.directories.all) {
+            for record in survivor.records(part.first_index..survivor.end()) {
+                let record = record?;
+                for audited in record.body.commands().iter().filter(|audited| is_executed(audited))
+                {
+                    later.note(&audited.command, &audited.reply.outcome);
+                }
+                for (order, Serials { series, numbers }) in
+                    record.body.commands().iter().filter_map(Event::sale)
+                {
+                    part.sales.insert((series, numbers.start), (numbers.end, order));
+                }
+            }
+        }
+        let is_fork_missing =
+            self.directories.recorded_fork().is_some() && self.relation != Relation::Fork;
+        if is_fork_missing || self.directories.check_readable().is_err() {
+            return Ok(());
+        }
+        let all_series = || {
+            self.directories.all.iter().flat_map(|survivor| survivor.node.committed.series.values())
+        };
+        for series in all_series() {
+            let floor = self.floors.entry(series.code).or_default();
+            *floor = later.lowest_floor(series.code, series.next_number()).max(*floor);
+        }
+        // A floor at the end seals a series, as no floor does.
+        self.floors.retain(|code, floor| {
+            all_series().all(|series| series.code != *code || *floor < series.end_number())
+        });
+        Ok(())
+    }
+
+    /// Reads the events of one history after another. There are none if there is one history.
+    pub fn events(&self) -> impl Iterator<Item = Result<Listed, Failure>> {
+        let mut parts: Vec<_> = self
+            .parts
+            .iter()
+            .zip(&self.directories.all)
+            .filter(|_| self.relation != Relation::OneHistory)
+            .collect();
+        parts.sort_by_key(|(part, _)| part.history);
+        parts.into_iter().flat_map(move |(part, survivor)| {
+            survivor.records(part.first_index..survivor.end()).flat_map(
+                move |record| match record {
+                    Ok(record) => self.list(part.history, survivor, &record),
+                    Err(failure) => vec![Err(failure)],
+                },
+            )
+        })
+    }
+
+    fn list(
+        &self,
+        history: usize,
+        survivor: &Survivor,
+        record: &AuditRecord,
+    ) -> Vec<Result<Listed, Failure>> {
+        let listed = |event| {
+            let (sold_twice, other_orders) = self.sold_elsewhere(history, &event);
+            let is_committed = record.position.index <= survivor.committed_index();
+            Listed {
+                history,
+                position: record.position,
+                time: record.ledger_time,
+                is_committed,
+                event,
+                sold_twice,
+                other_orders,
+            }
+        };
+        let events = record
+            .body
+            .commands()
+            .iter()
+            .filter_map(|audited| Event::read(audited, &survivor.node).transpose());
+        events.map(|event| event.map(listed).map_err(|error| survivor.failure(&error))).collect()
+    }
+
+    /// Returns the event's serials that another history sold to other orders, and those orders.
+    fn sold_elsewhere(&self, history: usize, event: &Event) -> (Vec<Serials>, BTreeSet<OrderId>) {
+        let mut overlaps = Vec::new();
+        let mut orders = BTreeSet::new();
+        let Some(Serials { series, numbers }) = event.serials.clone() else {
+            return (Vec::new(), orders);
+        };
+        for part in self.parts.iter().filter(|part| part.history != history) {
+            let sales = part.sales.range((series, 0)..(series, numbers.end)).rev();
+            // Ends are exclusive, so a sale that ends at the first number has none of them.
+            for (&(_, first), &(end, order)) in
+                sales.take_while(|(_, (end, _))| *end > numbers.start)
+            {
+                if Some(order) != event.order {
+                    overlaps.push(first.max(numbers.start)..end.min(numbers.end));
+                    orders.insert(order);
+                }
+            }
+        }
+        overlaps.sort_by_key(|numbers| numbers.start);
+        overlaps.dedup_by(|next, merged| {
+            let touches = next.start <= merged.end;
+            if touches {
+                merged.end = merged.end.max(next.end);
+            }
+            touches
+        });
+        (overlaps.into_iter().map(|numbers| Serials { series, numbers }).collect(), orders)
+    }
+}

@@ -1,0 +1,355 @@
+//! Files that list the discarded writes: their audit lines, recovery receipts and payouts.
+//!
+//! They get their names only when the restore is about to finish, and never replace a file.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::fs::File;
+use std::io::{self, BufWriter, Write as _};
+use std::path::{Path, PathBuf};
+
+use stampede_audit::render_line;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::payment::{PaymentDetails, Undone};
+use stampede_domain::recovery::{
+    LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects,
+};
+use stampede_domain::serial_keys::KeyRing;
+use stampede_domain::stamping::{DocumentCommand, SealedFile};
+use stampede_domain::{
+    AccountId, Command, DocumentDigest, LedgerTime, LedgerView, OrderId, Outcome, PaymentName,
+    PaymentOutcome, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
+};
+use stampede_storage::StorageError;
+use stampede_storage::audit::{AuditRecord, AuditedCommand};
+use stampede_storage::codec::receipt;
+use tempfile::NamedTempFile;
+
+use super::evidence::is_executed;
+use super::transfers::Transfers;
+
+/// The files that were written. One that would be empty is left out.
+#[derive(Debug, Clone, Default)]
+pub struct DiscardedFiles {
+    pub records: Option<PathBuf>,
+    pub receipts: Option<PathBuf>,
+    pub payouts: Option<PathBuf>,
+}
+
+/// A file under a temporary name.
+struct Draft {
+    path: PathBuf,
+    file: BufWriter<NamedTempFile>,
+    is_empty: bool,
+    /// The first failure, which is reported at the end.
+    result: io::Result<()>,
+}
+
+impl Draft {
+    fn create(path: PathBuf, header: &str) -> Result<Self, Failure> {
+        if path.symlink_metadata().is_ok() {
+            let next = "nothing was changed; keep that file, and give --discarded another name";
+            return Err(Failure::new(
+                Code::RefusedForSafety,
+                format!("{} already exists", path.display()),
+                next,
+            ));
+        }
+        let file = tempfile::Builder::new().prefix("discarded-").tempfile_in(folder_of(&path));
+        let mut file = BufWriter::new(file.map_err(|error| unwritable(&path, &error))?);
+        let result = file.write_all(header.as_bytes());
+        Ok(Self { path, file, is_empty: true, result })
+    }
+
+    fn add(&mut self, line: io::Result<String>) {
+        self.is_empty = false;
+        if self.result.is_ok() {
+            self.result = line.and_then(|line| writeln!(self.file, "{line}"));
+        }
+    }
+
+    fn sync(&mut self) -> Result<(), Failure> {
+        let written = std::mem::replace(&mut self.result, Ok(())).and_then(|()| self.file.flush());
+        written
+            .and_then(|()| self.file.get_ref().as_file().sync_all())
+            .map_err(|error| unwritable(&self.path, &error))
+    }
+
+    fn publish(self) -> Result<Option<PathBuf>, Failure> {
+        let Self { path, file, is_empty, .. } = self;
+        if is_empty {
+            return Ok(None);
+        }
+        file.into_parts().0.persist_noclobber(&path).map_err(|error| unwritable(&path, &error))?;
+        File::open(folder_of(&path))
+            .and_then(|folder| folder.sync_all())
+            .map_err(|error| unwritable(&path, &error))?;
+        Ok(Some(path))
+    }
+}
+
+fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+fn unwritable(path: &Path, error: &dyn Display) -> Failure {
+    Failure::new(
+        Code::Failed,
+        format!("cannot write {}: {error}", path.display()),
+        "give --discarded a file in a writable folder",
+    )
+}
+
+pub(super) struct DiscardedWrites {
+    records: Draft,
+    receipts: Draft,
+    payouts: Draft,
+    accounts: BTreeMap<OrderId, AccountId>,
+    sales: Vec<LostSale>,
+    /// The position in `sales` of each order's latest sale. Two histories may have sold one order.
+    latest_sales: BTreeMap<OrderId, usize>,
+    /// The positions of the sales whose payment turned out to be wrong.
+    corrected_sales: BTreeSet<usize>,
+    /// Each with the position of its sale, unless that is kept.
+    stampings: Vec<(LostStamping, Option<usize>)>,
+    /// The position in `stampings` of the latest that put each stamp on each document.
+    latest_stampings: BTreeMap<(SeriesCode, StampNumber, DocumentDigest), usize>,
+    /// Each with the position of its stamping, unless that is kept.
+    seals: Vec<(SealedFile, Option<usize>)>,
+    transfers: Transfers,
+}
+
+impl DiscardedWrites {
+    /// The audit lines go to `path`, and the other two files next to it.
+    pub(super) fn create(path: &Path) -> Result<Self, Failure> {
+        Ok(Self {
+            records: Draft::create(path.to_owned(), "")?,
+            receipts: Draft::create(path.with_extension("receipts.csv"), "recovery_receipt\n")?,
+            payouts: Draft::create(
+                path.with_extension("payouts.csv"),
+                "payment,amount,reference\n",
+            )?,
+            accounts: BTreeMap::new(),
+            sales: Vec::new(),
+            latest_sales: BTreeMap::new(),
+            corrected_sales: BTreeSet::new(),
+            stampings: Vec::new(),
+            latest_stampings: BTreeMap::new(),
+            seals: Vec::new(),
+            transfers: Transfers::default(),
+        })
+    }
+
+    /// An entry that may not be committed gets no receipt, because another may have its serials.
+    /// Its payouts are listed, because they are recorded after the transfer.
+    pub(super) fn add(&mut self, record: &AuditRecord, bytes: &[u8], is_committed: bool) {
+        self.records.add(render_line(bytes).map_err(io::Error::other));
+        for AuditedCommand { command, reply, .. } in
+            record.body.commands().iter().filter(|audited| is_executed(audited))
+        {
+            let (None, command) = command.in_ledger() else { continue };
+            self.transfers.add(command, &reply.outcome);
+            if is_committed {
+                self.add_receipt(command, &reply.outcome, record.ledger_time);
+            }
+        }
+    }
+
+    fn add_receipt(&mut self, command: &Command, outcome: &Outcome, at: LedgerTime) {
+        match (command, outcome) {
+            (Command::PlaceOrder { order, account, .. }, _) => {
+                _ = self.accounts.insert(*order, account.clone())
+            }
+            (
+                Command::RecordPayment { payment, order, amount },
+                Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)),
+            ) => {
+                self.add_paid(*order, *serials, payment, *amount, PaymentDetails::default());
+            }
+            (
+                Command::RecordDetailedPayment { payment, order, amount, details },
+                Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)),
+            ) => self.add_paid(*order, *serials, payment, *amount, PaymentDetails::clone(details)),
+            (_, Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }) => {
+                if let Some(stamping) = LostStamping::made_by(command, outcome, at) {
+                    self.add_stamping(stamping);
+                }
+            }
+            (Command::Document(command), Outcome::SealRecorded { .. }) => {
+                if let DocumentCommand::RecordSeal(seal) = **command {
+                    self.add_seal(seal);
+                }
+            }
+            (Command::Recovery(command), Outcome::SealRecorded { .. }) => {
+                if let RecoveryCommand::RestoreSeal(seal) = **command {
+                    self.add_seal(seal);
+                }
+            }
+            (Command::Recovery(command), Outcome::Recovery(outcome)) => {
+                match (&**command, &**outcome) {
+                    (RecoveryCommand::RestoreSale(sale), _) => self.add_sale(sale.clone()),
+                    (RecoveryCommand::RestoreStamping(stamping), _) => self.add_stamping(*stamping),
+                    (
+                        _,
+                        RecoveryOutcome::Sold(SaleEffects {
+                            order,
+                            recorded: Some((payment, amount, fee, PaymentOutcome::Applied(serials))),
+                            ..
+                        }),
+                    ) => self.add_paid(
+                        *order,
+                        *serials,
+                        payment,
+                        *amount,
+                        PaymentDetails { fee: *fee, ..Default::default() },
+                    ),
+                    _ => {}
+                }
+            }
+            (_, Outcome::EntryCorrected(correction)) => {
+                if matches!(correction.undone, Undone::Payment(PaymentOutcome::Applied(_))) {
+                    self.corrected_sales.extend(self.latest_sales.get(&correction.order));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn add_paid(
+        &mut self,
+        order: OrderId,
+        serials: SerialRange,
+        payment: &PaymentName,
+        amount: Rupiah,
+        details: PaymentDetails,
+    ) {
+        let account = self.accounts.get(&order).cloned();
+        self.add_sale(LostSale {
+            order,
+            account,
+            serials,
+            payment: payment.clone(),
+            amount,
+            details,
+        });
+    }
+
+    fn add_sale(&mut self, sale: LostSale) {
+        self.latest_sales.insert(sale.order, self.sales.len());
+        self.sales.push(sale);
+    }
+
+    fn add_stamping(&mut self, stamping: LostStamping) {
+        self.latest_stampings
+            .insert((stamping.series, stamping.number, stamping.document), self.stampings.len());
+        self.stampings.push((stamping, self.latest_sales.get(&stamping.order).copied()));
+    }
+
+    fn add_seal(&mut self, seal: SealedFile) {
+        self.seals.push((
+            seal,
+            self.latest_stampings.get(&(seal.series, seal.number, seal.document)).copied(),
+        ));
+    }
+
+    /// Completes the files. `restored` is the new ledger, which has the lost series too.
+    pub(super) fn write(
+        &mut self,
+        restored: &impl LedgerView<Error = StorageError>,
+        keys: &KeyRing,
+    ) -> Result<(), Failure> {
+        self.write_receipts(restored, keys)
+            .map_err(|error| unwritable(&self.receipts.path, &error))?;
+        for (payment, amount, reference) in self.transfers.iter() {
+            let quoted = |text: &str| format!("\"{}\"", text.replace('"', "\"\""));
+            self.payouts.add(Ok(format!(
+                "{},{},{}",
+                quoted(&payment.to_string()),
+                amount.as_idr(),
+                quoted(reference.as_str())
+            )));
+        }
+        [&mut self.records, &mut self.receipts, &mut self.payouts]
+            .into_iter()
+            .try_for_each(Draft::sync)
+    }
+
+    fn write_receipts(
+        &mut self,
+        restored: &impl LedgerView<Error = StorageError>,
+        keys: &KeyRing,
+    ) -> Result<(), StorageError> {
+        let key_of = |code| {
+            Ok::<_, StorageError>(
+                restored.series(code)?.and_then(|series| keys.get(series.key_check)),
+            )
+        };
+        for (_, sale) in
+            self.sales.iter().enumerate().filter(|(nth, _)| !self.corrected_sales.contains(nth))
+        {
+            if let Some(key) = key_of(sale.serials.series)? {
+                self.receipts.add(Ok(receipt::encode((sale, key), None)));
+            }
+        }
+        let mut add = |(stamping, sale): (LostStamping, Option<usize>),
+                       sealed: Option<DocumentDigest>| {
+            let sale = match sale {
+                Some(nth) => Some(self.sales[nth].clone()),
+                None => kept_sale(restored, stamping.order)?,
+            };
+            if let Some(sale) = sale
+                && let Some((sale_key, key)) =
+                    key_of(sale.serials.series)?.zip(key_of(stamping.series)?)
+            {
+                self.receipts.add(Ok(receipt::encode_with_seal(
+                    (&sale, sale_key),
+                    Some((&stamping, key)),
+                    sealed,
+                )));
+            }
+            Ok::<_, StorageError>(())
+        };
+        self.stampings.iter().try_for_each(|stamping| add(*stamping, None))?;
+        for (seal, stamping) in &self.seals {
+            let stamping = match stamping {
+                Some(nth) => Some(self.stampings[*nth]),
+                None => kept_stamping(restored, seal)?.map(|stamping| (stamping, None)),
+            };
+            stamping.map_or(Ok(()), |stamping| add(stamping, Some(seal.file)))?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn publish(self) -> Result<DiscardedFiles, Failure> {
+        Ok(DiscardedFiles {
+            records: self.records.publish()?,
+            receipts: self.receipts.publish()?,
+            payouts: self.payouts.publish()?,
+        })
+    }
+}
+
+fn kept_sale<V: LedgerView>(view: &V, order: OrderId) -> Result<Option<LostSale>, V::Error> {
+    let Some(order) = view.order(order)? else { return Ok(None) };
+    let payment =
+        order.issue().map(|issue| payment_ids::find(view, &issue.paid_by)).transpose()?.flatten();
+    Ok(LostSale::of(&order, payment.as_ref()))
+}
+
+fn kept_stamping<V: LedgerView>(
+    view: &V,
+    seal: &SealedFile,
+) -> Result<Option<LostStamping>, V::Error> {
+    let SealedFile { series, number, document, .. } = *seal;
+    let stamping =
+        view.stamping_with(series, number)?.filter(|stamping| stamping.document == document);
+    Ok(stamping.map(|Stamping { order, at, reference, .. }| LostStamping {
+        order,
+        document,
+        series,
+        number,
+        at,
+        reference,
+    }))
+}

@@ -1,0 +1,175 @@
+//! Events of a stopped node's history that concern buyers: sales, stampings, seals, voids and
+//! refunds.
+
+use std::ops::Range;
+
+use stampede_domain::recovery::LostStamping;
+use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::stamping::{DocumentCommand, DocumentRef, SealedFile};
+use stampede_domain::{
+    AccountId, Command, DocumentDigest, LedgerTime, OrderId, Outcome, PaymentName, PaymentOutcome,
+    Rupiah, SerialRange, SeriesCode, StampNumber,
+};
+use stampede_storage::StorageError;
+use stampede_storage::audit::AuditedCommand;
+use stampede_storage::offline::StoppedNode;
+
+/// Consecutive serial numbers of one series.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Serials {
+    pub series: SeriesCode,
+    pub numbers: Range<u64>,
+}
+
+impl Serials {
+    pub(super) fn of(range: SerialRange) -> Self {
+        Self {
+            series: range.series,
+            numbers: range.first.get()..range.first.get() + u64::from(range.quantity.get()),
+        }
+    }
+
+    fn one(series: SeriesCode, number: StampNumber) -> Self {
+        Self { series, numbers: number.get()..number.get() + 1 }
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Event {
+    pub name: &'static str,
+    pub order: Option<OrderId>,
+    pub account: Option<AccountId>,
+    pub payment: Option<PaymentName>,
+    /// The price, or the money that was paid, fell due or went back.
+    pub amount: Option<Rupiah>,
+    /// The stamps that were issued, used, sealed or voided.
+    pub serials: Option<Serials>,
+    pub document: Option<DocumentDigest>,
+    pub reference: Option<DocumentRef>,
+    pub seal: Option<SealedFile>,
+}
+
+impl Event {
+    /// Returns `None` for a refusal, a repetition, a drill's command, and one that no buyer sees.
+    fn of(audited: &AuditedCommand) -> Option<Self> {
+        let (None, command) = audited.command.in_ledger() else { return None };
+        let of_order =
+            |name, order: &OrderId| Self { name, order: Some(*order), ..Self::default() };
+        let of_money =
+            |name, order: Option<&OrderId>, payment: &PaymentName, amount: &Rupiah| Self {
+                name,
+                order: order.copied(),
+                payment: Some(payment.clone()),
+                amount: Some(*amount),
+                ..Self::default()
+            };
+        Some(match (command, &audited.reply.outcome) {
+            _ if audited.reply.replayed => return None,
+            (Command::PlaceOrder { order, .. }, Outcome::OrderPlaced { amount, .. }) => {
+                Self { amount: Some(*amount), ..of_order("order_placed", order) }
+            }
+            (
+                Command::RecordPayment { payment, order, amount }
+                | Command::RecordDetailedPayment { payment, order, amount, .. },
+                Outcome::PaymentRecorded(outcome),
+            ) => match outcome {
+                PaymentOutcome::Applied(range) => Self {
+                    serials: Some(Serials::of(*range)),
+                    ..of_money(ORDER_PAID, Some(order), payment, amount)
+                },
+                _ => of_money("refund_due", Some(order), payment, amount),
+            },
+            (Command::CancelOrder { order }, Outcome::OrderCancelled) => {
+                of_order("order_cancelled", order)
+            }
+            (
+                Command::VoidOrder { order } | Command::VoidForSellerFault { order },
+                Outcome::OrderVoided { refund },
+            ) => Self { amount: Some(*refund), ..of_order(ORDER_VOIDED, order) },
+            (
+                _,
+                outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }),
+            ) => {
+                let made = LostStamping::made_by(command, outcome, LedgerTime::default())?;
+                Self {
+                    serials: Some(Serials::one(made.series, made.number)),
+                    document: Some(made.document),
+                    reference: made.reference,
+                    ..of_order("document_stamped", &made.order)
+                }
+            }
+            (Command::Document(command), Outcome::SealRecorded { .. }) => {
+                let DocumentCommand::RecordSeal(seal) = **command else { return None };
+                let serials = Some(Serials::one(seal.series, seal.number));
+                let document = Some(seal.document);
+                Self {
+                    name: "seal_recorded",
+                    serials,
+                    document,
+                    seal: Some(seal),
+                    ..Self::default()
+                }
+            }
+            (Command::SettleRefund { payment, amount, .. }, Outcome::RefundSettled) => {
+                of_money("refund_settled", None, payment, amount)
+            }
+            (_, Outcome::PaymentReversed(it)) => {
+                of_money("payment_reversed", Some(&it.order), &it.payment, &it.reversal.amount)
+            }
+            (_, Outcome::EntryCorrected(it)) => {
+                of_money("entry_corrected", Some(&it.order), &it.payment, &it.amount)
+            }
+            (Command::Refund(command), outcome) => match (&**command, outcome) {
+                (
+                    RefundCommand::Of(
+                        payment,
+                        RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), .. },
+                    ),
+                    Outcome::RefundSettled,
+                ) => of_money("refund_settled", None, payment, amount),
+                (
+                    RefundCommand::Of(payment, RefundStep::Start { amount, .. }),
+                    Outcome::Refund(_),
+                ) => of_money("refund_started", None, payment, amount),
+                (_, Outcome::Refund(outcome)) => {
+                    let RefundOutcome::TransferFailed(it) = &**outcome else { return None };
+                    of_money("transfer_failed", Some(&it.order), &it.payment, &it.failure.amount)
+                }
+                _ => return None,
+            },
+            _ => return None,
+        })
+    }
+
+    /// Returns the order and the serials, if the command issued stamps.
+    pub(super) fn sale(audited: &AuditedCommand) -> Option<(OrderId, Serials)> {
+        Self::of(audited)
+            .filter(|event| event.name == ORDER_PAID)
+            .and_then(|event| event.order.zip(event.serials))
+    }
+
+    /// Like [`Self::of`], with the facts that only earlier commands of `node` state.
+    pub(super) fn read(
+        audited: &AuditedCommand,
+        node: &StoppedNode,
+    ) -> Result<Option<Self>, StorageError> {
+        let Some(mut event) = Self::of(audited) else { return Ok(None) };
+        if let (None, Some(payment)) = (event.order, &event.payment) {
+            event.order = node.order_paid_by(payment)?;
+        }
+        if let Some(seal) = event.seal {
+            event.order = node.order_that_used(seal.series, seal.number)?;
+        }
+        if let Some(order) = event.order.map(|id| node.order(id)).transpose()?.flatten() {
+            if event.name == ORDER_VOIDED {
+                event.serials = order.serials().map(Serials::of);
+                event.payment = order.issue().map(|issue| issue.paid_by.clone());
+            }
+            event.account = Some(order.account);
+        }
+        Ok(Some(event))
+    }
+}
+
+const ORDER_PAID: &str = "order_paid";
+const ORDER_VOIDED: &str = "order_voided";

@@ -1,0 +1,356 @@
+//! Evidence: the records that survive a disaster but are not kept, from whichever source.
+//!
+//! Several sources may hold the same record, so each counts once, by its hash. The hash also covers
+//! all earlier records, which is how a gap between two sources is found.
+
+use std::collections::{BTreeSet, HashSet};
+
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::payment::Undone;
+use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
+use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::restore::Discarded;
+use stampede_domain::{Command, Outcome, PaymentName, PaymentOutcome, Rupiah, SettlementReference};
+use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand, Chain};
+use stampede_storage::cluster::ClusterOutcome;
+use stampede_storage::{ClusterCommand, StorageError};
+
+use super::discarded::DiscardedWrites;
+use super::node_keys::DiscardedKeyHistory;
+use super::old_members::OldMember;
+use super::trail::Trail;
+use crate::limits::RECOVER_CONTINUATION_BYTES_MAX;
+
+/// The source of a record.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Origin<'a> {
+    pub(super) cluster_id: &'a str,
+    /// The last log index that the source knows to be committed.
+    pub(super) committed_index: u64,
+}
+
+impl<'a> Origin<'a> {
+    /// A target holds only committed records.
+    pub(super) const fn target_of(cluster_id: &'a str) -> Self {
+        Self { cluster_id, committed_index: u64::MAX }
+    }
+}
+
+/// Committed records of the old cluster that continue the survivors' history, and so are kept.
+pub(super) struct Continuation {
+    pub(super) records: Vec<Vec<u8>>,
+    head: AuditHash,
+    size_bytes: usize,
+    /// There are more than memory should hold.
+    pub(super) is_too_long: bool,
+}
+
+impl Continuation {
+    pub(super) const fn after(head: AuditHash) -> Self {
+        Self { records: Vec::new(), head, size_bytes: 0, is_too_long: false }
+    }
+
+    /// Returns whether the record is the next one, and is taken.
+    fn take(&mut self, record: &AuditRecord, bytes: &[u8], hash: AuditHash) -> bool {
+        if record.previous != self.head {
+            return false;
+        }
+        self.is_too_long |= self.size_bytes + bytes.len() > RECOVER_CONTINUATION_BYTES_MAX;
+        if !self.is_too_long {
+            self.head = hash;
+            self.size_bytes = self.size_bytes + bytes.len();
+            self.records.push(bytes.to_vec());
+        }
+        !self.is_too_long
+    }
+}
+
+/// A transfer to a buyer, and the command that records it, or its failure, again.
+pub(super) struct Returned {
+    pub(super) payment: PaymentName,
+    pub(super) reference: SettlementReference,
+    /// The amount that must be due, unless the command can pay a part.
+    pub(super) amount: Option<Rupiah>,
+    pub(super) command: Command,
+}
+
+#[derive(Default)]
+pub(super) struct Evidence {
+    /// The cluster whose history is restored.
+    cluster_id: String,
+    seen: HashSet<[u8; 32]>,
+    pub(super) discarded: Discarded,
+    /// Like `discarded`, but without gaps and floors, which no lease covers.
+    pub(super) issued: Discarded,
+    /// A stamp was sold or used after the last `RecordRestore` that was noted.
+    pub(super) has_issued_since_restore: bool,
+    pub(super) entries: u64,
+    /// The highest log index that the old cluster is known to have reached.
+    pub(super) last_index: u64,
+    /// The refusal of a floor, for each thing that could contradict one but cannot be read.
+    pub(super) unreadable: Vec<Failure>,
+    pub(super) revocations: Vec<ClusterCommand>,
+    pub(super) node_keys: DiscardedKeyHistory,
+    /// The committed `ReversePayment` commands whose money did not come back.
+    pub(super) reversals: Vec<Returned>,
+    /// The same for payouts: a `RecordPayout`, or a `RecordLostPayout` for one by hand.
+    pub(super) payouts: Vec<Returned>,
+    /// The committed `FailTransfer` commands.
+    pub(super) failures: Vec<Returned>,
+    /// The terms of each discarded restore. One from before feature level 2 has the defaults.
+    pub(super) restores: Vec<RecoveryTerms>,
+    /// The old cluster's latest known leases.
+    pub(super) leases: SerialLeases,
+    pub(super) members: BTreeSet<OldMember>,
+    /// `None` for a plan.
+    pub(super) writes: Option<DiscardedWrites>,
+    /// `None` unless the history is to be kept up to its end.
+    pub(super) continuation: Option<Continuation>,
+}
+
+impl Evidence {
+    pub(super) fn about(cluster_id: &str) -> Self {
+        Self { cluster_id: cluster_id.to_owned(), ..Self::default() }
+    }
+
+    /// Whether the record is kept, or has been noted.
+    pub(super) fn knows(
+        &self,
+        kept: &Trail<'_>,
+        index: u64,
+        hash: AuditHash,
+    ) -> Result<bool, Failure> {
+        Ok(self.seen.contains(&hash.0) || kept.has(index, hash)?)
+    }
+
+    /// Takes note of every record of `trail` that is not kept.
+    pub(super) fn read_trail(
+        &mut self,
+        kept: &Trail<'_>,
+        trail: &Trail<'_>,
+        origin: Origin<'_>,
+    ) -> Result<(), Failure> {
+        let mut next = trail.first_not_in(kept)?;
+        let mut chain = Chain::from_anywhere();
+        while next < trail.end {
+            let page = trail.page(next)?;
+            self.note_all(&page, &mut chain, origin).map_err(|error| trail.failure(error))?;
+            next += page.len() as u64;
+        }
+        Ok(())
+    }
+
+    /// Takes note of consecutive records, none of which is kept.
+    pub(super) fn note_all(
+        &mut self,
+        records: &[Vec<u8>],
+        chain: &mut Chain,
+        origin: Origin<'_>,
+    ) -> Result<(), StorageError> {
+        for bytes in records {
+            let record = chain.follow(bytes)?;
+            if self.seen.insert(chain.head().0) {
+                self.note(&record, bytes, chain.head(), origin);
+            }
+        }
+        Ok(())
+    }
+
+    fn note(&mut self, record: &AuditRecord, bytes: &[u8], hash: AuditHash, origin: Origin<'_>) {
+        let is_own = origin.cluster_id == self.cluster_id;
+        let is_committed = record.position.index <= origin.committed_index;
+        let executed = || record.body.commands().iter().filter(|audited| is_executed(audited));
+        if is_own {
+            self.last_index = self.last_index.max(record.position.index);
+            executed().for_each(|audited| self.note_leases(audited.command.action()));
+            if is_committed
+                && self.continuation.as_mut().is_some_and(|kept| kept.take(record, bytes, hash))
+            {
+                return;
+            }
+        }
+        self.entries += 1;
+        self.node_keys.note(origin.cluster_id, record.position.index, &record.body);
+        executed().for_each(|audited| self.note_command(audited));
+        if is_committed {
+            executed().for_each(|audited| self.note_money_returned(audited));
+        }
+        match &record.body {
+            AuditBody::Membership(membership) => {
+                self.members.extend(OldMember::all(origin.cluster_id, &membership.nodes))
+            }
+            AuditBody::Commands { batch, cluster: Some(ClusterOutcome::Done), .. } => {
+                self.revocations.extend(batch.cluster.filter(is_revocation));
+            }
+            AuditBody::Commands { .. } | AuditBody::Blank => {}
+        }
+        if let Some(writes) = &mut self.writes {
+            writes.add(record, bytes, is_committed);
+        }
+    }
+
+    fn note_command(&mut self, audited: &AuditedCommand) {
+        let command = &audited.command;
+        let outcome = &audited.reply.outcome;
+        self.discarded.note(command, outcome);
+        if !matches!(outcome, Outcome::SeriesOpened | Outcome::SerialsSkipped(_)) {
+            self.issued.note(command, outcome);
+        }
+        self.has_issued_since_restore |= command.in_ledger().0.is_none()
+            && matches!(
+                outcome,
+                Outcome::PaymentRecorded(PaymentOutcome::Applied(_))
+                    | Outcome::DocumentStamped { .. }
+                    | Outcome::StampedFromAccount { .. }
+            );
+        match command.action() {
+            Command::RecordRestore { .. } => {
+                self.has_issued_since_restore = false;
+                self.restores.push(RecoveryTerms::default());
+            }
+            Command::Recovery(command) => {
+                if let RecoveryCommand::Begin(terms) = **command {
+                    // It belongs to the `RecordRestore` before it.
+                    self.restores.pop_if(|last| *last == RecoveryTerms::default());
+                    self.restores.push(terms);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn note_money_returned(&mut self, audited: &AuditedCommand) {
+        let (None, command) = audited.command.in_ledger() else { return };
+        let returned = |payment: &PaymentName, reference: &SettlementReference, amount| Returned {
+            payment: payment.clone(),
+            reference: reference.clone(),
+            amount,
+            command: command.clone(),
+        };
+        match (command, &audited.reply.outcome) {
+            (Command::ReversePayment { reference, .. }, Outcome::PaymentReversed(reversed)) => {
+                self.reversals.push(returned(&reversed.payment, reference, None));
+            }
+            (Command::SettleRefund { payment, amount, reference }, _) => {
+                let payout = RecoveryCommand::RecordLostPayout {
+                    payment: payment.clone(),
+                    amount: *amount,
+                    reference: reference.clone(),
+                };
+                self.payouts.push(Returned {
+                    command: payout.into(),
+                    ..returned(payment, reference, Some(*amount))
+                });
+            }
+            (Command::Recovery(recovery), _) => {
+                if let RecoveryCommand::RecordLostPayout { payment, amount, reference } =
+                    &**recovery
+                {
+                    self.payouts.push(returned(payment, reference, Some(*amount)));
+                }
+            }
+            (Command::Refund(refund), outcome) => {
+                if let RefundCommand::Of(payment, RefundStep::RecordPayout { reference, .. }) =
+                    &**refund
+                {
+                    self.payouts.push(returned(payment, reference, None));
+                } else if let Outcome::Refund(outcome) = outcome
+                    && let RefundOutcome::TransferFailed(failed) = &**outcome
+                {
+                    let stands = |it: &Returned| {
+                        it.payment != failed.payment || it.reference != failed.failure.reference
+                    };
+                    self.reversals.retain(stands);
+                    self.payouts.retain(stands);
+                    self.failures.push(returned(&failed.payment, &failed.failure.reference, None));
+                }
+            }
+            (_, Outcome::EntryCorrected(correction)) if correction.undone == Undone::Settlement => {
+                self.payouts.retain(|payout| payout.payment != correction.payment);
+            }
+            _ => {}
+        }
+    }
+
+    fn note_leases(&mut self, command: &Command) {
+        if let Command::Recovery(command) = command
+            && let RecoveryCommand::SetLeases(change) = &**command
+        {
+            self.know_leases(SerialLeases {
+                revision: change.revision + 1,
+                target: change.target.clone(),
+                record: change.record,
+            });
+        }
+    }
+
+    pub(super) fn know_last_index(&mut self, cluster_id: &str, index: u64) {
+        if cluster_id == self.cluster_id {
+            self.last_index = self.last_index.max(index);
+        }
+    }
+
+    pub(super) fn know_leases(&mut self, leases: SerialLeases) {
+        if (leases.revision, leases.record) > (self.leases.revision, self.leases.record) {
+            self.leases = leases;
+        }
+    }
+
+    /// Takes note of a restore of which nothing is known, not even the id of its cluster.
+    pub(super) fn note_unknown_restore(&mut self) {
+        self.restores.push(RecoveryTerms { needs_new_key: true, ..RecoveryTerms::default() });
+    }
+
+    /// Takes note of records that exist or existed, but cannot be read.
+    pub(super) fn note_unreadable(&mut self, cause: &str) {
+        let message = format!("a floor cannot be checked, because {cause}");
+        self.unreadable.push(Failure::new(
+            Code::RefusedForSafety,
+            message,
+            "leave out --floor to seal the series",
+        ));
+    }
+}
+
+pub(super) fn is_executed(audited: &AuditedCommand) -> bool {
+    !audited.reply.replayed && !matches!(audited.reply.outcome, Outcome::Refused(_))
+}
+
+const fn is_revocation(command: &ClusterCommand) -> bool {
+    matches!(command, ClusterCommand::ChangeAccess { change, .. } if change.is_revocation())
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_domain::refund::command::PaidOut;
+    use stampede_domain::{Gateway, PaymentId, Place, Reply};
+
+    use super::*;
+
+    /// As a lost payout it would be a settlement by hand, and the link's key would be used again.
+    #[test]
+    fn payout_of_an_attempt_is_repeated_unchanged() {
+        let payment = PaymentName {
+            gateway: Gateway::new("xendit").unwrap(),
+            payment_id: PaymentId::new("p").unwrap(),
+        };
+        let paid = PaidOut::Link(2, Rupiah::from_idr(7_500));
+        let reference = SettlementReference::new("po-1").unwrap();
+        let command = RefundStep::RecordPayout { number: 3, paid, reference }.of(payment);
+        let reply = Reply {
+            place: Place { log_index: 9, offset: 0 },
+            replayed: false,
+            outcome: Outcome::RefundSettled,
+        };
+        let mut evidence = Evidence::default();
+        evidence.note_money_returned(&AuditedCommand {
+            command: command.clone(),
+            reply,
+            expired: Vec::new(),
+        });
+        assert_eq!(
+            evidence.payouts.iter().map(|it| (&it.command, it.amount)).collect::<Vec<_>>(),
+            [(&command, None)]
+        );
+    }
+}

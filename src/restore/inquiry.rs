@@ -1,0 +1,450 @@
+//! Search for everything that a restore can reach: its targets, the lease logs that they lead to,
+//! the earlier restores in those, and the old members.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use stampede_backup::leases::{Chain, Doubt, RestoreMark, Search};
+use stampede_backup::location::Location;
+use stampede_backup::target::Target;
+use stampede_backup::{Observer, archive, catalog};
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure, counted};
+use stampede_base::planted::RestoreBug;
+use stampede_domain::series::SeriesTerms;
+
+use super::evidence::Evidence;
+use super::loss::Leases;
+use super::old_members::OldMember;
+use super::target_history::TargetHistory;
+use super::trail::Trail;
+use super::{NewNode, Options, survivor_marks};
+use crate::limits::{RESTORE_ARCHIVE_SEGMENTS_TIMED, RESTORE_ARCHIVE_WAIT_MAX};
+
+pub(super) struct Inquiry<'a> {
+    /// The cluster whose history is restored.
+    pub(super) cluster_id: String,
+    pub(super) options: &'a Options,
+    pub(super) observer: &'a dyn Observer,
+    pub(super) evidence: Evidence,
+    /// Earlier restores that never ran: by the operator's word, or because they did not finish.
+    pub(super) unused_restores: Vec<String>,
+    /// The old data directories that are read, and the earlier restores that have marked them.
+    survivors: Vec<PathBuf>,
+    survivor_marks: Vec<RestoreMark>,
+    /// The targets that were given for the old cluster, and those of the marks in its directories.
+    given: Vec<Location>,
+    visited: Vec<Location>,
+    /// The last log index of each archive, when it was first seen.
+    archives: Vec<(Location, Option<u64>)>,
+    /// The earlier restores whose archives were read in full.
+    archived_restores: BTreeSet<String>,
+}
+
+impl<'a> Inquiry<'a> {
+    pub(super) fn new(cluster_id: &str, options: &'a Options, observer: &'a dyn Observer) -> Self {
+        Self {
+            cluster_id: cluster_id.to_owned(),
+            options,
+            observer,
+            evidence: Evidence::about(cluster_id),
+            unused_restores: options.unused_restores.clone(),
+            survivors: Vec::new(),
+            survivor_marks: Vec::new(),
+            given: Vec::new(),
+            visited: Vec::new(),
+            archives: Vec::new(),
+            archived_restores: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn open(&self, location: &Location) -> Result<Target, Failure> {
+        Ok(Target::open(location)?.with_identities(self.options.identities.clone()))
+    }
+
+    /// Reads the marks in an old data directory. It must precede [`Self::follow_leases`].
+    pub(super) fn read_marks(&mut self, dir: &Path) {
+        self.survivors.push(dir.to_owned());
+        match survivor_marks::read(dir) {
+            Ok(marks) => {
+                self.given.extend(marks.iter().filter_map(RestoreMark::backup_location).cloned());
+                self.survivor_marks.extend(marks);
+            }
+            Err(cause) => {
+                self.note_unreadable(&cause);
+                self.evidence.note_unknown_restore();
+            }
+        }
+    }
+
+    pub(super) fn mark_survivors(&self, mark: &RestoreMark) {
+        for problem in self.survivors.iter().filter_map(|dir| survivor_marks::add(dir, mark).err())
+        {
+            self.observer.note(&format!("warning: {problem}"));
+        }
+    }
+
+    /// Notes where an archive ends, for [`Self::check_stopped`]. Returns whether it has a segment.
+    pub(super) async fn watch(&mut self, target: &Target) -> Result<bool, Failure> {
+        let end = archive_end(target).await?;
+        let location = absolute(target.location());
+        if self.archives.iter().all(|(known, _)| *known != location) {
+            self.archives.push((location, end));
+        }
+        Ok(end.is_some())
+    }
+
+    /// Reads a target that the operator has named. It must be the old cluster's.
+    pub(super) async fn read_given(
+        &mut self,
+        target: &Target,
+        kept: &Trail<'_>,
+        work_dir: &Path,
+    ) -> Result<(), Failure> {
+        let owner = catalog::owner(target).await?;
+        if owner.cluster_id != self.cluster_id {
+            let message = format!(
+                "{target} holds cluster {}, not cluster {}",
+                owner.cluster_id, self.cluster_id
+            );
+            return Err(Failure::new(
+                Code::RefusedForSafety,
+                message,
+                "pass the old cluster's backup.target",
+            ));
+        }
+        self.given.push(absolute(target.location()));
+        self.visited.push(absolute(target.location()));
+        self.read(&TargetHistory { target, owner: &owner, kept, work_dir, observer: self.observer })
+            .await
+    }
+
+    async fn read(&mut self, history: &TargetHistory<'_>) -> Result<(), Failure> {
+        let target = history.target;
+        let cluster_id = &history.owner.cluster_id;
+        let has_archive = self.watch(target).await?;
+        let before = self.evidence.discarded.payments;
+        let problems = history.read(&mut self.evidence).await?;
+        if has_archive && problems.is_empty() {
+            self.archived_restores.insert(cluster_id.clone());
+        }
+        problems
+            .iter()
+            .for_each(|problem| self.note_unreadable(&format!("in {target}, {problem}")));
+        let payments = self.evidence.discarded.payments - before;
+        if payments > 0 {
+            let payments = counted(payments, "payment");
+            self.observer.note(&format!(
+                "warning: {target} has {payments} of cluster {cluster_id} that will not be kept"
+            ));
+        }
+        Ok(())
+    }
+
+    fn note_unreadable(&mut self, cause: &str) {
+        self.observer.note(&format!(
+            "warning: {cause}; sales, rotations and revocations in those records stay unknown"
+        ));
+        self.evidence.note_unreadable(cause);
+    }
+
+    /// Reads the lease logs, and the history of every target that they lead to. The logs are read
+    /// once more at the end, because a mark must follow the record that was read.
+    pub(super) async fn follow_leases(
+        &mut self,
+        own_target: Option<&Location>,
+        kept: &Trail<'_>,
+        work_dir: &Path,
+    ) -> Result<Chain, Failure> {
+        loop {
+            let chain = Chain::read(Search {
+                cluster_id: self.cluster_id.clone(),
+                targets: self.given.clone(),
+                known: self.evidence.leases.clone(),
+                own_target: own_target.cloned(),
+                unused_restores: self.unused_restores.clone(),
+            })
+            .await;
+            let mut unread = chain.locations();
+            unread.retain(|location| !self.visited.contains(location));
+            if unread.is_empty() {
+                self.check_unused_are_known(&chain)?;
+                return Ok(chain);
+            }
+            for location in unread {
+                match self.read_found(&location, &chain, kept, work_dir).await {
+                    Err(failure) if failure.code == Code::RefusedForSafety => return Err(failure),
+                    Err(failure) => self.note_unreadable(&failure.message),
+                    Ok(()) => {}
+                }
+                self.visited.push(location);
+            }
+        }
+    }
+
+    async fn read_found(
+        &mut self,
+        location: &Location,
+        chain: &Chain,
+        kept: &Trail<'_>,
+        work_dir: &Path,
+    ) -> Result<(), Failure> {
+        let target = self.open(location)?;
+        let owner = match catalog::owner(&target).await {
+            Err(failure)
+                if failure.code == Code::NotFound && archive_end(&target).await?.is_none() =>
+            {
+                return Ok(());
+            }
+            owner => owner?,
+        };
+        let history = TargetHistory {
+            target: &target,
+            owner: &owner,
+            kept,
+            work_dir,
+            observer: self.observer,
+        };
+        if self.unused_restores.contains(&owner.cluster_id) {
+            let mut its_own = Evidence::about(&owner.cluster_id);
+            history.read(&mut its_own).await?;
+            return check_unused(&its_own, &history);
+        }
+        // The restore that made the old cluster has taken account of all clusters before it.
+        let is_earlier = self
+            .earlier_restores(chain)
+            .iter()
+            .any(|restore| restore.cluster_id == owner.cluster_id);
+        if owner.cluster_id == self.cluster_id || is_earlier {
+            self.read(&history).await
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Returns every known restore, oldest first.
+    fn restores(&self, chain: &Chain) -> Vec<RestoreMark> {
+        let mut restores = chain.restores();
+        for mark in &self.survivor_marks {
+            if restores.iter().all(|known| known.cluster_id != mark.cluster_id) {
+                restores.push(mark.clone());
+            }
+        }
+        restores
+    }
+
+    /// Returns the restores since the old cluster was made, including the unused ones.
+    fn earlier_restores(&self, chain: &Chain) -> Vec<RestoreMark> {
+        let mut restores = self.restores(chain);
+        let made_at = restores.iter().position(|restore| restore.cluster_id == self.cluster_id);
+        restores.drain(..made_at.map_or(0, |nth| nth + 1));
+        if RestoreBug::IgnoreEarlierRestore.is_active() { Vec::new() } else { restores }
+    }
+
+    fn check_unused_are_known(&self, chain: &Chain) -> Result<(), Failure> {
+        let restores = self.restores(chain);
+        let is_known = |id: &&String| {
+            **id != self.cluster_id && restores.iter().any(|restore| restore.cluster_id == **id)
+        };
+        self.options.unused_restores.iter().find(|id| !is_known(id)).map_or(Ok(()), |id| {
+            let message = format!("no target knows of an earlier restore that made cluster {id}");
+            Err(Failure::new(
+                Code::NotFound,
+                message,
+                "give --unused-restore the cluster_id that the restore printed",
+            ))
+        })
+    }
+
+    /// Returns what the lease logs prove.
+    pub(super) fn weigh(&mut self, chain: &Chain) -> Leases {
+        chain.notes.iter().for_each(|note| self.observer.note(&format!("warning: {note}")));
+        let restores = self.earlier_restores(chain);
+        let is_unused = |it: &RestoreMark| self.unused_restores.contains(&it.cluster_id);
+        let mut doubt = chain.proof().err().map(|doubt| doubt.to_string());
+        // Its first lease rests on floors that the operator may now want to correct.
+        if let Some(unused) =
+            restores.iter().find(|restore| is_unused(restore) && !restore.was_proven)
+        {
+            doubt.get_or_insert_with(|| {
+                format!("the unused restore {} had no proven ceilings", unused.cluster_id)
+            });
+        }
+        let logged = chain.restores();
+        let is_logged = |restore: &RestoreMark| {
+            logged.iter().any(|known| known.cluster_id == restore.cluster_id)
+        };
+        if let Some(unlogged) =
+            restores.iter().find(|restore| !is_unused(restore) && !is_logged(restore))
+        {
+            doubt.get_or_insert_with(|| {
+                format!("no lease log knows the earlier restore {}", unlogged.cluster_id)
+            });
+        }
+        // A cluster kept to its leases if the restore after it could prove them.
+        let is_bounded = |nth: usize| {
+            doubt.is_none() && restores[nth + 1..].iter().all(|later| later.was_proven)
+        };
+        let used = || restores.iter().enumerate().filter(|(_, restore)| !is_unused(restore));
+        let unknown = used().filter(|(nth, restore)| {
+            !is_bounded(*nth) && !self.archived_restores.contains(&restore.cluster_id)
+        });
+        let unknown_restores = unknown.map(|(_, restore)| restore.cluster_id.clone()).collect();
+        let earlier: Vec<_> = used().map(|(_, restore)| restore.clone()).collect();
+        match chain.proof() {
+            Err(doubt @ Doubt::Damaged(_)) => self.evidence.note_unreadable(&doubt.to_string()),
+            Err(doubt @ Doubt::Unreachable { .. }) if !earlier.is_empty() => {
+                self.evidence.note_unreadable(&doubt.to_string())
+            }
+            Ok(()) | Err(_) => {}
+        }
+        if let Some((source, _)) =
+            self.archives.first().filter(|(source, _)| !chain.locations().contains(source))
+        {
+            self.evidence.note_unreadable(&format!(
+                "the lease log in {source}, which lists earlier restores, was not read"
+            ));
+        }
+        Leases {
+            ceilings: ceilings(chain),
+            doubt,
+            knows_all_series: chain.knows_all_series(),
+            earlier,
+            unknown_restores,
+        }
+    }
+
+    /// Checks that neither the old cluster nor an earlier restore shows a sign of life.
+    pub(super) async fn check_stopped(&self, node: &NewNode, chain: &Chain) -> Result<(), Failure> {
+        let mut members = self.evidence.members.clone();
+        members.extend(
+            self.restores(chain)
+                .iter()
+                .flat_map(|restore| OldMember::listed(&restore.cluster_id, &restore.members)),
+        );
+        node.probe.check_stopped(&members, self.observer).await?;
+        for (location, before) in
+            self.archives.iter().filter(|_| !RestoreBug::IgnoreLiveMembers.is_active())
+        {
+            let target = self.open(location)?;
+            // A small restore ends before a running cluster writes its next segment.
+            let written_at =
+                archive::last_written_at(&target, RESTORE_ARCHIVE_SEGMENTS_TIMED).await?;
+            tokio::time::sleep(until_overdue(&written_at, clock::unix_ms())).await;
+            if archive_end(&target).await? > *before {
+                let message = format!(
+                    "the archive in {location} grew during the restore, so its cluster is still \
+                     running"
+                );
+                let next = "nothing was changed; stop every old node for good, or add --rehearsal \
+                            for a copy that cannot sell";
+                return Err(Failure::new(Code::RefusedForSafety, message, next));
+            }
+        }
+        Ok(())
+    }
+
+    /// Points out a configuration that an old cluster or an earlier restore had too.
+    pub(super) fn warn_of_configuration(&self, node: &NewNode, chain: &Chain) {
+        if let Some(own) = node
+            .backup_target
+            .as_ref()
+            .map(absolute)
+            .filter(|own| self.archives.iter().any(|(old, _)| old == own))
+        {
+            self.observer.note(&format!(
+                "warning: backup.target is still {own}, which belongs to an old cluster, so the \
+                 new one can take no backup; set a new location on every node before you start \
+                 them"
+            ));
+        }
+        let addresses = || node.members.iter().map(|member| &member.peer_address);
+        let is_same_cluster = |restore: &RestoreMark| {
+            !self.unused_restores.contains(&restore.cluster_id)
+                && !self.archived_restores.contains(&restore.cluster_id)
+                && addresses().eq(restore.members.iter().map(|member| &member.peer_address))
+        };
+        if node.members.len() > 1 && self.earlier_restores(chain).iter().any(is_same_cluster) {
+            self.observer.note(
+                "warning: an earlier restore had these members too. Only one node is restored: if \
+                 you ran this on another, empty that node's data directory, and keep this one",
+            );
+        }
+    }
+
+    /// Whether a target of the old cluster, or of an earlier restore, was read.
+    pub(super) fn has_read_a_target(&self) -> bool {
+        !self.archives.is_empty()
+    }
+}
+
+/// The lease logs name a folder by its absolute path.
+fn absolute(location: &Location) -> Location {
+    match location {
+        Location::Folder(path) => {
+            Location::Folder(std::path::absolute(path).unwrap_or_else(|_| path.clone()))
+        }
+        Location::S3 { .. } => location.clone(),
+    }
+}
+
+fn ceilings(chain: &Chain) -> Vec<(SeriesTerms, u64)> {
+    let mut ceilings = chain.ceilings();
+    if let Some(first) =
+        chain.restores().first().filter(|_| RestoreBug::IgnoreEarlierRestore.is_active())
+    {
+        ceilings.retain_mut(|(terms, ceiling)| {
+            first.floors.get(terms.code().as_str()).map(|floor| *ceiling = *floor).is_some()
+        });
+    }
+    ceilings
+}
+
+async fn archive_end(target: &Target) -> Result<Option<u64>, Failure> {
+    Ok(archive::segments(target).await?.iter().map(|segment| segment.last_index).max())
+}
+
+/// Returns the time until an archive with segments of these times has missed two intervals. An idle
+/// cluster skips intervals, so the shortest distance counts.
+fn until_overdue(written_at_ms: &[u64], now_ms: u64) -> Duration {
+    let interval_ms =
+        written_at_ms.windows(2).map(|pair| pair[0].abs_diff(pair[1])).min().unwrap_or_default();
+    let overdue_ms = written_at_ms
+        .iter()
+        .max()
+        .map_or(0, |last| last.saturating_add(interval_ms.saturating_mul(2)));
+    Duration::from_millis(overdue_ms.saturating_sub(now_ms).min(interval_ms.saturating_mul(2)))
+        .min(RESTORE_ARCHIVE_WAIT_MAX)
+}
+
+/// Refuses the word that a restore was unused, if its own records have a sale or a stamping.
+fn check_unused(its_own: &Evidence, history: &TargetHistory<'_>) -> Result<(), Failure> {
+    if !its_own.has_issued_since_restore {
+        return Ok(());
+    }
+    let target = history.target;
+    let id = &history.owner.cluster_id;
+    let message =
+        format!("cluster {id} is not an unused restore: {target} records that it issued stamps");
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        message,
+        format!("leave out --unused-restore, or restore from {target}"),
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_recent_archive_is_waited_for() {
+        let wait_ms =
+            |written_at_ms: &[u64], now_ms| until_overdue(written_at_ms, now_ms).as_millis();
+        assert_eq!([wait_ms(&[], 5), wait_ms(&[5], 5), wait_ms(&[0, 10_000], 30_000)], [0; 3]);
+        assert_eq!(wait_ms(&[0, 10_000, 70_000], 73_000), 17_000);
+        assert_eq!(wait_ms(&[90_000, 91_000], 0), 2_000, "the target's clock is ahead");
+        assert_eq!(wait_ms(&[0, 3_600_000], 3_600_000), RESTORE_ARCHIVE_WAIT_MAX.as_millis());
+    }
+}

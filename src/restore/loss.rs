@@ -1,0 +1,329 @@
+//! Decision of a restore: the gap of each series, and the terms on which the new cluster starts.
+
+use std::collections::BTreeSet;
+
+use stampede_backup::leases::{Doubt, RestoreMark};
+use stampede_base::exit::{Code, Failure};
+use stampede_base::planted::RestoreBug;
+use stampede_domain::recovery::RecoveryTerms;
+use stampede_domain::restore::{self, Discarded, FloorError, SeriesGap};
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{Command, KeyCheck, Outcome, Series, SeriesCode, serial_keys};
+use stampede_storage::ClusterCommand;
+use stampede_storage::access::AccessChange;
+use stampede_storage::offline::Committed;
+
+use super::discarded::DiscardedFiles;
+use super::evidence::Evidence;
+use super::{Floors, Options};
+
+/// The findings in the lease logs.
+pub(super) struct Leases {
+    /// Every series that they know, oldest first.
+    pub(super) ceilings: Vec<(SeriesTerms, u64)>,
+    /// Why the ceilings are not proven.
+    pub(super) doubt: Option<String>,
+    pub(super) knows_all_series: bool,
+    /// The restores since the old cluster was made, without the unused ones.
+    pub(super) earlier: Vec<RestoreMark>,
+    /// The ids of those whose sales neither a lease bounds nor an archive shows.
+    pub(super) unknown_restores: Vec<String>,
+}
+
+impl Leases {
+    /// The findings without any target.
+    pub(super) fn none() -> Self {
+        let doubt = Some(Doubt::NoLease.to_string());
+        Self {
+            ceilings: Vec::new(),
+            doubt,
+            knows_all_series: false,
+            earlier: Vec::new(),
+            unknown_restores: Vec::new(),
+        }
+    }
+
+    /// A series that is not listed never had a lease.
+    fn ceiling(&self, series: SeriesCode) -> u64 {
+        self.ceilings
+            .iter()
+            .find(|(terms, _)| terms.code() == series)
+            .map_or(0, |(_, ceiling)| *ceiling)
+    }
+}
+
+/// What a restore keeps of the old history, and what it gives up.
+#[derive(Debug, Clone)]
+pub struct Loss {
+    pub old_cluster_id: String,
+    pub kept: Committed,
+    /// The highest log index that the source knows. The old cluster may have gone further.
+    pub last_known_index: u64,
+    /// Payments in the known entries that are not kept.
+    pub discarded_payments: u64,
+    pub gaps: Vec<SeriesGap>,
+    /// Known entries that are not kept, in all histories.
+    pub discarded_entries: u64,
+    /// Why the gaps do not end at the ceilings of serial leases.
+    pub doubt: Option<String>,
+    pub terms: RecoveryTerms,
+    /// The ids of the clusters that earlier restores made of this history.
+    pub earlier_restores: Vec<String>,
+    /// Those of them that may have sold any series.
+    pub unknown_restores: Vec<String>,
+    /// The discarded revocations, which are repeated.
+    pub revocations: Vec<ClusterCommand>,
+    /// Empty for a plan, as are the next two.
+    pub files: DiscardedFiles,
+    pub marked_targets: Vec<String>,
+    /// The verified backup whose files became the ledger.
+    pub started_from: Option<String>,
+    /// The series for which the operator gave a floor.
+    floored: BTreeSet<SeriesCode>,
+    /// The serial keys of the kept and the discarded records.
+    pub(super) keys: Vec<KeyCheck>,
+    /// The commands that make the gaps, and that repeat the discarded rotations.
+    pub(super) commands: Vec<Command>,
+}
+
+impl Loss {
+    pub(super) fn new(
+        old_cluster_id: &str,
+        kept: Committed,
+        evidence: &Evidence,
+        mut leases: Leases,
+        options: &Options,
+    ) -> Result<Self, Failure> {
+        let series: Vec<_> = kept.series.values().cloned().collect();
+        let mut discarded = evidence.discarded.clone();
+        for (terms, _) in
+            leases.ceilings.iter().filter(|(terms, _)| !kept.series.contains_key(&terms.code()))
+        {
+            discarded.note(&Command::OpenSeries(terms.clone()), &Outcome::SeriesOpened);
+        }
+        let sealed = restore::gaps(&series, &discarded, &Floors::new()).map_err(wrong_floor)?;
+        leases.doubt =
+            leases.doubt.take().or_else(|| sale_above_ceiling(&sealed, &kept, evidence, &leases));
+        let floors = match leases.doubt {
+            None => leased_floors(&sealed, &discarded, &leases, &options.floors)?,
+            Some(_) => promised_floors(&sealed, evidence, &leases, &options.floors)?,
+        };
+        let mut gaps = restore::gaps(&series, &discarded, &floors).map_err(wrong_floor)?;
+        let kept_keys = serial_keys::of_records(&kept.totals, series.first());
+        drop_series_of_replaced_keys(&mut gaps, &kept_keys, &options.floors)?;
+        leases.knows_all_series &= leases.doubt.is_none() && gaps.len() == sealed.len();
+        let last_known_index = evidence.last_index.max(kept.position().index);
+        let mut revocations = evidence
+            .node_keys
+            .revocations(&kept.meta.cluster.access.node_keys, kept.meta.members());
+        revocations
+            .extend(evidence.revocations.iter().filter(|command| applies_to(&kept, command)));
+        Ok(Self {
+            old_cluster_id: old_cluster_id.to_owned(),
+            last_known_index,
+            discarded_payments: discarded.payments,
+            discarded_entries: evidence.entries.max(last_known_index - kept.position().index),
+            terms: terms(&kept, evidence, &leases, options),
+            earlier_restores: leases
+                .earlier
+                .into_iter()
+                .map(|restore| restore.cluster_id)
+                .collect(),
+            unknown_restores: leases.unknown_restores,
+            doubt: leases.doubt,
+            revocations,
+            files: DiscardedFiles::default(),
+            marked_targets: Vec::new(),
+            started_from: None,
+            floored: options.floors.keys().copied().collect(),
+            keys: discarded.keys_after(&kept_keys),
+            commands: restore::commands(&kept_keys, &discarded, &gaps),
+            kept,
+            gaps,
+        })
+    }
+
+    /// Returns what the end of a gap rests on.
+    pub fn basis(&self, gap: &SeriesGap) -> &'static str {
+        match (self.floored.contains(&gap.series), &self.doubt) {
+            (true, _) => "floor",
+            (false, None) => "lease",
+            (false, Some(_)) => "sealed",
+        }
+    }
+}
+
+fn wrong_floor(error: FloorError) -> Failure {
+    let next = match error {
+        FloorError::SeriesUnknown(_) => {
+            "check the code; open a lost series afterwards, with `stampede series open --floor`"
+        }
+        FloorError::TooLow { .. } => {
+            "find out how far the old cluster went, or leave the floor out to seal the series"
+        }
+        FloorError::BeyondEnd { .. } => {
+            "check the number, or leave the floor out to seal the series"
+        }
+    };
+    Failure::new(Code::RefusedForSafety, error.to_string(), next)
+}
+
+/// Describes a record that contradicts the lease log. `sealed` has every series.
+fn sale_above_ceiling(
+    sealed: &[SeriesGap],
+    kept: &Committed,
+    evidence: &Evidence,
+    leases: &Leases,
+) -> Option<String> {
+    // A number that only a gap has passed was not issued, and needed no lease.
+    let issued_end = |series: &Series| {
+        let end =
+            series.gaps.iter().rev().fold(series.next_number(), |end, gap| {
+                if gap.end == end { gap.first } else { end }
+            });
+        if end > series.first_number.get() { end } else { 0 }
+    };
+    let above = sealed.iter().find(|gap| {
+        let end = evidence
+            .issued
+            .lowest_floor(gap.series, kept.series.get(&gap.series).map_or(0, issued_end));
+        // Both are exclusive. A series that is used up has nothing left to sell twice.
+        end > leases.ceiling(gap.series) && gap.gap.first < gap.gap.end
+    });
+    above.map(|gap| {
+        format!("the surviving records show a sale of series {} above its ceiling", gap.series)
+    })
+}
+
+/// Returns the floors that proven ceilings give. The operator may only raise one.
+fn leased_floors(
+    sealed: &[SeriesGap],
+    discarded: &Discarded,
+    leases: &Leases,
+    given: &Floors,
+) -> Result<Floors, Failure> {
+    let mut floors = given.clone();
+    for SeriesGap { series, gap, .. } in sealed {
+        let ceiling =
+            if RestoreBug::RestoreBelowCeiling.is_active() { 0 } else { leases.ceiling(*series) };
+        let lowest = discarded.lowest_floor(*series, gap.first).max(ceiling).min(gap.end);
+        match given.get(series) {
+            Some(floor) if *floor < lowest => {
+                let message = format!(
+                    "the floor {floor} of series {series} is too low: numbers below {lowest} were \
+                     leased"
+                );
+                return Err(Failure::new(
+                    Code::RefusedForSafety,
+                    message,
+                    "leave out --floor: the lease gives a proven one",
+                ));
+            }
+            // A series without a floor is sealed.
+            None if lowest < gap.end => _ = floors.insert(*series, lowest),
+            Some(_) | None => {}
+        }
+    }
+    Ok(floors)
+}
+
+/// Returns the operator's floors, unless something stands against any such promise.
+fn promised_floors(
+    sealed: &[SeriesGap],
+    evidence: &Evidence,
+    leases: &Leases,
+    given: &Floors,
+) -> Result<Floors, Failure> {
+    if let Some(refusal) = evidence.unreadable.first().filter(|_| !given.is_empty()) {
+        return Err(refusal.clone());
+    }
+    for SeriesGap { series, gap, .. } in sealed {
+        let Some(floor) = given.get(series).filter(|floor| **floor < gap.end) else { continue };
+        let began_at = leases
+            .earlier
+            .iter()
+            .filter_map(|restore| Some((*restore.floors.get(series.as_str())?, restore)));
+        // An earlier restore has issued its own floor first.
+        if let Some((theirs, restore)) =
+            began_at.max_by_key(|(theirs, _)| *theirs).filter(|(theirs, _)| floor <= theirs)
+        {
+            let id = &restore.cluster_id;
+            let message = format!(
+                "the floor {floor} of series {series} is too low: the earlier restore {id} went \
+                 on from {theirs}"
+            );
+            let next = format!(
+                "find out how far that cluster went, or seal the series; if it never ran, add \
+                 --unused-restore {id}"
+            );
+            return Err(Failure::new(Code::RefusedForSafety, message, next));
+        }
+    }
+    Ok(given.clone())
+}
+
+/// Another history may have opened a series under a key that the kept one has replaced. It cannot
+/// be opened again, so it stays unknown, and its codes verify as `gap`.
+fn drop_series_of_replaced_keys(
+    gaps: &mut Vec<SeriesGap>,
+    kept_keys: &[KeyCheck],
+    given: &Floors,
+) -> Result<(), Failure> {
+    let replaced_keys = &kept_keys[..kept_keys.len().saturating_sub(1)];
+    let has_replaced_key = |gap: &SeriesGap| matches!(&gap.command, Command::OpenSeries(terms) if replaced_keys.contains(&terms.key_check()));
+    if let Some(gap) =
+        gaps.iter().find(|gap| has_replaced_key(gap) && given.contains_key(&gap.series))
+    {
+        let message = format!(
+            "series {} was opened under a serial key that the kept history has replaced",
+            gap.series
+        );
+        return Err(Failure::new(
+            Code::RefusedForSafety,
+            message,
+            "leave its floor out, and open a new series afterwards",
+        ));
+    }
+    gaps.retain(|gap| !has_replaced_key(gap));
+    Ok(())
+}
+
+/// A doubt of any earlier restore, kept or discarded, is still a doubt.
+fn terms(
+    kept: &Committed,
+    evidence: &Evidence,
+    leases: &Leases,
+    options: &Options,
+) -> RecoveryTerms {
+    let totals = &kept.totals;
+    let recovery = &kept.totals.recovery;
+    let has_new_key = totals
+        .key_rotations
+        .last()
+        .is_some_and(|rotation| rotation.place.log_index > recovery.began_at_index);
+    let of_kept = RecoveryTerms {
+        needs_new_key: recovery.terms.needs_new_key && !has_new_key,
+        ..recovery.terms
+    };
+    let earlier =
+        || evidence.restores.iter().copied().chain(totals.is_restored().then_some(of_kept));
+    let needs_new_key =
+        !leases.unknown_restores.is_empty() || earlier().any(|terms| terms.needs_new_key);
+    RecoveryTerms {
+        holds_traffic: options.holds_traffic,
+        is_rehearsal: options.is_rehearsal || earlier().any(|terms| terms.is_rehearsal),
+        knows_all_series: leases.knows_all_series
+            && !needs_new_key
+            && earlier().all(|terms| terms.knows_all_series),
+        needs_new_key,
+    }
+}
+
+/// A key that only the discarded records created does not exist, and cannot be revoked.
+fn applies_to(kept: &Committed, revocation: &ClusterCommand) -> bool {
+    let ClusterCommand::ChangeAccess { change: AccessChange::RevokeKey { id }, .. } = revocation
+    else {
+        return true;
+    };
+    kept.meta.cluster.access.keys.get(id).is_some_and(|key| key.revoked_at.is_none())
+}

@@ -1,0 +1,139 @@
+//! Refusals of removed nodes' keys that a restore would undo.
+//!
+//! No command states them: they follow from the recorded keys and the membership. So the discarded
+//! changes of both are replayed on the kept state, and each resulting refusal becomes a revocation.
+
+use std::collections::BTreeMap;
+
+use stampede_domain::{LedgerTime, Outcome};
+use stampede_storage::ClusterCommand;
+use stampede_storage::access::AccessChange;
+use stampede_storage::access::node_keys::{NodeKeyChange, NodeKeys};
+use stampede_storage::audit::AuditBody;
+use stampede_storage::proto::MemberNode;
+
+#[derive(Debug)]
+enum Step {
+    Presented(NodeKeyChange),
+    Members(Vec<MemberNode>),
+    Restored,
+}
+
+/// By cluster id and log index, because sources arrive in any order.
+#[derive(Debug, Default)]
+pub(super) struct DiscardedKeyHistory(BTreeMap<String, BTreeMap<u64, Step>>);
+
+impl DiscardedKeyHistory {
+    pub(super) fn note(&mut self, cluster_id: &str, index: u64, body: &AuditBody) {
+        let step = match body {
+            AuditBody::Membership(membership) => Step::Members(membership.nodes.clone()),
+            AuditBody::Commands { batch, commands, .. } => match batch.cluster {
+                Some(ClusterCommand::ChangeAccess {
+                    change: AccessChange::NodeKey(change),
+                    ..
+                }) => {
+                    // A revocation is repeated like any other.
+                    let Some(_) = change.presented_by else { return };
+                    Step::Presented(change)
+                }
+                _ if commands
+                    .iter()
+                    .any(|audited| audited.reply.outcome == Outcome::RestoreRecorded) =>
+                {
+                    Step::Restored
+                }
+                _ => return,
+            },
+            AuditBody::Blank => return,
+        };
+        self.0.entry(cluster_id.to_owned()).or_default().insert(index, step);
+    }
+
+    /// Returns a revocation of each key that was refused only after the kept state.
+    pub(super) fn revocations(
+        &self,
+        kept: &NodeKeys,
+        kept_members: &[MemberNode],
+    ) -> Vec<ClusterCommand> {
+        let mut refused = BTreeMap::new();
+        for steps in self.0.values() {
+            let mut keys = kept.clone();
+            let mut members = kept_members;
+            for step in steps.values() {
+                match step {
+                    // At time 0 no key is dropped for its expiry.
+                    Step::Presented(change) => keys.apply(*change, LedgerTime(0)),
+                    Step::Members(nodes) => members = nodes.as_slice(),
+                    Step::Restored => keys.forget_members(),
+                }
+                keys.settle(members);
+            }
+            refused.extend(
+                keys.0
+                    .into_iter()
+                    .filter(|(public_key, key)| key.is_refused && !kept.is_refused(public_key)),
+            );
+        }
+        let revocations = refused.into_iter().map(|(public_key, key)| {
+            let change =
+                NodeKeyChange { public_key, expires_at: key.expires_at, presented_by: None };
+            ClusterCommand::ChangeAccess { change: AccessChange::NodeKey(change), caller: None }
+        });
+        revocations.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_storage::{CommandBatch, Membership};
+
+    use super::*;
+
+    fn change(presented_by: Option<u64>, key: u8) -> NodeKeyChange {
+        NodeKeyChange { public_key: [key; 32], expires_at: LedgerTime(100), presented_by }
+    }
+
+    fn command(presented_by: Option<u64>, key: u8) -> ClusterCommand {
+        ClusterCommand::ChangeAccess {
+            change: AccessChange::NodeKey(change(presented_by, key)),
+            caller: None,
+        }
+    }
+
+    fn nodes(ids: &[u64]) -> Vec<MemberNode> {
+        ids.iter().map(|id| MemberNode { node_id: *id, ..MemberNode::default() }).collect()
+    }
+
+    #[test]
+    fn discarded_removal_is_repeated_as_revocations_of_the_keys_that_it_refused() {
+        let presents = |node_id, key| {
+            let batch = CommandBatch::of_cluster(LedgerTime(1), command(Some(node_id), key));
+            AuditBody::Commands { batch, commands: Vec::new(), cluster: None }
+        };
+        let members = |ids: &[u64]| {
+            AuditBody::Membership(Membership { voter_sets: Vec::new(), nodes: nodes(ids) })
+        };
+        let mut kept = NodeKeys::default();
+        for (node_id, key) in [(Some(1), 1), (Some(2), 2), (Some(3), 3), (None, 9)] {
+            kept.apply(change(node_id, key), LedgerTime(1));
+        }
+        let replaced = || vec![members(&[1, 2, 3, 4]), presents(4, 3), members(&[1, 2, 4])];
+        let table: [(Vec<AuditBody>, &[u8]); 5] = [
+            (vec![presents(3, 4)], &[]),
+            (vec![members(&[1, 2])], &[3]),
+            (vec![presents(3, 4), members(&[1, 2])], &[3, 4]),
+            (replaced(), &[]),
+            (replaced().into_iter().chain([presents(4, 5)]).collect(), &[3]),
+        ];
+        for (discarded, expected) in table {
+            let mut history = DiscardedKeyHistory::default();
+            discarded
+                .iter()
+                .enumerate()
+                .rev()
+                .for_each(|(index, body)| history.note("old", index as u64, body));
+            let expected: Vec<_> = expected.iter().map(|key| command(None, *key)).collect();
+            assert_eq!(history.revocations(&kept, &nodes(&[1, 2, 3])), expected, "{history:?}");
+        }
+    }
+}

@@ -1,0 +1,407 @@
+//! Replay of a history into a new data directory, and the entries that start the new cluster.
+//!
+//! Each replayed entry writes its audit record again. The hash of the last one equals that of its
+//! source only if all records so far are equal, so one comparison verifies a whole page.
+
+use std::path::Path;
+
+use stampede_backup::leases::{Chain, Successor, SuccessorSeries, Takeover, terms_of};
+use stampede_backup::manifest::Member;
+use stampede_backup::{Amount, Observer};
+use stampede_base::clock;
+use stampede_base::exit::{Code, Failure};
+use stampede_base::planted::{Bug, RestoreBug};
+use stampede_domain::recovery::RecoveryCommand;
+use stampede_domain::{Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome, limits};
+use stampede_storage::audit::AuditBody;
+use stampede_storage::cluster::ClusterOutcome;
+use stampede_storage::codec::{corrupt, decode_audit_record};
+use stampede_storage::data_dir::supported_level;
+use stampede_storage::offline::{Committed, RestoredDir};
+use stampede_storage::proto::VoterSet;
+use stampede_storage::{
+    AuditHash, ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerMeta,
+    LedgerStore as _, LogPosition, Membership, StorageError,
+};
+use uuid::Uuid;
+
+use super::discarded::DiscardedWrites;
+use super::evidence::{Evidence, Returned};
+use super::inquiry::Inquiry;
+use super::old_members::OldMember;
+use super::trail::Trail;
+use super::{Loss, NewNode, Restored};
+
+/// The last record to keep.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RestorePoint {
+    End,
+    Index(u64),
+    /// The last one whose ledger time is not later.
+    Time(LedgerTime),
+}
+
+impl RestorePoint {
+    /// Indexes and ledger times never fall, so the kept records are a prefix.
+    pub(super) fn keeps(self, log_index: u64, ledger_time: LedgerTime) -> bool {
+        match self {
+            Self::End => true,
+            Self::Index(index) => log_index <= index,
+            Self::Time(time) => ledger_time <= time,
+        }
+    }
+}
+
+pub(super) struct Rebuild<'a> {
+    node: &'a NewNode,
+    pub(super) dir: RestoredDir,
+    point: RestorePoint,
+    has_passed_point: bool,
+}
+
+impl<'a> Rebuild<'a> {
+    /// Also has `inquiry` list the discarded writes.
+    pub(super) fn start(
+        node: &'a NewNode,
+        point: RestorePoint,
+        inquiry: &mut Inquiry<'_>,
+    ) -> Result<Self, Failure> {
+        let options = inquiry.options;
+        if (options.holds_traffic || options.is_rehearsal) && !has_recovery_rules() {
+            let message = "--hold and --rehearsal need feature level 2, which this program lacks";
+            return Err(Failure::new(Code::Usage, message, "use a newer version of stampede"));
+        }
+        let dir = RestoredDir::create(&node.data_dir, node.node_id).map_err(failure)?;
+        let file = options
+            .discarded_file
+            .clone()
+            .unwrap_or_else(|| dir.discarded_path().with_extension("jsonl"));
+        inquiry.evidence.writes = Some(DiscardedWrites::create(&file)?);
+        inquiry.unused_restores.extend(dir.attempts().map_err(failure)?);
+        Ok(Self { node, dir, point, has_passed_point: false })
+    }
+
+    /// Takes the checked ledger in `files` for the start of the history.
+    pub(super) fn start_from(self, files: &Path) -> Result<Self, Failure> {
+        Ok(Self { dir: self.dir.start_from(files).map_err(failure)?, ..self })
+    }
+
+    pub(super) fn meta(&self) -> LedgerMeta {
+        self.dir.ledger().meta()
+    }
+
+    /// The index after the last kept record so far.
+    pub(super) fn end(&self) -> u64 {
+        self.meta().applied.map_or(0, |applied| applied.index + 1)
+    }
+
+    pub(super) fn trail(&self) -> Trail<'static> {
+        let view = self.dir.ledger().view();
+        Trail::new(self.end(), move |from| view.audit_page(from), failure)
+    }
+
+    /// Whether every record to keep has been fed.
+    pub(super) fn has_reached_point(&self) -> bool {
+        let applied = self.meta().applied.map(|applied| RestorePoint::Index(applied.index));
+        self.has_passed_point || applied == Some(self.point)
+    }
+
+    /// Applies the rest of `trail`, up to the recovery point.
+    pub(super) async fn replay(
+        &mut self,
+        trail: &Trail<'_>,
+        observer: &dyn Observer,
+    ) -> Result<(), Failure> {
+        observer.begin("replaying", Amount::Entries(trail.end - self.end()));
+        while self.end() < trail.end && !self.has_reached_point() {
+            let page = trail.page(self.end())?;
+            self.feed(&page, |error| trail.failure(error)).await?;
+            observer.advance(page.len() as u64);
+        }
+        Ok(())
+    }
+
+    /// Applies the next records of the history, up to the recovery point. `damaged` builds the
+    /// error for records that the replay does not reproduce.
+    pub(super) async fn feed(
+        &mut self,
+        records: &[Vec<u8>],
+        damaged: impl Fn(StorageError) -> Failure,
+    ) -> Result<(), Failure> {
+        let mut entries = Vec::new();
+        let mut last_kept = None;
+        for bytes in records {
+            let record = decode_audit_record(bytes).map_err(&damaged)?;
+            if !self.point.keeps(record.position.index, record.ledger_time) {
+                self.has_passed_point = true;
+                break;
+            }
+            entries.push(record.entry());
+            last_kept = Some((record.position.index, bytes));
+        }
+        let Some((index, bytes)) = last_kept else { return Ok(()) };
+        self.dir.ledger().apply(entries).await.map_err(|error| match error {
+            StorageError::Io { .. } => failure(error),
+            _ => damaged(error),
+        })?;
+        let meta = self.meta();
+        if meta.cluster.level > FeatureLevel::LATEST {
+            let message = format!(
+                "the history has feature level {}, which this program lacks",
+                meta.cluster.level
+            );
+            return Err(Failure::new(
+                Code::Failed,
+                message,
+                "use the version of stampede that the old cluster ran",
+            ));
+        }
+        if meta.audit_head != AuditHash::of(bytes) {
+            return Err(damaged(corrupt(
+                "its history",
+                format_args!("the replay up to entry {index} gives other results"),
+            )));
+        }
+        Ok(())
+    }
+
+    pub(super) fn kept(&self) -> Result<Committed, Failure> {
+        let view = self.dir.ledger().view();
+        let series = view
+            .all_series()
+            .map_err(failure)?
+            .into_iter()
+            .map(|series| (series.code, series))
+            .collect();
+        Ok(Committed { meta: self.meta(), totals: view.totals().map_err(failure)?, series })
+    }
+
+    /// Completes the inquiry, appends the restore, marks the targets, and completes the directory.
+    pub(super) async fn finish(self, mut inquiry: Inquiry<'_>) -> Result<Restored, Failure> {
+        let (mut loss, chain) = self.decide(&mut inquiry).await?;
+        let cluster_id = Uuid::now_v7().to_string();
+        let term = loss.kept.position().term + 1;
+        let restored_at_index = self.record_restore(term, &loss, &inquiry.evidence).await?;
+        let mut writes = inquiry.evidence.writes.take().expect("`start` has set it");
+        writes.write(&self.dir.ledger().view(), &self.node.keys)?;
+        if !loss.terms.is_rehearsal
+            && has_recovery_rules()
+            && !RestoreBug::RestoreLeavesNoMark.is_active()
+        {
+            self.dir.note_attempt(&cluster_id).map_err(failure)?;
+            let successor = self.successor(&cluster_id, &loss)?;
+            let Takeover { lease, marked, notes } = chain.take(&successor).await?;
+            inquiry.mark_survivors(&chain.mark_of(&successor, loss.doubt.is_none()));
+            notes.iter().for_each(|note| inquiry.observer.note(&format!("warning: {note}")));
+            loss.marked_targets = marked;
+            if let Some(lease) = lease {
+                self.append_commands(term, &[RecoveryCommand::SetLeases(lease).into()]).await?;
+            }
+        }
+        let nodes = self.node.members.clone();
+        let voter_sets =
+            vec![VoterSet { node_ids: nodes.iter().map(|node| node.node_id).collect() }];
+        self.append(term, EntryBody::Membership(Membership { voter_sets, nodes })).await?;
+        loss.files = writes.publish()?;
+        self.dir.finish(&cluster_id, &self.node.cluster_name).await.map_err(failure)?;
+        Ok(Restored { cluster_id, restored_at_index, loss })
+    }
+
+    async fn decide(&self, inquiry: &mut Inquiry<'_>) -> Result<(Loss, Chain), Failure> {
+        let kept = self.kept()?;
+        inquiry.evidence.members.extend(OldMember::all(&inquiry.cluster_id, kept.meta.members()));
+        inquiry.evidence.know_leases(kept.totals.recovery.leases.clone());
+        let is_rehearsal = inquiry.options.is_rehearsal
+            || kept.totals.recovery.terms.is_rehearsal
+            || inquiry.evidence.restores.iter().any(|terms| terms.is_rehearsal);
+        let own_target = self.node.backup_target.as_ref().filter(|_| !is_rehearsal);
+        let mut chain =
+            inquiry.follow_leases(own_target, &self.trail(), &self.dir.scratch()).await?;
+        if !is_rehearsal {
+            inquiry.check_stopped(self.node, &chain).await?;
+            if has_recovery_rules() {
+                chain.probe().await;
+            }
+            inquiry.warn_of_configuration(self.node, &chain);
+        }
+        let mut leases = inquiry.weigh(&chain);
+        if !has_recovery_rules() {
+            leases.doubt = Some("this program lacks feature level 2".to_owned());
+        }
+        let loss =
+            Loss::new(&inquiry.cluster_id, kept, &inquiry.evidence, leases, inquiry.options)?;
+        self.node.check_keys(loss.keys.iter().map(hex::encode), "the old cluster")?;
+        Ok((loss, chain))
+    }
+
+    /// Appends the restore, its gaps and its terms. Returns the log index of `RecordRestore`.
+    async fn record_restore(
+        &self,
+        term: u64,
+        loss: &Loss,
+        evidence: &Evidence,
+    ) -> Result<u64, Failure> {
+        let old_cluster = Uuid::parse_str(&loss.old_cluster_id).map_err(|error| {
+            let message = format!("the cluster id {:?} is invalid: {error}", loss.old_cluster_id);
+            Failure::new(Code::VerificationFailed, message, "use another source")
+        })?;
+        let of_cluster = |command| {
+            EntryBody::Commands(CommandBatch::of_cluster(loss.kept.totals.ledger_time, command))
+        };
+        let level = supported_level().max(FeatureLevel::ONE);
+        if loss.kept.meta.cluster.level < level {
+            self.append(term, of_cluster(ClusterCommand::RaiseLevel { level })).await?;
+        }
+        let restored_at_index = self.end();
+        let record = Command::RecordRestore {
+            old_cluster: old_cluster.into_bytes(),
+            at_ms: clock::unix_ms(),
+        };
+        self.append_commands(term, &[record]).await?;
+        if !Bug::RestoreSkipsSerialRule.is_active() {
+            self.append_commands(term, &loss.commands).await?;
+        }
+        // A hold would refuse a failure or a reversal, and a lost payout needs the recovery.
+        for failed in evidence.failures.iter().filter(|_| has_recovery_rules()) {
+            self.repeat_if_kept(term, failed).await?;
+        }
+        for reversal in &evidence.reversals {
+            self.repeat_if_due(term, reversal).await?;
+        }
+        if has_recovery_rules() {
+            self.append_commands(term, &[RecoveryCommand::Begin(loss.terms).into()]).await?;
+            for payout in evidence.payouts.iter().filter(|_| !loss.terms.is_rehearsal) {
+                self.repeat_if_due(term, payout).await?;
+            }
+        }
+        for revocation in &loss.revocations {
+            self.append(term, of_cluster(*revocation)).await?;
+        }
+        Ok(restored_at_index)
+    }
+
+    /// Repeats a discarded command that paid a refund which is due again, so that it is not paid
+    /// twice. The kept ledger may refuse it, and it is then only listed.
+    async fn repeat_if_due(&self, term: u64, returned: &Returned) -> Result<(), Failure> {
+        let Returned { payment, amount, command, .. } = returned;
+        let refund = self.dir.ledger().view().refund(payment).map_err(failure)?;
+        if refund.is_some_and(|refund| {
+            refund.settled.is_none() && amount.is_none_or(|amount| amount == refund.amount)
+        }) {
+            self.repeat(term, command).await?;
+        }
+        Ok(())
+    }
+
+    /// Repeats the discarded failure of a transfer that the kept ledger counts as paid, so that its
+    /// buyer is not left without the money.
+    async fn repeat_if_kept(&self, term: u64, failed: &Returned) -> Result<(), Failure> {
+        let view = self.dir.ledger().view();
+        let Some(payment) = view.payment(&failed.payment).map_err(failure)? else { return Ok(()) };
+        let by_hand = view
+            .refund(&payment.name)
+            .map_err(failure)?
+            .map(|it| it.payouts_by_hand(&payment))
+            .unwrap_or_default();
+        if payment.has_reversal(&failed.reference)
+            || by_hand.iter().any(|it| it.settlement.reference == failed.reference)
+        {
+            self.repeat(term, &failed.command).await?;
+        }
+        Ok(())
+    }
+
+    async fn repeat(&self, term: u64, command: &Command) -> Result<(), Failure> {
+        let time = self.dir.ledger().view().totals().map_err(failure)?.ledger_time;
+        let body = EntryBody::Commands(CommandBatch::new(time, vec![command.clone()]));
+        let entry = CommittedEntry { position: LogPosition { term, index: self.end() }, body };
+        self.dir.ledger().apply(vec![entry]).await.map(drop).map_err(failure)
+    }
+
+    async fn append_commands(&self, term: u64, commands: &[Command]) -> Result<(), Failure> {
+        let time = self.dir.ledger().view().totals().map_err(failure)?.ledger_time;
+        for batch in commands.chunks(limits::BATCH_COMMANDS_MAX) {
+            self.append(term, EntryBody::Commands(CommandBatch::new(time, batch.to_vec()))).await?;
+        }
+        Ok(())
+    }
+
+    /// Appends an entry of the restore, none of which may be refused.
+    async fn append(&self, term: u64, body: EntryBody) -> Result<(), Failure> {
+        let position = LogPosition { term, index: self.end() };
+        let replies = self
+            .dir
+            .ledger()
+            .apply(vec![CommittedEntry { position, body }])
+            .await
+            .map_err(failure)?;
+        let refusal = match replies
+            .iter()
+            .flatten()
+            .find(|reply| matches!(reply.outcome, Outcome::Refused(_)))
+        {
+            Some(refused) => format!("{:?}", refused.outcome),
+            // A cluster command has no reply.
+            None => match decode_audit_record(&self.trail().page(position.index)?[0])
+                .map_err(failure)?
+                .body
+            {
+                AuditBody::Commands { cluster: Some(ClusterOutcome::Refused(refusal)), .. } => {
+                    refusal.to_string()
+                }
+                _ => return Ok(()),
+            },
+        };
+        Err(Failure::new(
+            Code::Failed,
+            format!("the ledger refused a command of the restore: {refusal}"),
+            "report this as a bug",
+        ))
+    }
+
+    /// Describes the new cluster, once its ledger has the gaps and `Begin`.
+    fn successor(&self, cluster_id: &str, loss: &Loss) -> Result<Successor, Failure> {
+        let Committed { totals, series, .. } = self.kept()?;
+        let mut series: Vec<_> = series.into_values().collect();
+        series.sort_by_key(|series| series.opened);
+        let series = series.iter().map(|it| SuccessorSeries {
+            terms: terms_of(it),
+            next_number: it.next_number(),
+            reserved: it.reserved,
+        });
+        let members = self.node.members.iter().cloned().map(|node| Member {
+            node_id: node.node_id,
+            peer_address: node.peer_address,
+            client_address: node.client_address,
+        });
+        Ok(Successor {
+            cluster_id: cluster_id.to_owned(),
+            cluster_name: self.node.cluster_name.clone(),
+            members: members.collect(),
+            series: series.collect(),
+            knows_all_series: loss.terms.knows_all_series,
+            revision: totals.recovery.leases.revision,
+            lease_stamps: self.node.lease_stamps,
+        })
+    }
+}
+
+/// It is false only in a process that stands in for an older program.
+fn has_recovery_rules() -> bool {
+    supported_level() >= FeatureLevel::TWO
+}
+
+/// Converts an error of the new directory.
+fn failure(error: StorageError) -> Failure {
+    let (code, next) = match error {
+        StorageError::Unusable(_) => (
+            Code::RefusedForSafety,
+            "nothing was changed; move that directory aside, or set node.data_dir to an empty one",
+        ),
+        _ => (
+            Code::Failed,
+            "check the free space and permissions of node.data_dir, then run the command again",
+        ),
+    };
+    Failure::new(code, error.to_string(), next)
+}

@@ -1,0 +1,36 @@
+//! Marks in the data directories that a restore has read. They show it to a later restore from the
+//! same directories, also if the cluster has no backup target.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write as _};
+use std::path::Path;
+
+use stampede_backup::leases::RestoreMark;
+
+const RECOVERED: &str = "RECOVERED";
+
+/// Returns the restores that have read `dir`, oldest first.
+pub(super) fn read(dir: &Path) -> Result<Vec<RestoreMark>, String> {
+    let path = dir.join(RECOVERED);
+    let marks = match fs::read(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        bytes => bytes.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),
+    };
+    marks.map_err(|error| {
+        format!("{}, which lists earlier restores, is unreadable: {error}", path.display())
+    })
+}
+
+/// Durably adds a restore. An unreadable file stays as it is, because it is a warning too.
+pub(super) fn add(dir: &Path, mark: &RestoreMark) -> Result<(), String> {
+    let mut marks = read(dir)?;
+    marks.push(mark.clone());
+    let write = || -> io::Result<()> {
+        let mut file = tempfile::NamedTempFile::new_in(dir)?;
+        file.write_all(&serde_json::to_vec_pretty(&marks)?)?;
+        file.as_file().sync_all()?;
+        file.persist(dir.join(RECOVERED))?;
+        File::open(dir)?.sync_all()
+    };
+    write().map_err(|error| format!("{} was not marked: {error}", dir.display()))
+}

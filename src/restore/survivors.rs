@@ -1,0 +1,483 @@
+//! Recovery from the data directories that survive a lost majority or a fork.
+//!
+//! Only entries that a survivor or a backup target knows to be committed are kept. A later leader
+//! may have replaced any other, and given its serial numbers to different orders. Every record that
+//! is not kept, of whichever history, is evidence.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use stampede_backup::Observer;
+use stampede_backup::location::Location;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::serial_keys;
+use stampede_storage::StorageError;
+use stampede_storage::codec::corrupt;
+use stampede_storage::log::integrity;
+use stampede_storage::offline::{ScratchDir, StoppedNode};
+use stampede_storage::proto::{Fork, HaltCause, Integrity};
+
+use super::evidence::{Continuation, Origin};
+use super::inquiry::Inquiry;
+use super::loss::Leases;
+use super::old_members::OldMember;
+use super::rebuild::{Rebuild, RestorePoint};
+use super::trail::{Relation, Trail};
+use super::{Floors, Loss, NewNode, Options, Restored, source_failure};
+
+pub struct Survivor {
+    pub dir: PathBuf,
+    pub node: StoppedNode,
+}
+
+impl Survivor {
+    pub(super) fn committed_index(&self) -> u64 {
+        self.node.committed.position().index
+    }
+
+    pub(super) fn failure(&self, error: &StorageError) -> Failure {
+        let failure = source_failure(error);
+        Failure { message: format!("{}: {}", self.dir.display(), failure.message), ..failure }
+    }
+}
+
+/// Locked data directories of one cluster, whatever their histories.
+pub struct Directories {
+    /// The first knows the most.
+    pub all: Vec<Survivor>,
+    /// The `INTEGRITY` file of each. An unreadable one does not prevent a recovery that seals.
+    pub integrity: Vec<(PathBuf, Result<Integrity, StorageError>)>,
+}
+
+impl Directories {
+    /// Leaves out repetitions. A directory that is named twice would fail on its own lock.
+    pub(super) fn distinct(dirs: &[PathBuf]) -> Vec<&PathBuf> {
+        let mut seen = BTreeSet::new();
+        dirs.iter().filter(|dir| seen.insert(canonical(dir))).collect()
+    }
+
+    pub(super) async fn open(dirs: &[PathBuf]) -> Result<Self, Failure> {
+        let mut all = Vec::new();
+        let mut integrity = Vec::new();
+        for dir in Self::distinct(dirs) {
+            let node = StoppedNode::open(dir).await.map_err(|error| match error {
+                StorageError::Unusable(_) => source_failure(&error),
+                _ => Failure {
+                    message: format!("{}: {error}", dir.display()),
+                    ..source_failure(&error)
+                },
+            })?;
+            all.push(Survivor { dir: dir.clone(), node });
+            integrity.push((dir.clone(), integrity::read(dir)));
+        }
+        all.sort_by_key(|survivor| {
+            std::cmp::Reverse((survivor.committed_index(), survivor.node.last_index()))
+        });
+        for other in all.iter().skip(1) {
+            let ours = &all[0].node.identity.cluster_id;
+            let theirs = &other.node.identity.cluster_id;
+            if ours != theirs {
+                let message = format!(
+                    "{} belong to different clusters, {ours} and {theirs}",
+                    both(&all[0], other)
+                );
+                return Err(Failure::new(
+                    Code::RefusedForSafety,
+                    message,
+                    "pass only the directories of the cluster to recover",
+                ));
+            }
+        }
+        Ok(Self { all, integrity })
+    }
+
+    /// Returns each directory whose node had halted, and why.
+    fn halts(&self) -> impl Iterator<Item = (&Path, &Fork)> {
+        self.integrity
+            .iter()
+            .filter_map(|(dir, read)| Some((dir.as_path(), read.as_ref().ok()?.fork.as_ref()?)))
+    }
+
+    /// Returns a directory whose node knew of a fork between nodes, and its evidence.
+    pub fn recorded_fork(&self) -> Option<(&Path, &Fork)> {
+        self.halts().find(|(_, halt)| halt.cause() == HaltCause::Nodes)
+    }
+
+    /// Whether no node knew of a fork, or was still in repair.
+    fn are_trusted(&self) -> bool {
+        let is_trusted = |it: &Integrity| {
+            it.fork.is_none() && it.repairs.iter().all(|repair| repair.finished_at_ms.is_some())
+        };
+        self.integrity.iter().all(|(_, read)| read.as_ref().is_ok_and(is_trusted))
+    }
+
+    /// Checks that everything is readable that could contradict a floor.
+    pub(super) fn check_readable(&self) -> Result<(), Failure> {
+        let (message, next) = if let Some(damaged) =
+            self.all.iter().find(|survivor| survivor.node.log_error.is_some())
+        {
+            (
+                format!(
+                    "a floor cannot be checked against the unreadable log in {}",
+                    damaged.dir.display()
+                ),
+                "run `stampede repair log`, or leave out --floor to seal the series",
+            )
+        } else if let Some((dir, _)) = self.integrity.iter().find(|(_, read)| read.is_err()) {
+            (
+                format!(
+                    "a floor cannot be checked, because the unreadable INTEGRITY file in {} may \
+                     record a fork",
+                    dir.display()
+                ),
+                "leave out --floor to seal the series",
+            )
+        } else {
+            return Ok(());
+        };
+        Err(Failure::new(Code::RefusedForSafety, message, next))
+    }
+
+    /// A log that a repair has cut reads cleanly, but its node remembers what it had synced.
+    fn check_nothing_synced_is_lost(&self, last_index: u64) -> Result<(), Failure> {
+        for (dir, record) in &self.integrity {
+            let synced = record.as_ref().ok().and_then(|record| record.unfinished()?.synced);
+            if let Some(synced) = synced.filter(|synced| synced.index > last_index) {
+                let dir = dir.display();
+                let index = synced.index;
+                let message = format!(
+                    "a floor cannot be checked: {dir} had synced log index {index}, which no \
+                     directory has"
+                );
+                return Err(Failure::new(
+                    Code::RefusedForSafety,
+                    message,
+                    "leave out --floor to seal the series",
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the other history of a recorded fork is among the directories.
+    fn check_fork_is_known(&self, relation: Relation) -> Result<(), Failure> {
+        let Some((dir, fork)) = self.recorded_fork().filter(|_| relation != Relation::Fork) else {
+            return Ok(());
+        };
+        let message = format!(
+            "a floor cannot be checked against the other history: {} records a fork between nodes \
+             {} and {}",
+            dir.display(),
+            fork.node_id,
+            fork.other_node_id
+        );
+        let next = "find the other history with `stampede recover compare` and pass it with \
+                    --discard, or leave out --floor to seal the series";
+        Err(Failure::new(Code::RefusedForSafety, message, next))
+    }
+
+    /// Adds each record that is not kept, and each history that is known to be missing. `relation`
+    /// is the worst between the directories. The targets must have been read.
+    pub(super) fn add_evidence(
+        &self,
+        inquiry: &mut Inquiry<'_>,
+        kept: &Trail<'_>,
+        relation: Relation,
+    ) -> Result<(), Failure> {
+        for survivor in &self.all {
+            let node = &survivor.node;
+            let origin = Origin {
+                cluster_id: &node.identity.cluster_id,
+                committed_index: survivor.committed_index(),
+            };
+            inquiry.evidence.read_trail(kept, &survivor.trail(survivor.end()), origin)?;
+            inquiry
+                .evidence
+                .members
+                .extend(OldMember::all(origin.cluster_id, node.committed.meta.members()));
+        }
+        let last_index = inquiry.evidence.last_index.max(kept.end - 1);
+        let checks = [
+            self.check_readable(),
+            self.check_nothing_synced_is_lost(last_index),
+            self.check_fork_is_known(relation),
+        ];
+        inquiry.evidence.unreadable.extend(checks.into_iter().filter_map(Result::err));
+        let has_read_a_target = inquiry.has_read_a_target();
+        for (dir, halt) in
+            self.halts().filter(|(_, halt)| halt.cause() != HaltCause::Nodes && !has_read_a_target)
+        {
+            let message = format!(
+                "a floor cannot be checked: {} was halted by a backup target that was not read",
+                dir.display()
+            );
+            let next = "pass that target with --target, or leave out --floor to seal the series";
+            inquiry.evidence.unreadable.push(Failure::new(Code::RefusedForSafety, message, next));
+            if halt.cause() == HaltCause::RestoredElsewhere {
+                inquiry.evidence.note_unknown_restore();
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the worst relation of any directory to the first.
+    pub(super) fn relation(&self) -> Result<Relation, Failure> {
+        let mut others = self.all.iter().skip(1);
+        others.try_fold(Relation::OneHistory, |worst, other| {
+            Ok(worst.max(self.all[0].overlap(other)?.relation))
+        })
+    }
+}
+
+fn canonical(dir: &Path) -> PathBuf {
+    dir.canonicalize().unwrap_or_else(|_| dir.to_owned())
+}
+
+fn both(one: &Survivor, other: &Survivor) -> String {
+    format!("{} and {}", one.dir.display(), other.dir.display())
+}
+
+/// Stopped nodes of one cluster.
+pub struct Survivors {
+    /// Those with the history to keep come first, and the very first knows the most of it.
+    directories: Directories,
+    /// The number of those with the history to keep.
+    kept: usize,
+    /// The worst relation of a discarded history to the kept one.
+    relation: Relation,
+}
+
+impl Survivors {
+    /// Opens and locks the directories, of which there is at least one.
+    ///
+    /// # Errors
+    /// A directory is in use or damaged, or two have different histories.
+    pub async fn open(dirs: &[PathBuf]) -> Result<Self, Failure> {
+        Self::open_discarding(dirs, &[]).await
+    }
+
+    /// Like [`Self::open`]. Each of `discarded` must have another history, which is given up.
+    pub async fn open_discarding(dirs: &[PathBuf], discarded: &[PathBuf]) -> Result<Self, Failure> {
+        if let Some(dir) =
+            discarded.iter().find(|dir| dirs.iter().any(|kept| canonical(kept) == canonical(dir)))
+        {
+            let message = format!("{} is given with both --from and --discard", dir.display());
+            return Err(Failure::new(
+                Code::Usage,
+                message,
+                "use --from for the history to keep, and --discard for the others",
+            ));
+        }
+        let mut directories = Directories::open(&[dirs, discarded].concat()).await?;
+        directories.all.sort_by_key(|survivor| !dirs.contains(&survivor.dir));
+        let (kept, others) = directories.all.split_at(Directories::distinct(dirs).len());
+        for (nth, one) in kept.iter().enumerate() {
+            kept[nth + 1..].iter().try_for_each(|other| check_same_history(one, other))?;
+        }
+        let mut worst = Relation::OneHistory;
+        for other in others {
+            let relation = kept.iter().try_fold(Relation::OneHistory, |worst, one| {
+                one.overlap(other).map(|it| worst.max(it.relation))
+            })?;
+            if relation == Relation::OneHistory {
+                let message = format!(
+                    "{} have the same history, so there is none to discard",
+                    both(&kept[0], other)
+                );
+                let next = format!(
+                    "pass {} with --from; `stampede recover compare` shows the histories",
+                    other.dir.display()
+                );
+                return Err(Failure::new(Code::RefusedForSafety, message, next));
+            }
+            worst = worst.max(relation);
+        }
+        Ok(Self { kept: kept.len(), directories, relation: worst })
+    }
+
+    /// Those with the history to keep.
+    #[must_use]
+    pub fn all(&self) -> &[Survivor] {
+        &self.directories.all[..self.kept]
+    }
+
+    #[must_use]
+    pub fn best(&self) -> &Survivor {
+        &self.directories.all[0]
+    }
+
+    pub fn discarded(&self) -> &[Survivor] {
+        &self.directories.all[self.kept..]
+    }
+
+    pub const fn directories(&self) -> &Directories {
+        &self.directories
+    }
+
+    /// Whether the intact survivors are a majority of the voters, so that Raft needs no help. It
+    /// is false after a fork, and if a node was in repair.
+    #[must_use]
+    pub fn are_a_majority(&self) -> bool {
+        let is_here = |id: &&u64| {
+            self.all()
+                .iter()
+                .any(|it| it.node.identity.node_id == **id && it.node.log_error.is_none())
+        };
+        let membership = self
+            .best()
+            .node
+            .committed
+            .meta
+            .membership
+            .as_ref()
+            .and_then(|applied| applied.membership.as_ref());
+        self.relation != Relation::Fork
+            && self.directories.are_trusted()
+            && membership.is_some_and(|membership| {
+                membership
+                    .voter_sets
+                    .iter()
+                    .all(|set| 2 * set.node_ids.iter().filter(is_here).count() > set.node_ids.len())
+            })
+    }
+
+    /// Returns what [`Self::recover`] would keep and give up, by the directories alone.
+    ///
+    /// # Errors
+    /// A floor is wrong or cannot be checked, or a record is unreadable.
+    pub fn plan(&self, floors: &Floors) -> Result<Loss, Failure> {
+        let best = self.best();
+        let options = Options::with_floors(floors);
+        let mut inquiry = Inquiry::new(&best.node.identity.cluster_id, &options, &());
+        self.directories.add_evidence(&mut inquiry, &self.kept_trail(), self.relation)?;
+        Loss::new(
+            &inquiry.cluster_id,
+            best.node.committed.clone(),
+            &inquiry.evidence,
+            Leases::none(),
+            &options,
+        )
+    }
+
+    /// Like [`Self::plan`], with `targets` and those that the leases lead to. Writes to none.
+    pub async fn plan_with(
+        &self,
+        targets: &[Location],
+        options: &Options,
+        observer: &dyn Observer,
+    ) -> Result<Loss, Failure> {
+        let best = self.best();
+        let mut inquiry = Inquiry::new(&best.node.identity.cluster_id, options, observer);
+        let work_dir = ScratchDir::default_parent().unwrap_or_else(std::env::temp_dir);
+        let later = self.inquire(&mut inquiry, targets, None, &work_dir).await?;
+        let kept = best.node.committed_after(&later).map_err(|error| best.failure(&error))?;
+        let chain = inquiry.follow_leases(None, &self.kept_trail(), &work_dir).await?;
+        let leases = inquiry.weigh(&chain);
+        Loss::new(&inquiry.cluster_id, kept, &inquiry.evidence, leases, options)
+    }
+
+    /// Writes the data directory of `node`. Blocks the thread for a time proportional to the
+    /// history.
+    ///
+    /// # Errors
+    /// As [`Self::plan`], or the history is damaged, an old member is running, `node` has another
+    /// serial key, or its directory is not empty. Nothing usable is left behind.
+    pub async fn recover(
+        &self,
+        node: &NewNode,
+        floors: &Floors,
+        observer: &dyn Observer,
+    ) -> Result<Restored, Failure> {
+        self.recover_with(node, &[], &Options::with_floors(floors), observer).await
+    }
+
+    pub async fn recover_with(
+        &self,
+        node: &NewNode,
+        targets: &[Location],
+        options: &Options,
+        observer: &dyn Observer,
+    ) -> Result<Restored, Failure> {
+        let best = self.best();
+        let cluster_id = &best.node.identity.cluster_id;
+        let committed = &best.node.committed;
+        let keys = serial_keys::of_records(&committed.totals, committed.series.values().next());
+        node.check_keys(
+            keys.iter().map(hex::encode),
+            &format!("the ledger in {}", best.dir.display()),
+        )?;
+        let own_target = node.backup_target.as_ref().filter(|_| !options.is_rehearsal);
+        if !options.is_rehearsal {
+            node.probe
+                .check_stopped(&OldMember::all(cluster_id, committed.meta.members()), &())
+                .await?;
+        }
+        let mut inquiry = Inquiry::new(cluster_id, options, observer);
+        let mut rebuild = Rebuild::start(node, RestorePoint::End, &mut inquiry)?;
+        let later = self.inquire(&mut inquiry, targets, own_target, &rebuild.dir.scratch()).await?;
+        rebuild.replay(&self.kept_trail(), observer).await?;
+        if rebuild.meta().audit_head != committed.meta.audit_head {
+            return Err(best.failure(&corrupt(
+                "the ledger",
+                "its audit trail does not end at its stored head",
+            )));
+        }
+        rebuild.feed(&later, |error| best.failure(&error)).await?;
+        rebuild.finish(inquiry).await
+    }
+
+    fn kept_trail(&self) -> Trail<'_> {
+        self.best().trail(self.best().committed_index() + 1)
+    }
+
+    /// Collects the evidence, and returns the records in the targets that continue the kept ones.
+    async fn inquire(
+        &self,
+        inquiry: &mut Inquiry<'_>,
+        targets: &[Location],
+        own_target: Option<&Location>,
+        work_dir: &Path,
+    ) -> Result<Vec<Vec<u8>>, Failure> {
+        let committed = &self.best().node.committed;
+        let kept = self.kept_trail();
+        // The target's history may be the one that the operator gives up.
+        inquiry.evidence.continuation =
+            self.discarded().is_empty().then(|| Continuation::after(committed.meta.audit_head));
+        inquiry.evidence.know_leases(committed.totals.recovery.leases.clone());
+        self.directories.all.iter().for_each(|survivor| inquiry.read_marks(&survivor.dir));
+        for location in targets {
+            inquiry.read_given(&inquiry.open(location)?, &kept, work_dir).await?;
+        }
+        inquiry.follow_leases(own_target, &kept, work_dir).await?;
+        let continuation = inquiry.evidence.continuation.take();
+        if continuation.as_ref().is_some_and(|continuation| continuation.is_too_long) {
+            let next = "keep it all with `stampede backup restore TARGET`, and give it the \
+                        directories with --from";
+            return Err(Failure::new(
+                Code::RefusedForSafety,
+                "the backup target knows far more than these directories",
+                next,
+            ));
+        }
+        if !inquiry.has_read_a_target() {
+            inquiry.observer.note(
+                "warning: no backup target was read; if the old cluster had one, pass --target, \
+                 because it may know later sales and earlier restores",
+            );
+        }
+        self.directories.add_evidence(inquiry, &kept, self.relation)?;
+        Ok(continuation.map(|continuation| continuation.records).unwrap_or_default())
+    }
+}
+
+fn check_same_history(one: &Survivor, other: &Survivor) -> Result<(), Failure> {
+    let overlap = one.overlap(other)?;
+    if overlap.relation == Relation::OneHistory {
+        return Ok(());
+    }
+    let message =
+        format!("{} have different histories at log index {}", both(one, other), overlap.shared);
+    let next = "list both with `stampede recover compare`, then pass the one to give up with \
+                --discard instead of --from";
+    Err(Failure::new(Code::VerificationFailed, message, next))
+}

@@ -1,0 +1,15 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+use std::time::Duration;
+
+/// Interval at which a receiver reports that it is still verifying or installing.
+pub const SNAPSHOT_PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Open sockets on the client port, including those that have not shown their protocol yet.
+pub const CLIENT_SOCKETS_MAX: usize = 4_096;
+const _: () = assert!(
+    CLIENT_SOCKETS_MAX
+        > stampede_transport::limits::CLIENT_CONNECTIONS_MAX
+            + stampede_transport::limits::HTTP1_CONNECTIONS_MAX
+            + stampede_transport::limits::HTTP1_CONNECTIONS_WAITING_MAX
+);

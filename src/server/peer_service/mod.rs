@@ -1,0 +1,440 @@
+//! `stampede.raft.v1.PeerService`: checks calls from other nodes and passes them to consensus.
+
+mod snapshot_intake;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::stream::{self, BoxStream};
+use parking_lot::Mutex;
+use stampede_admin::console::summary;
+use stampede_admin::members::{self, JoinIds};
+use stampede_admin::support::Diagnostics;
+use stampede_consensus::MemberError;
+use stampede_consensus::proto::peer_service_server::{PeerService, PeerServiceServer};
+use stampede_consensus::proto::{
+    AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest,
+    DigestResponse, IdentifyRequest, IdentifyResponse, InspectRequest, InspectResponse,
+    JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
+    ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SnapshotResponse,
+    SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse, admit_response,
+};
+use stampede_domain::FeatureLevel;
+use stampede_storage::LedgerStore as _;
+use stampede_storage::data_dir::NodeIdentity;
+use stampede_storage::proto::MemberNode;
+use stampede_transport::connection::listener::{Listener, unlimited_connections};
+use stampede_transport::connection::shutdown::stopped;
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::handler::{self, OnStorageError};
+use stampede_transport::ledger_node::ClusterNode;
+use stampede_transport::limits;
+use stampede_transport::metrics::CallMetrics;
+use stampede_transport::peers::ClusterIdentity;
+use stampede_transport::peers::node_keys::{self, PeerGate};
+use stampede_transport::security::{Acceptor, Guarded, Tls};
+use stampede_transport::server::{ServeError, settings};
+use stampede_transport::wire::deadline;
+use tokio::sync::{mpsc, watch};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::metadata::MetadataMap;
+use tonic::service::Routes;
+use tonic::service::interceptor::InterceptedService;
+use tonic::{Code, Request, Response, Status, Streaming};
+
+use self::snapshot_intake::SnapshotIntake;
+
+pub struct Peers {
+    node: ClusterNode,
+    identity: ClusterIdentity,
+    calls: Arc<CallMetrics>,
+    on_storage_error: OnStorageError,
+    snapshots: SnapshotIntake,
+    diagnostics: Option<Arc<dyn Diagnostics>>,
+    /// Becomes true when the port closes. It ends the peers' streams, which never end by
+    /// themselves.
+    stop: watch::Receiver<bool>,
+}
+
+impl Peers {
+    #[must_use]
+    pub fn new(
+        node: ClusterNode,
+        identity: ClusterIdentity,
+        calls: Arc<CallMetrics>,
+        on_storage_error: OnStorageError,
+        stop: watch::Receiver<bool>,
+    ) -> Self {
+        let snapshots = SnapshotIntake::new(node.clone(), stop.clone());
+        Self { node, identity, calls, on_storage_error, snapshots, diagnostics: None, stop }
+    }
+
+    /// Lets the process complete the summaries that peers ask for.
+    #[must_use]
+    pub fn with_diagnostics(self, diagnostics: Arc<dyn Diagnostics>) -> Self {
+        Self { diagnostics: Some(diagnostics), ..self }
+    }
+
+    pub(crate) fn gate(&self, acceptor: Acceptor) -> PeerGate {
+        PeerGate { acceptor, identity: self.identity.clone(), ledger: self.node.ledger().clone() }
+    }
+
+    fn check_member(&self, metadata: &MetadataMap) -> Result<(), Failure> {
+        self.identity.admit(metadata, &self.node.ledger().meta())
+    }
+
+    /// A node whose level is capped at 0 stands in for release 0.1.0, which lacks the newer calls.
+    #[cfg(feature = "drill-controls")]
+    fn refuse_if_capped(&self) -> Result<(), Status> {
+        if self.node.ledger().supported_level() == FeatureLevel::BASE {
+            return Err(Status::unimplemented("this node's feature level is capped at 0"));
+        }
+        Ok(())
+    }
+
+    async fn admit_joiner(
+        &self,
+        request: AdmitRequest,
+        within: Duration,
+    ) -> Result<AdmitResponse, Failure> {
+        let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.data().identity();
+        let JoinIds { token, joiner } = members::validate_admit_request(&request, &cluster_id)?;
+        // Only the leader decides, so that a follower with the wrong key refuses no one.
+        if self.identity.peer_lacks_a_serial_key(&request.serial_key_checks)
+            && self.node.status().leads()
+        {
+            return Err(Failure::new(
+                Reason::OtherSerialKey,
+                "the joining node lacks a serial key that the leader holds",
+            ));
+        }
+        let AdmitRequest { secret, peer_address, client_address, supported_level, .. } = request;
+        let supported = FeatureLevel(supported_level);
+        let addresses = MemberNode { node_id: 0, peer_address, client_address };
+        let result = match self
+            .node
+            .admit_supporting(token, &secret, joiner, addresses, supported, within)
+            .await
+        {
+            Ok(node_id) => {
+                admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name })
+            }
+            Err(MemberError::NotLeader { leader }) => {
+                let members = self.node.status().members;
+                let leader = members.into_iter().find(|member| Some(member.node_id) == leader);
+                let peer_address = leader.map(|leader| leader.peer_address).unwrap_or_default();
+                admit_response::Result::AskLeader(AskLeader { peer_address })
+            }
+            // A program of level 0 would retry a reason that it does not know forever.
+            Err(MemberError::LevelUnsupported(message)) if supported == FeatureLevel::BASE => {
+                return Err(Failure::new(
+                    Reason::TokenRefused,
+                    format!("{message} ({})", Reason::LevelUnsupported.name()),
+                ));
+            }
+            Err(error) => return Err(error.into()),
+        };
+        Ok(AdmitResponse { result: Some(result) })
+    }
+}
+
+#[tonic::async_trait]
+impl PeerService for Peers {
+    type AppendStream = BoxStream<'static, Result<AppendResponse, Status>>;
+    type TransferSnapshotStream = ReceiverStream<Result<SnapshotProgress, Status>>;
+
+    async fn append(
+        &self,
+        request: Request<Streaming<AppendRequest>>,
+    ) -> Result<Response<Self::AppendStream>, Status> {
+        let call = self.calls.append.start();
+        self.check_member(request.metadata())?;
+        let incoming = request.into_inner();
+        let stopped = stopped(self.stop.clone());
+        // A broken request ends the stream, because skipping it would lose its entries.
+        let unread = Arc::new(Mutex::new(None));
+        let found = unread.clone();
+        let node = self.node.clone();
+        let requests = incoming
+            .scan((), move |(), request| {
+                let request = request
+                    .inspect_err(|_| node.on_append_broken())
+                    .map_err(|status| *found.lock() = Some(status));
+                std::future::ready(request.ok())
+            })
+            .take_until(stopped);
+        let responses = self
+            .node
+            .on_append(requests.boxed())
+            .map(|response| response.map_err(|error| Failure::from(error).status()));
+        let end = stream::once(async move {
+            let status = unread.lock().take();
+            call.end(status.as_ref().map_or(Code::Ok, Status::code));
+            status
+        });
+        let end = end.filter_map(|status| std::future::ready(status.map(Err)));
+        Ok(Response::new(responses.chain(end).boxed()))
+    }
+
+    async fn identify(
+        &self,
+        request: Request<IdentifyRequest>,
+    ) -> Result<Response<IdentifyResponse>, Status> {
+        self.calls
+            .identify
+            .count(async {
+                let NodeIdentity { cluster_id, cluster_name, .. } =
+                    self.identity.identify(request.metadata())?;
+                let status = self.node.status();
+                // A term above 0 counts too: a vote is granted only after some member has started
+                // the log.
+                let made = status.initialized || status.term > 0;
+                let certificates = self.identity.tls().map(Tls::current);
+                let own = certificates.as_ref().map(|certificates| &certificates.own);
+                Ok(Response::new(IdentifyResponse {
+                    cluster_id,
+                    cluster_name,
+                    made,
+                    restored: self.node.restored_members().is_some(),
+                    serial_key_checks: self.identity.serial_key_checks.to_vec(),
+                    // Read before the membership, so that `false` is never sent with an older one.
+                    overrides_addresses: self.identity.addresses().is_overriding(),
+                    membership: self.node.ledger().meta().membership,
+                    leads: self.node.hears_a_majority(),
+                    certificate_key_blake3: own
+                        .map(|own| own.public_key.to_vec().into())
+                        .unwrap_or_default(),
+                    certificate_expires_at_ms: own.map_or(0, |own| node_keys::expiry_of(own).0),
+                }))
+            })
+            .await
+    }
+
+    async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
+        self.calls
+            .join
+            .count(async {
+                let stop_for = |error| handler::stop_for(&self.on_storage_error, &error);
+                self.identity.join(request.metadata(), stop_for).await?;
+                Ok(Response::new(JoinResponse {}))
+            })
+            .await
+    }
+
+    async fn admit(
+        &self,
+        request: Request<AdmitRequest>,
+    ) -> Result<Response<AdmitResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let admitted =
+            async { Ok(Response::new(self.admit_joiner(request.into_inner(), within).await?)) };
+        self.calls.admit.count(admitted).await
+    }
+
+    async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
+        self.calls
+            .vote
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(
+                    self.node.on_vote(request.into_inner()).await.map_err(Failure::from)?,
+                ))
+            })
+            .await
+    }
+
+    async fn pre_vote(
+        &self,
+        request: Request<VoteRequest>,
+    ) -> Result<Response<VoteResponse>, Status> {
+        self.calls
+            .pre_vote
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(
+                    self.node.on_pre_vote(request.into_inner()).await.map_err(Failure::from)?,
+                ))
+            })
+            .await
+    }
+
+    async fn install_snapshot(
+        &self,
+        request: Request<Streaming<SnapshotRequest>>,
+    ) -> Result<Response<SnapshotResponse>, Status> {
+        self.calls
+            .install_snapshot
+            .count(async {
+                self.check_member(request.metadata())?;
+                self.snapshots.receive_whole(request.into_inner()).await.map(Response::new)
+            })
+            .await
+    }
+
+    async fn transfer_snapshot(
+        &self,
+        request: Request<Streaming<SnapshotRequest>>,
+    ) -> Result<Response<Self::TransferSnapshotStream>, Status> {
+        #[cfg(feature = "drill-controls")]
+        self.refuse_if_capped()?;
+        let call = self.calls.transfer_snapshot.start();
+        self.check_member(request.metadata())?;
+        let (reports, progress) = mpsc::channel(1);
+        let snapshots = self.snapshots.clone();
+        // In its own task, a complete snapshot is installed even if the connection breaks.
+        tokio::spawn(async move {
+            let last = snapshots.resume(request.into_inner(), &reports).await;
+            call.end(last.as_ref().map_or_else(Status::code, |_| Code::Ok));
+            drop(reports.send(last.map(|step| SnapshotProgress { step: Some(step) })).await);
+        });
+        Ok(Response::new(ReceiverStream::new(progress)))
+    }
+
+    async fn transfer_leader(
+        &self,
+        request: Request<TransferLeaderRequest>,
+    ) -> Result<Response<TransferLeaderResponse>, Status> {
+        self.calls
+            .peer_transfer_leader
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(
+                    self.node
+                        .on_transfer_leader(request.into_inner())
+                        .await
+                        .map_err(Failure::from)?,
+                ))
+            })
+            .await
+    }
+
+    async fn propose(
+        &self,
+        request: Request<ProposeRequest>,
+    ) -> Result<Response<ProposeResponse>, Status> {
+        self.calls
+            .propose
+            .count(async {
+                self.check_member(request.metadata())?;
+                let within = deadline::budget(request.metadata());
+                Ok(Response::new(
+                    self.node
+                        .on_propose(request.into_inner(), within)
+                        .await
+                        .map_err(Failure::from)?,
+                ))
+            })
+            .await
+    }
+
+    async fn read_index(
+        &self,
+        request: Request<ReadIndexRequest>,
+    ) -> Result<Response<ReadIndexResponse>, Status> {
+        self.calls
+            .read_index
+            .count(async {
+                self.check_member(request.metadata())?;
+                let within = deadline::budget(request.metadata());
+                Ok(Response::new(
+                    self.node
+                        .on_read_index(request.into_inner(), within)
+                        .await
+                        .map_err(Failure::from)?,
+                ))
+            })
+            .await
+    }
+
+    async fn level(
+        &self,
+        request: Request<LevelRequest>,
+    ) -> Result<Response<LevelResponse>, Status> {
+        self.calls
+            .level
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(
+                    self.node.on_level(request.into_inner()).await.map_err(Failure::from)?,
+                ))
+            })
+            .await
+    }
+
+    async fn inspect(
+        &self,
+        request: Request<InspectRequest>,
+    ) -> Result<Response<InspectResponse>, Status> {
+        #[cfg(feature = "drill-controls")]
+        self.refuse_if_capped()?;
+        self.calls
+            .inspect
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(
+                    self.node.on_inspect(request.into_inner()).await.map_err(Failure::from)?,
+                ))
+            })
+            .await
+    }
+
+    async fn summary(
+        &self,
+        request: Request<SummaryRequest>,
+    ) -> Result<Response<SummaryResponse>, Status> {
+        #[cfg(feature = "drill-controls")]
+        self.refuse_if_capped()?;
+        self.calls
+            .summary
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(summary::of(&self.node, &self.calls, self.diagnostics.as_deref())))
+            })
+            .await
+    }
+
+    async fn digest(
+        &self,
+        request: Request<DigestRequest>,
+    ) -> Result<Response<DigestResponse>, Status> {
+        self.calls
+            .digest
+            .count(async {
+                self.check_member(request.metadata())?;
+                let within = deadline::budget(request.metadata());
+                Ok(Response::new(
+                    self.node
+                        .on_digest(request.into_inner(), within)
+                        .await
+                        .map_err(Failure::from)?,
+                ))
+            })
+            .await
+    }
+}
+
+/// Serves the peer port. It has no health or reflection, because only peers should use it.
+///
+/// # Errors
+/// The listener failed.
+pub async fn serve_peer_service(
+    listener: impl Into<Listener>,
+    peers: Peers,
+    stop: watch::Receiver<bool>,
+) -> Result<(), ServeError> {
+    let listener = listener.into();
+    let gate = peers.gate(listener.acceptor.clone());
+    let service = PeerServiceServer::new(peers)
+        .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX);
+    let service = InterceptedService::new(service, gate);
+    let guarded = Guarded {
+        access: listener.access.clone(),
+        real: Routes::new(service).prepare(),
+        drills: Routes::default(),
+    };
+    let incoming = unlimited_connections(listener).map(Ok::<_, std::io::Error>);
+    Ok(settings().serve_with_incoming_shutdown(guarded, incoming, stopped(stop)).await?)
+}

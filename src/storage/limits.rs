@@ -1,0 +1,187 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+use std::time::Duration;
+
+// Log and replication
+
+/// Entries in one read from disk.
+pub const LOG_READ_ENTRIES_MAX: u64 = 64;
+
+// CLI
+
+/// Audit records that a verification replays in one apply: a few thousand commands, so that the
+/// cost of an apply does not matter.
+pub const VERIFY_PAGE_BYTES: usize = 256 * 1024;
+/// The buffer of a verification's external sort. Only one is in use at a time.
+pub const VERIFY_SORT_BYTES: usize = 64 * 1024 * 1024;
+/// Sorted runs at which they are merged into one. Each has an open file and an index in memory.
+pub const VERIFY_SORT_RUNS_MAX: usize = 128;
+/// Violations that a verification on disk reports. One fault may affect every record.
+pub const VERIFY_VIOLATIONS_MAX: usize = 10_000;
+
+// Debug bundles
+
+/// Bytes of one file in a bundle. Only the tail of a longer file is included. This covers days of
+/// RocksDB's info log.
+pub const DEBUG_FILE_BYTES_MAX: usize = 2 << 20;
+
+// Limits of recovery receipts, and of the work after a restore.
+
+/// Initial capacity for the bytes of a receipt. One of a stamping, with ids of usual length, fits.
+pub(crate) const RECEIPT_BYTES_TYPICAL: usize = 256;
+
+// Bounds of the detection and repair of disk faults.
+
+/// Longest time for which a change to the log's mark stays unsynced. A power cut can lose that much
+/// of it, and five more syncs a second cost little.
+pub(crate) const MARK_SYNC_INTERVAL: Duration = Duration::from_millis(200);
+/// Longest time until news of other members reaches the mark of an idle log.
+pub(crate) const MARK_WRITE_INTERVAL: Duration = Duration::from_millis(40);
+/// Repairs that a data directory remembers, which is more than `repair.max_per_day` can allow.
+pub const REPAIRS_LISTED_MAX: usize = 100;
+/// Starts that a data directory remembers. An old copy is noticed by a start that it lacks, unless
+/// it was restarted this often before a peer could object.
+pub(crate) const STARTS_LISTED_MAX: usize = 1_000;
+/// The period of `repair.max_per_day`, in milliseconds.
+pub const REPAIR_PERIOD_MS: u64 = 24 * 60 * 60 * 1_000;
+/// Repairs whose damaged log tails are kept. Each is at most one write-ahead log. Of whole stores,
+/// only the latest are kept, because they are as large as the ledger.
+pub(crate) const REPAIRS_KEPT_MAX: usize = 8;
+
+// Log
+
+/// Writes queued for the log writer. A full queue blocks, so this is far above what consensus keeps
+/// in flight.
+pub const LOG_QUEUE_WRITES_MAX: usize = 8_192;
+/// Approximate size of one group commit. It keeps the wait of the group's first write short.
+pub const LOG_GROUP_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// The longest damaged end of the log that counts as one torn write: a full group commit, and a
+/// last append of the same size. Anything longer is corruption.
+pub const LOG_TORN_BYTES_MAX: usize = 2 * LOG_GROUP_BYTES_MAX;
+/// Entries of this size or more are stored in blob files. For smaller ones, the reference and the
+/// blob's header would cost more than compaction does.
+pub const LOG_BLOB_BYTES_MIN: u64 = 256;
+/// Largest size and number of the log's memtables.
+pub const LOG_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
+pub const LOG_WRITE_BUFFERS: i32 = 3;
+/// The log's largest block cache. It is small because consensus keeps the tail in memory and reads
+/// are rare.
+pub const LOG_BLOCK_CACHE_BYTES: usize = 16 * 1024 * 1024;
+/// One flush and two compactions. The stores share their background threads, and shutdown waits for
+/// a log compaction to end, so that must never queue behind a ledger compaction.
+pub const LOG_BACKGROUND_JOBS: i32 = 3;
+
+// Ledger
+
+/// Jobs queued for the ledger thread. Each caller waits for its result, so there are never more
+/// jobs than callers.
+pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
+/// Commands that consensus applies on its own thread. They take a fraction of a millisecond, so
+/// heartbeats do not wait for them.
+pub const INLINE_APPLY_COMMANDS_MAX: usize = 64;
+/// Largest size of each of the ledger's two write buffers. It bounds the replay after a crash, and
+/// the memory that an open list keeps.
+pub const LEDGER_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
+/// Keys that a reader sorts in a write buffer while the writer waits: about a millisecond.
+pub const LEDGER_SORT_STEP_KEYS: usize = 2_048;
+/// How often the ledger thread checks for a finished flush and for a failed compaction.
+pub const LEDGER_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The longest time that an apply stays only in memory. It bounds what `stampede recover` misses if
+/// a survivor's log is damaged. Each flush adds several files, however little it writes.
+pub const LEDGER_FLUSH_INTERVAL_MAX: Duration = Duration::from_secs(120);
+/// How often a flush checks whether a write stall has ended.
+pub const LEDGER_STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// The longest delay of one flush while RocksDB throttles writes. Clients may be waiting behind it.
+pub const LEDGER_FLUSH_DELAY_MAX: Duration = Duration::from_secs(1);
+/// Bytes per read when a flushed file is loaded into the page cache.
+pub const LEDGER_READ_BACK_BYTES: usize = 256 * 1024;
+/// The block cache of a database that is opened for one scan.
+pub const LEDGER_SCAN_CACHE_BYTES: usize = 16 * 1024 * 1024;
+/// Table files above which small ones are merged. Each stays open, and is part of every snapshot.
+pub const LEDGER_UNMERGED_FILES_MAX: usize = 512;
+/// The same after the flush of a buffer that was not full.
+pub const LEDGER_QUIET_UNMERGED_FILES_MAX: usize = 32;
+/// Neighbours that are worth merging even if the result is still small.
+pub const LEDGER_MERGE_FILES_MIN: usize = 8;
+/// Level-0 files at which the table with the oldest one is compacted. That rewrites the table's
+/// part of the next level, which favours a high value, but each look-up of a random id probes the
+/// filters of all its table's files.
+pub const LEDGER_COMPACTION_FILES: i32 = 24;
+/// Level-0 files at which RocksDB throttles the ledger's writes until compaction catches up.
+pub const LEDGER_LEVEL0_FILES_SLOWDOWN: i32 = 4 * LEDGER_COMPACTION_FILES;
+/// Level-0 files at which RocksDB stops the ledger's writes.
+pub const LEDGER_LEVEL0_FILES_MAX: i32 = 6 * LEDGER_COMPACTION_FILES;
+/// Target size of a compacted table file. It is large because each file stays open and a ledger
+/// never shrinks.
+pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
+/// Age at which RocksDB rewrites a file of the last level just to clear its sequence numbers: in
+/// effect never. It would rewrite every flushed file, and the next backup would copy it again.
+pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration =
+    Duration::from_secs(30 * 365 * 24 * 60 * 60);
+/// Gives a false-positive rate of about 1 %, each of which costs a block read.
+pub const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
+/// Commands in one apply from which their records are read from the database together.
+pub(crate) const PREFETCH_COMMANDS_MIN: usize = 4;
+/// Empty key ranges remembered for each table: one for each source of time-ordered ids.
+pub const EMPTY_RANGES_MAX: usize = 8;
+/// Look-ups of new keys for each further range that is sought. A seek costs about ten look-ups, and
+/// gains nothing for a random id.
+pub const MISSES_PER_EMPTY_RANGE: usize = 1_024;
+/// Initial capacity for encoding an order or a payment.
+pub const RECORD_BYTES_TYPICAL: usize = 192;
+/// Refunds read per page when a ledger totals its refunds due, as it opens and before it serves.
+/// Each takes under 300 bytes.
+pub const REFUNDS_COUNT_PAGE_SIZE: usize = 1_000;
+/// Digests kept of the most recently applied entries, at 40 bytes each.
+pub const RECENT_DIGESTS_MAX: usize = 4_096;
+
+// Both stores
+
+/// The default of `node.storage_memory`.
+pub const STORAGE_MEMORY_BYTES: usize = 256 * 1024 * 1024;
+/// Bytes after which RocksDB starts writeback of a file. Otherwise a log sync could wait behind a
+/// whole flushed memtable that is still dirty in the page cache.
+pub const WRITE_BACK_BYTES: u64 = 1024 * 1024;
+/// Table files that each store keeps open, which covers 256 GiB of ledger. Others are opened on
+/// demand.
+pub const ROCKSDB_OPEN_FILES_MAX: i32 = 2_048;
+/// Number and size of RocksDB's info logs, per store.
+pub const ROCKSDB_INFO_LOGS: usize = 3;
+pub const ROCKSDB_INFO_LOG_BYTES: usize = 4 * 1024 * 1024;
+
+// Snapshots
+
+/// Snapshots retained: the newest, and the previous one for a follower that is still receiving it.
+pub const SNAPSHOTS_KEPT: usize = 2;
+/// Bytes of a snapshot in one message.
+pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
+/// Chunks read ahead of the network.
+pub const SNAPSHOT_CHUNKS_AHEAD: usize = 4;
+/// A receiver needs the space of the missing files, plus that divided by this for the entries that
+/// follow the snapshot.
+pub const SNAPSHOT_HEADROOM_DIVISOR: u64 = 8;
+/// How long the tables of an interrupted transfer are kept. It covers a reboot of either node.
+pub const SNAPSHOT_RESUME_TIMEOUT: Duration = Duration::from_secs(60 * 60);
+/// Chunks in one step of the scrub, and the pause between steps: 4 MiB/s, which is 3 % of a slow
+/// network volume and covers 14 GiB an hour.
+pub const SCRUB_STEP_CHUNKS: usize = 16;
+pub const SCRUB_STEP_INTERVAL: Duration = Duration::from_secs(1);
+/// Delay of the first pass, which leaves the disk to the recovery after a start.
+pub const SCRUB_START_DELAY: Duration = Duration::from_secs(5 * 60);
+/// Least time between the starts of two passes, so that a small ledger is not read continuously.
+pub const SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(60 * 60);
+/// Files that are open while a snapshot or a closed ledger is verified. This is RocksDB's minimum.
+pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
+/// Files in one snapshot. At 32 to 128 MiB each, that is well over a terabyte, and the manifest
+/// stays below 3 MiB.
+pub const SNAPSHOT_FILES_MAX: usize = 50_000;
+
+// Reads, lists and streaming responses
+
+/// Records examined for one page, most of which a filter may skip. This takes a read thread some
+/// tens of milliseconds, or more if the filter looks up each record's order or refund.
+pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
+/// Order ids of one account that are read and sorted for one page, which takes about as long.
+pub(crate) const LIST_IDS_SORTED_MAX: usize = 10 * LIST_RECORDS_EXAMINED_MAX;
+/// Bytes of audit records in one read. The record of a full batch is under 300 KiB.
+pub const AUDIT_PAGE_BYTES: usize = 256 * 1024;

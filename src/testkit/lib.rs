@@ -1,0 +1,5 @@
+//! Support for the unit tests of several crates. No program links it.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+pub mod fuzz;
+pub mod tables;

@@ -1,0 +1,349 @@
+//! Derivation of the portals' events from an audit record.
+//!
+//! The record says what happened, and the ledger whose order it was. Every look-up asks for a fact
+//! that held at the event's position, so later commands change no event. Stored cursors count the
+//! events of an entry: a new type of event must come after all of today's within its entry.
+
+use std::iter::once;
+
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::payment::{Correction, Undone};
+use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
+use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::stamping::DocumentRef;
+use stampede_domain::{
+    AccountId, Command, DrillId, LedgerTime, LedgerView as _, OrderId, Outcome, PaymentId,
+    PaymentName, PaymentOutcome, Place, ReversedPayment, Rupiah,
+};
+use stampede_proto::v1;
+use stampede_storage::audit::{AuditHash, AuditRecord, AuditedCommand};
+use stampede_storage::codec::decode_audit_record;
+use stampede_storage::{RocksView, StorageError};
+
+use crate::wire;
+
+const ORDER_PAID: &str = "order.paid";
+const ORDER_EXPIRED: &str = "order.expired";
+const ORDER_VOIDED: &str = "order.voided";
+const DOCUMENT_STAMPED: &str = "document.stamped";
+const REFUND_DUE: &str = "refund.due";
+const REFUND_PAID: &str = "refund.paid";
+const LEDGER_RESTORED: &str = "ledger.restored";
+
+#[derive(Debug)]
+pub struct Event {
+    /// `None` if the order was not known at the event's position.
+    pub account: Option<AccountId>,
+    pub message: v1::Event,
+}
+
+impl Event {
+    /// Whether every portal gets it, although it has no account.
+    pub fn is_for_all(&self) -> bool {
+        self.message.r#type == LEDGER_RESTORED
+    }
+}
+
+/// An event before its order is looked up.
+struct Fact {
+    kind: &'static str,
+    order: Option<OrderId>,
+    /// `None` for an event of a void, whose payment is the one that issued the order.
+    payment: Option<PaymentName>,
+    amount: Rupiah,
+    stamping: Option<LostStamping>,
+}
+
+impl Fact {
+    const fn of(kind: &'static str, order: OrderId) -> Self {
+        Self { kind, order: Some(order), payment: None, amount: Rupiah::ZERO, stamping: None }
+    }
+
+    fn money(kind: &'static str, order: OrderId, payment: &PaymentName, amount: Rupiah) -> Self {
+        Self { payment: Some(payment.clone()), amount, ..Self::of(kind, order) }
+    }
+
+    fn payment(
+        order: OrderId,
+        payment: &PaymentName,
+        amount: Rupiah,
+        outcome: &PaymentOutcome,
+    ) -> Self {
+        Self::money(
+            if matches!(outcome, PaymentOutcome::Applied(_)) { ORDER_PAID } else { REFUND_DUE },
+            order,
+            payment,
+            amount,
+        )
+    }
+
+    fn stamped(stamping: LostStamping) -> Self {
+        Self { stamping: Some(stamping), ..Self::of(DOCUMENT_STAMPED, stamping.order) }
+    }
+
+    fn voided(order: OrderId, refund: Rupiah) -> Vec<Self> {
+        let due =
+            (refund > Rupiah::ZERO).then(|| Self { amount: refund, ..Self::of(REFUND_DUE, order) });
+        once(Self::of(ORDER_VOIDED, order)).chain(due).collect()
+    }
+}
+
+/// Returns the events of one record in a drill's ledger or the real one. `view` shows that ledger,
+/// at the record's index or any later one.
+pub(super) fn of_record(
+    view: &RocksView,
+    drill: Option<DrillId>,
+    record: &AuditRecord,
+    hash: AuditHash,
+) -> Result<Vec<Event>, StorageError> {
+    let mut events = Vec::new();
+    for (offset, audited) in (0..).zip(record.body.commands()) {
+        let place = Place { log_index: record.position.index, offset };
+        if audited.command.in_ledger().0 == drill && !audited.reply.replayed {
+            for fact in facts(view, audited, place, record.ledger_time)? {
+                events.push(event(view, fact, hash, place, record.ledger_time)?);
+            }
+        }
+    }
+    Ok(events)
+}
+
+fn facts(
+    view: &RocksView,
+    audited: &AuditedCommand,
+    place: Place,
+    now: LedgerTime,
+) -> Result<Vec<Fact>, StorageError> {
+    let command = audited.command.in_ledger().1;
+    // No wildcard, so that a new outcome has to declare its events.
+    Ok(match &audited.reply.outcome {
+        Outcome::PaymentRecorded(outcome) => match command {
+            Command::RecordPayment { payment, order, amount }
+            | Command::RecordDetailedPayment { payment, order, amount, .. } => {
+                vec![Fact::payment(*order, payment, *amount, outcome)]
+            }
+            _ => Vec::new(),
+        },
+        Outcome::OrdersExpired { .. } => {
+            audited.expired.iter().map(|order| Fact::of(ORDER_EXPIRED, *order)).collect()
+        }
+        Outcome::OrderVoided { refund } => match command {
+            Command::VoidOrder { order } | Command::VoidForSellerFault { order } => {
+                Fact::voided(*order, *refund)
+            }
+            _ => Vec::new(),
+        },
+        outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }) => {
+            LostStamping::made_by(command, outcome, now).map(Fact::stamped).into_iter().collect()
+        }
+        Outcome::RefundSettled => settled(view, command, place)?.into_iter().collect(),
+        Outcome::PaymentReversed(reversed) => {
+            let ReversedPayment { payment, order, reversal } = &**reversed;
+            let paid = reversal
+                .settles_refund
+                .then(|| Fact::money(REFUND_PAID, *order, payment, reversal.refund_part));
+            reversal
+                .voids_order
+                .then(|| Fact::of(ORDER_VOIDED, *order))
+                .into_iter()
+                .chain(paid)
+                .collect()
+        }
+        Outcome::EntryCorrected(correction) => match correction.undone {
+            Undone::Settlement => vec![Fact::money(
+                REFUND_DUE,
+                correction.order,
+                &correction.payment,
+                correction.amount,
+            )],
+            Undone::Payment(_) => correction
+                .voids_order
+                .then(|| Fact::of(ORDER_VOIDED, correction.order))
+                .into_iter()
+                .collect(),
+        },
+        Outcome::Refund(outcome) => match &**outcome {
+            RefundOutcome::TransferFailed(failed) if failed.failure.made_due > Rupiah::ZERO => {
+                vec![Fact::money(
+                    REFUND_DUE,
+                    failed.order,
+                    &failed.payment,
+                    failed.failure.made_due,
+                )]
+            }
+            RefundOutcome::TransferFailed(_) | RefundOutcome::Done => Vec::new(),
+        },
+        Outcome::Recovery(outcome) => match command {
+            Command::Recovery(command) => recovered(command, outcome),
+            _ => Vec::new(),
+        },
+        Outcome::RestoreRecorded => {
+            vec![Fact {
+                kind: LEDGER_RESTORED,
+                order: None,
+                payment: None,
+                amount: Rupiah::ZERO,
+                stamping: None,
+            }]
+        }
+        Outcome::SeriesOpened
+        | Outcome::OrderPlaced { .. }
+        | Outcome::OrderCancelled
+        | Outcome::PolicySet
+        | Outcome::SerialsSkipped(_)
+        | Outcome::SerialKeyRotated
+        | Outcome::SealRecorded { .. }
+        | Outcome::PortalUpdated
+        | Outcome::Refused(_) => Vec::new(),
+    })
+}
+
+/// A recovery's events are those of the ordinary commands that it stands for.
+fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Fact> {
+    match (command, outcome) {
+        (_, RecoveryOutcome::Sold(SaleEffects { order, placed, recorded, .. })) => {
+            let recorded = recorded.as_ref().map(|(payment, amount, _, outcome)| {
+                Fact::payment(*order, payment, *amount, outcome)
+            });
+            let is_unpaid =
+                placed.is_some() && recorded.as_ref().is_none_or(|fact| fact.kind != ORDER_PAID);
+            is_unpaid.then(|| Fact::of(ORDER_EXPIRED, *order)).into_iter().chain(recorded).collect()
+        }
+        (RecoveryCommand::RestoreStamping(stamping), _) => vec![Fact::stamped(*stamping)],
+        (
+            RecoveryCommand::RecordLostPayout { amount, .. },
+            RecoveryOutcome::VoidedAndSettled { order },
+        ) => {
+            let paid = Fact { amount: *amount, ..Fact::of(REFUND_PAID, *order) };
+            Fact::voided(*order, *amount).into_iter().chain([paid]).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The outcome of a settlement names neither its order nor the payment's recorded name.
+fn settled(
+    view: &RocksView,
+    command: &Command,
+    place: Place,
+) -> Result<Option<Fact>, StorageError> {
+    let (name, amount) = match command {
+        Command::SettleRefund { payment, amount, .. } => (payment, *amount),
+        Command::Refund(command) => match &**command {
+            RefundCommand::Of(
+                payment,
+                RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), .. },
+            ) => (payment, *amount),
+            _ => return Ok(None),
+        },
+        Command::Recovery(command) => match &**command {
+            RecoveryCommand::RecordLostPayout { payment, amount, .. } => (payment, *amount),
+            _ => return Ok(None),
+        },
+        _ => return Ok(None),
+    };
+    let takes_aliases = !matches!(command, Command::SettleRefund { .. });
+    let present = if takes_aliases { payment_ids::find(view, name)? } else { view.payment(name)? };
+    let found = match present.filter(|payment| payment.recorded < place) {
+        Some(payment) => Some((payment.name, payment.order)),
+        None => removed_payment(view, name, place)?
+            .map(|correction| (correction.payment, correction.order)),
+    };
+    let (name, order) =
+        found.map_or_else(|| (name.clone(), None), |(name, order)| (name, Some(order)));
+    Ok(Some(Fact { kind: REFUND_PAID, order, payment: Some(name), amount, stamping: None }))
+}
+
+/// Returns the correction that has since removed the payment which had `name` at `place`.
+fn removed_payment(
+    view: &RocksView,
+    name: &PaymentName,
+    place: Place,
+) -> Result<Option<Correction>, StorageError> {
+    let mut removed = view.payments_removed_since(place)?;
+    removed.retain(|correction| correction.payment.gateway == name.gateway);
+    if let Some(own) = removed.iter().find(|correction| correction.payment == *name) {
+        return Ok(Some(own.clone()));
+    }
+    // An alias belongs to the first payment that reported it.
+    for correction in removed {
+        let mut ids =
+            once(correction.payment.payment_id.clone()).chain(further_ids(view, correction.entry)?);
+        if ids.any(|id| payment_ids::is_spelling_of(name, &id)) {
+            return Ok(Some(correction));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the further ids with which the payment at `entry` was reported.
+fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, StorageError> {
+    let record =
+        view.audit_record(entry.log_index)?.as_deref().map(decode_audit_record).transpose()?;
+    let Some(audited) =
+        record.as_ref().and_then(|record| record.body.commands().get(entry.offset as usize))
+    else {
+        return Ok(Vec::new());
+    };
+    // A payment that a recovery records again keeps the ids of its first record.
+    if let Outcome::Recovery(outcome) = &audited.reply.outcome
+        && let RecoveryOutcome::Sold(SaleEffects { corrected: Some(first), .. }) = &**outcome
+    {
+        return further_ids(view, first.entry);
+    }
+    let details = match audited.command.in_ledger().1 {
+        Command::RecordDetailedPayment { details, .. } => Some(&**details),
+        Command::Recovery(command) => match &**command {
+            RecoveryCommand::RestoreSale(sale) => Some(&sale.details),
+            _ => None,
+        },
+        _ => None,
+    };
+    Ok(details
+        .into_iter()
+        .flat_map(|details| details.exclusive_id.iter().chain(&details.other_ids))
+        .cloned()
+        .collect())
+}
+
+fn event(
+    view: &RocksView,
+    fact: Fact,
+    record: AuditHash,
+    place: Place,
+    now: LedgerTime,
+) -> Result<Event, StorageError> {
+    // An order may be placed after its payment, or in the same step by a recovery.
+    let order = fact
+        .order
+        .map(|id| view.order(id))
+        .transpose()?
+        .flatten()
+        .filter(|order| order.placed <= place);
+    let has_payment = ![ORDER_EXPIRED, DOCUMENT_STAMPED].contains(&fact.kind);
+    let paid_by =
+        || order.as_ref().filter(|_| has_payment)?.issue().map(|issue| issue.paid_by.clone());
+    let payment = fact.payment.or_else(paid_by);
+    let account = order.map(|order| order.account);
+    let order_id = fact.order.map(|id| id.to_string()).unwrap_or_default();
+    // The record's hash commits to the whole history. A command has one event of a type per order.
+    let mut id = blake3::Hasher::new_keyed(record.as_bytes());
+    id.update(&place.offset.to_be_bytes()).update(fact.kind.as_bytes()).update(order_id.as_bytes());
+    let message = v1::Event {
+        id: format!("evt_{}", &id.finalize().to_hex()[..32]),
+        r#type: fact.kind.to_owned(),
+        time_ms: wire::ms(now.0),
+        position: Some(wire::position(place)),
+        account_id: account.as_ref().map(ToString::to_string).unwrap_or_default(),
+        order_id,
+        payment: payment.as_ref().map(wire::payment_name),
+        amount_idr: wire::idr(fact.amount),
+        document: fact.stamping.map(|stamping| v1::StampedDocument {
+            document_sha256: stamping.document.as_bytes().to_vec(),
+            document_ref: DocumentRef::text_of(stamping.reference),
+            series_code: stamping.series.to_string(),
+            number: stamping.number.get(),
+        }),
+    };
+    Ok(Event { account, message })
+}

@@ -1,0 +1,196 @@
+//! Event feed: the events of portals, derived from the audit trail as they are read.
+//!
+//! Nothing is stored for the feed, so it costs a write nothing and covers the whole history. The
+//! readers that follow the end of the log share one cache, so each entry is derived once per node.
+//! All reads here block, and belong on the handler's history thread.
+
+mod cursor;
+mod derive;
+pub mod service;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+
+use parking_lot::Mutex;
+use prost::Message as _;
+use prost_reflect::{DescriptorPool, MessageDescriptor};
+use serde_json::Value;
+use stampede_domain::portal::FeedPosition;
+use stampede_domain::{DrillId, LedgerTime};
+use stampede_proto as proto;
+use stampede_proto::v1;
+use stampede_storage::audit::AuditHash;
+use stampede_storage::codec::decode_audit_record;
+use stampede_storage::{RocksView, StorageError};
+
+pub use self::derive::Event;
+use crate::limits::{
+    EVENT_CACHE_WEIGHT_MAX, EVENT_COMMANDS_PER_PAGE_MAX, EVENTS_EXAMINED_PER_PAGE_MAX,
+};
+use crate::rest::to_json::Json;
+
+/// The first entry of a log is its membership, which has no events.
+const FIRST_INDEX: u64 = 1;
+
+#[derive(Default)]
+pub struct Feed(Mutex<Cache>);
+
+/// The newest entries that were read. Applied entries never change, so none goes stale.
+#[derive(Default)]
+struct Cache {
+    entries: BTreeMap<(u64, Option<DrillId>), Arc<Entry>>,
+    weight: usize,
+}
+
+struct Entry {
+    record: AuditHash,
+    time: LedgerTime,
+    commands: usize,
+    events: Vec<Arc<Event>>,
+}
+
+impl Entry {
+    const fn weight(&self) -> usize {
+        1 + self.events.len()
+    }
+}
+
+/// One ledger in one state, with the cache of its node.
+pub struct Reader {
+    pub feed: Arc<Feed>,
+    /// Shows the ledger of `drill`.
+    pub view: RocksView,
+    pub drill: Option<DrillId>,
+}
+
+pub struct Page {
+    pub events: Vec<(FeedPosition, Arc<Event>)>,
+    pub next: FeedPosition,
+    pub has_more: bool,
+}
+
+impl Reader {
+    /// The index after the last applied entry.
+    fn end(&self) -> u64 {
+        self.view.index().map_or(0, |applied| applied + 1)
+    }
+
+    /// Returns up to `size` wanted events, starting at `from`.
+    pub fn page(
+        &self,
+        from: FeedPosition,
+        size: usize,
+        is_wanted: impl Fn(&Event) -> bool,
+    ) -> Result<Page, StorageError> {
+        let mut events = Vec::new();
+        let mut next = from;
+        let mut examined = 0;
+        let mut derived = 0;
+        while events.len() < size
+            && examined < EVENTS_EXAMINED_PER_PAGE_MAX
+            && derived < EVENT_COMMANDS_PER_PAGE_MAX
+            && let Some((entry, was_cached)) = self.entry(next.log_index)?
+        {
+            examined += entry.weight();
+            derived += if was_cached { 0 } else { 1 + entry.commands };
+            let log_index = next.log_index;
+            let unread = (0..).zip(&entry.events).skip(next.event as usize);
+            let mut wanted = unread
+                .filter(|(_, it)| is_wanted(it))
+                .map(|(event, it)| (FeedPosition { log_index, event }, Arc::clone(it)));
+            let room = size - events.len();
+            events.extend(wanted.by_ref().take(room));
+            next = wanted
+                .next()
+                .map_or(FeedPosition::start_of(log_index + 1), |(position, _)| position);
+        }
+        Ok(Page { events, next, has_more: next.log_index < self.end() })
+    }
+
+    pub fn event_at(&self, position: FeedPosition) -> Result<Option<Arc<Event>>, StorageError> {
+        Ok(self
+            .entry(position.log_index)?
+            .and_then(|(entry, _)| entry.events.get(position.event as usize).cloned()))
+    }
+
+    /// Returns the start of the first entry at or after `time`, or the end of the log.
+    pub fn position_at(&self, time: LedgerTime) -> Result<FeedPosition, StorageError> {
+        Ok(FeedPosition::start_of(self.view.audit_index_at(time)?.max(FIRST_INDEX)))
+    }
+
+    /// Returns an entry and whether it was cached, or `None` if this state does not include it.
+    fn entry(&self, index: u64) -> Result<Option<(Arc<Entry>, bool)>, StorageError> {
+        if index >= self.end() {
+            return Ok(None);
+        }
+        if let Some(cached) = self.feed.0.lock().entries.get(&(index, self.drill)) {
+            return Ok(Some((Arc::clone(cached), true)));
+        }
+        let Some(stored) = self.view.audit_record(index)? else { return Ok(None) };
+        let record = decode_audit_record(&stored)?;
+        let hash = AuditHash::of(&stored);
+        let events = derive::of_record(&self.view, self.drill, &record, hash)?
+            .into_iter()
+            .map(Arc::new)
+            .collect();
+        let entry = Arc::new(Entry {
+            record: hash,
+            time: record.ledger_time,
+            commands: record.body.commands().len(),
+            events,
+        });
+        self.feed.0.lock().insert((index, self.drill), Arc::clone(&entry));
+        Ok(Some((entry, false)))
+    }
+}
+
+impl Cache {
+    /// Evicts the oldest entries of the log, so that a reader of old history displaces nothing.
+    fn insert(&mut self, key: (u64, Option<DrillId>), entry: Arc<Entry>) {
+        self.weight += entry.weight();
+        self.weight -= self.entries.insert(key, entry).map_or(0, |replaced| replaced.weight());
+        while self.weight > EVENT_CACHE_WEIGHT_MAX
+            && let Some((_, oldest)) = self.entries.pop_first()
+        {
+            self.weight -= oldest.weight();
+        }
+    }
+}
+
+/// Returns an event in the form that REST gives it.
+pub fn to_json(event: &v1::Event) -> Value {
+    static EVENT: LazyLock<MessageDescriptor> = LazyLock::new(|| {
+        let pool = DescriptorPool::decode(proto::CLIENT_DESCRIPTORS)
+            .expect("the build wrote these descriptors");
+        pool.get_message_by_name("stampede.v1.Event").expect("the client port has events")
+    });
+    serde_json::to_value(Json(&EVENT, &event.encode_to_vec()))
+        .expect("an event has no map and no enum")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cache_is_bounded_and_keeps_the_newest_entries() {
+        let entry = || {
+            Arc::new(Entry {
+                record: AuditHash::GENESIS,
+                time: LedgerTime(0),
+                commands: 0,
+                events: Vec::new(),
+            })
+        };
+        let mut cache = Cache::default();
+        let max = EVENT_CACHE_WEIGHT_MAX as u64;
+        for index in (10..max + 20).chain([5, max]) {
+            cache.insert((index, None), entry());
+        }
+        assert_eq!(
+            (cache.weight, cache.entries.len()),
+            (EVENT_CACHE_WEIGHT_MAX, EVENT_CACHE_WEIGHT_MAX)
+        );
+        assert_eq!(cache.entries.keys().next(), Some(&(20, None)));
+    }
+}

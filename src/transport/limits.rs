@@ -1,0 +1,335 @@
+//! Limits of this crate, each with its unit and the reason for its value.
+
+use std::time::Duration;
+
+// Membership
+
+/// Characters in a node's `host:port` address. A host name has at most 253.
+pub const ADDRESS_CHARS_MAX: usize = 253 + 6;
+/// Characters in a cluster's name.
+pub const CLUSTER_NAME_CHARS_MAX: usize = 64;
+
+// Log and replication
+
+/// Calls that check whether a leader is dead. One may use the broken connection, and one may arrive
+/// just before the port closes.
+pub(crate) const DEAD_LEADER_PROBES: u32 = 4;
+
+// Health
+
+/// Interval of the check for series that were opened with a different serial key. A node with the
+/// wrong key may report ready for this long after it applies the first such series.
+pub const SERIAL_KEY_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval of the checks that call the peers.
+pub const PEERS_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+// Peer probes and timing
+
+/// Timeout of a probe. It is far beyond any profile, so that a long round trip is measured.
+pub const PEER_PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Pause before probing a peer again that declined, and logged that it did.
+pub const PEER_PROBE_DECLINED_PAUSE: Duration = Duration::from_secs(60);
+/// Minimum age of a connection to the wrong node before it is replaced, which limits DNS queries.
+pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
+
+// Logging
+
+/// Interval at which a refusal that a peer keeps causing is logged again.
+pub const LOG_REPEAT_INTERVAL: Duration = Duration::from_secs(60);
+/// Different refusals that are logged in that interval: several for each member.
+pub const LOG_REPEATS_REMEMBERED_MAX: usize = 64;
+/// How long a temporary log filter may override the configuration. At `debug` a node can write
+/// gigabytes a day.
+pub const LOG_FILTER_DURATION_MAX: Duration = Duration::from_secs(24 * 60 * 60);
+
+// Debug bundles
+
+/// The longest interval between a bundle's two metric scrapes. A graceful shutdown may have to wait
+/// this long.
+pub const DEBUG_METRICS_INTERVAL_MAX: Duration = Duration::from_secs(5);
+
+// The event feed.
+
+/// Commands that are decoded for one page, which is some tens of milliseconds of a read thread.
+pub(crate) const EVENT_COMMANDS_PER_PAGE_MAX: usize = 2_048;
+/// Entries and events that one page examines. Most are cached, and belong to other portals.
+pub(crate) const EVENTS_EXAMINED_PER_PAGE_MAX: usize = 32_768;
+/// Entries and events in a node's cache: about 16 MB, and more than a second of the highest load.
+pub(crate) const EVENT_CACHE_WEIGHT_MAX: usize = 32_768;
+/// The longest wait of a call. Proxies commonly close a connection that is silent for a minute.
+pub const EVENT_WAIT_MAX: Duration = Duration::from_secs(30);
+/// How often a waiting call or a webhook's task looks for new entries: the delay of an event.
+pub const EVENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Calls for events in flight at a node: half of its HTTP/1.1 connections.
+pub(crate) const EVENT_CALLS_MAX: usize = HTTP1_CONNECTIONS_MAX / 2;
+/// Those of one caller, which needs only one. The others are for replicas and abandoned calls.
+pub(crate) const EVENT_CALLS_PER_CALLER_MAX: usize = 16;
+/// How far a start time may be ahead of the node's clock, because the caller's may be wrong.
+pub(crate) const EVENT_START_AHEAD_MS_MAX: u64 = 60_000;
+
+// Quotas.
+
+/// Unpaid stamps of one account in the samples: the largest order, so that every valid one fits.
+pub const SAMPLE_ACCOUNT_STAMPS_MAX: u64 = stampede_domain::limits::ORDER_QUANTITY_MAX as u64;
+/// Unpaid stamps of one portal in the samples: a tenth of the million that their series have.
+pub const SAMPLE_PORTAL_STAMPS_MAX: u64 = 100_000;
+/// Suggested delay after a quota's refusal. Any payment of the portal or the account makes room,
+/// and buyers pay within seconds or minutes.
+pub(crate) const RETRY_DELAY_QUOTA: Duration = Duration::from_secs(10);
+
+// Fair shares (`consensus::fair_share`). A caller below its share is admitted beyond a limit, up to
+// that limit's ceiling.
+
+/// Ceiling of the calls in flight. It leaves 1,024 for payments alone.
+pub(crate) const CALLS_OVERDRAFT_MAX: usize = CALLS_MAX - 1_024;
+/// Ceiling of the open streams, each of which may hold one partly received message.
+pub(crate) const STREAM_CALLS_OVERDRAFT_MAX: usize = 2 * STREAM_CALLS_MAX;
+/// HTTP/2 connections beyond a port's limit: a few for each of some dozen portals.
+pub(crate) const CONNECTIONS_OVERDRAFT_MAX: usize = 64;
+/// Reads in flight that the client port's callers share. As many again may be lists of events, and
+/// both together stay below `READS_WAITING_MAX`, at which everyone's orders are shed.
+pub const READ_CALLS_MAX: usize = 1_536;
+/// Bytes of batches that portals share while admitted batches are still arriving. Its ceiling is
+/// `BATCHES_BYTES_MAX`.
+pub(crate) const BATCHES_BYTES_ARRIVING_MAX: usize = BATCHES_BYTES_MAX / 4 * 3;
+/// Longest that a caller's orders are shed to make up for one batch above its share. It is what a
+/// full batch needs at the lowest limit, and bounds the cost of a batch that met an election.
+pub(crate) const BATCH_REST_MAX: Duration = Duration::from_secs(5);
+/// Addresses without credentials that have a share of their own at a time. At the lowest limit on
+/// new orders, each share is then still an order or two.
+pub(crate) const SHARING_ADDRESSES_MAX: usize = 32;
+/// Portals with a label of their own in a node's metrics, at six series each.
+pub(crate) const PORTAL_LABELS_MAX: usize = 100;
+
+// Limits of automatic refunds and payout links.
+
+/// Requests for payout links in flight. Each waits for Xendit, so a slow gateway must not use up
+/// the calls that orders and stampings need.
+pub(crate) const PAYOUT_LINK_CALLS_MAX: usize = 64;
+
+// Message sizes
+
+/// Bytes in one message on the client and operator ports, in either direction. A full batch is
+/// under 256 KiB and its response under 1 MiB. This is also the default limit of gRPC libraries.
+pub const CLIENT_MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// Bytes in a request on the client port, other than a batch. All valid ones are under 1 KiB.
+pub const CALL_BYTES_MAX: usize = 8 * 1024;
+/// Bytes in one message between peers. It fits `append_entries_max` entries of full batches.
+pub const PEER_MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Printed codes in one response, at 24 bytes each: two orders of the maximum size, or a batch of a
+/// thousand typical ones.
+pub const RESPONSE_CODES_MAX: u32 = 20_000;
+const _: () = assert!(
+    RESPONSE_CODES_MAX >= stampede_domain::limits::ORDER_QUANTITY_MAX,
+    "the codes of one order must fit in one response"
+);
+/// Codes generated before yielding the thread to other calls: about 0.2 ms of work.
+pub const CODES_PER_YIELD: u32 = 1_000;
+/// Values in a JSON body, nested ones included. A full batch of payments has under half as many.
+pub const JSON_VALUES_MAX: usize = 32 * stampede_domain::limits::BATCH_COMMANDS_MAX;
+/// Characters of a client's own text that an error quotes.
+pub const QUOTED_CHARS_MAX: usize = 64;
+/// Width of one module of a QR image, in pixels. A stamp's image is then about 400 pixels wide.
+pub const QR_MODULE_PIXELS: u32 = 8;
+
+// Deadlines and retries
+
+/// A read that times out after this long blames the disk, and a shorter one its deadline. A healthy
+/// disk responds in a few milliseconds.
+pub(crate) const READ_SLOW_AFTER: Duration = Duration::from_millis(100);
+/// Timeout for receiving a request body, counted from when the node starts to wait for it, unless
+/// the caller's deadline is sooner. It equals the default deadline.
+pub const CALL_BODY_TIMEOUT: Duration = stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+/// Retry delay suggested for a call that did not complete.
+pub const RETRY_DELAY: Duration = Duration::from_millis(50);
+/// Retry delay for a call that was shed because of overload.
+pub const RETRY_DELAY_OVERLOADED: Duration = Duration::from_millis(250);
+/// Retry delay for a new order that was rejected for low disk space, which is not freed any sooner.
+pub const RETRY_DELAY_DISK_LOW: Duration = Duration::from_secs(1);
+/// Retry delays for new orders that are shed before decoding, used in rotation as jitter. They
+/// range from a fraction of the time needed to serve the orders in flight to twice that time. With
+/// a single delay, portals that obey it leave the node idle for a fifth of the time (`make bench`,
+/// part `overload`).
+pub const NEW_ORDER_RETRY_DELAYS: [Duration; 8] = {
+    const fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+    // Adjacent values are far apart, so orders of one portal that are shed together get
+    // different delays.
+    [ms(20), ms(132), ms(76), ms(188), ms(48), ms(160), ms(104), ms(216)]
+};
+
+// Load shedding on the client port. The four `CALLS_` limits are compared with the calls in flight
+// in all priority classes together.
+
+/// Calls in flight at which payment confirmations are shed. Each call's request is buffered, which
+/// at `CALL_BYTES_MAX` totals 64 MiB.
+pub const CALLS_MAX: usize = 8_192;
+/// Calls in flight at which calls on existing orders are shed.
+pub const CALLS_STAMPING_MAX: usize = 6_656;
+/// Calls in flight at which reads are shed.
+pub const CALLS_READ_MAX: usize = 6_144;
+/// Calls in flight at which new orders, batches and streams are shed.
+pub const CALLS_NEW_ORDER_MAX: usize = 4_096;
+/// Checks of stamps in flight that need no credentials. Each takes about a millisecond, and a flood
+/// of them must not get orders shed.
+pub const PUBLIC_CALLS_MAX: usize = 64;
+/// Upper bound of the adaptive concurrency limit on single new orders. Further orders are shed
+/// before decoding. Peak load needs about 300. It is well below `CONNECTION_CALLS_MAX`, so that a
+/// connection has capacity left for the payments of its orders.
+pub const NEW_ORDER_CALLS_MAX: usize = 600;
+/// Lower bound of that limit while responses are slow (`transport::admission::adaptive_limit`). It
+/// leaves enough orders to share a log entry and its sync.
+pub const NEW_ORDER_CALLS_MIN: usize = 64;
+/// Latency of a new order above which the limit falls. The slowest orders take two or three times
+/// this, which concurrent payments can afford (`WEBHOOK_RESPONSE_TIMEOUT`). A target of 250 ms
+/// gives smaller entries and an eighth less goodput in `overload-3x`.
+pub const NEW_ORDER_LATENCY_TARGET: Duration = Duration::from_millis(400);
+/// Lower bound of that target, so that one caller's short deadline cannot get other callers shed.
+pub const NEW_ORDER_LATENCY_TARGET_MIN: Duration = Duration::from_millis(100);
+/// Bytes of batch calls in flight at which further batches are shed. This is hundreds of full
+/// batches, a few of which fill the proposal queue.
+pub const BATCHES_BYTES_HIGH: usize = 128 * 1024 * 1024;
+/// Bytes of batch calls in flight at which admitted batches that are still arriving are shed too.
+pub const BATCHES_BYTES_MAX: usize = 2 * BATCHES_BYTES_HIGH;
+/// Bytes charged per command of a batch, on top of its wire size, for its decoded form and its
+/// response.
+pub const BATCH_COMMAND_BYTES: usize = 512;
+/// Open batch streams on a node. Each may hold one partly received message.
+pub const STREAM_CALLS_MAX: usize = 64;
+/// Batches in flight per stream. The next batch is read when one completes.
+pub const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 256;
+/// How long a connection is not polled after some of its calls were shed
+/// (`transport::connection::http2`). Its other calls and their responses are delayed by as much.
+pub const SHED_CONNECTION_PAUSE: Duration = Duration::from_millis(50);
+/// Shed calls that may wait for their request bodies before being rejected. Any others are rejected
+/// at once.
+pub const SHED_BODIES_MAX: usize = 4_096;
+
+// Connections
+
+/// HTTP/1.1 connections that the client port, or the admin port, serves at a time. Each has one
+/// request in flight, so this leaves room for payments beside `NEW_ORDER_CALLS_MAX` orders.
+pub const HTTP1_CONNECTIONS_MAX: usize = 1_024;
+/// Further HTTP/1.1 connections that wait for their turn. Any others are closed.
+pub const HTTP1_CONNECTIONS_WAITING_MAX: usize = 1_024;
+/// Time that an HTTP/1.1 connection is given to send its request while others wait.
+pub const HTTP1_EVICTION_GRACE: Duration = Duration::from_millis(500);
+/// Timeout for an idle HTTP/1.1 connection, and for its request headers.
+pub const HTTP1_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// An HTTP/1.1 connection is closed if its client reads nothing of a response for this long.
+pub const HTTP1_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Buffer of an HTTP/1.1 connection, which limits a request's headers. Browsers send a few KiB.
+pub const HTTP1_BUFFER_BYTES_MAX: usize = 64 * 1024;
+/// Headers of an HTTP/2 request, as in HTTP/1.1. A browser sends all cookies of the host.
+pub const HTTP2_HEADER_BYTES_MAX: u32 = 64 * 1024;
+/// How long the rest of a refused HTTP request is read and discarded. Closing at once would
+/// reset the connection, and a client that is still sending would not see the refusal.
+pub const HTTP1_DISCARD_TIMEOUT: Duration = Duration::from_secs(2);
+/// Concurrent HTTP/2 connections on the client port. Each portal keeps a few. With
+/// `PUBLIC_CONNECTION_WINDOW_BYTES` unread on each, they hold 1 GiB.
+pub const CLIENT_CONNECTIONS_MAX: usize = 256;
+/// Concurrent calls per connection. HTTP/2 holds back the rest. It is also the number of calls that
+/// a client may cancel before the node accepts them, beyond which the connection is closed as an
+/// attack. With a lower value, a node that stalled briefly would close all its connections.
+pub const CONNECTION_CALLS_MAX: u32 = 1_024;
+/// Streams that the node resets for HTTP/2 protocol errors over a connection's lifetime, before it
+/// closes the connection (CVE-2019-9514).
+pub const CONNECTION_ERROR_RESETS_MAX: usize = 1_024;
+/// Bytes held by calls and unread responses on all client connections, above which a connection
+/// that exceeds its share is closed (`transport::connection::send_buffer`). It is twice what
+/// `CALLS_MAX` calls and their responses need.
+pub const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// Minimum bytes charged for a call and for each piece of a response: the size of tonic's message
+/// buffer.
+pub const CALL_BUFFER_BYTES: usize = 8 * 1024;
+/// HTTP/2 flow-control windows between peers, per stream and per connection.
+pub const HTTP2_STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
+pub const HTTP2_CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
+/// The same windows on the client and operator ports. A stream's window fits four full batches, and
+/// a connection's fits four such streams.
+pub const PUBLIC_STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
+pub const PUBLIC_CONNECTION_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
+/// Backoff after a failed `accept`.
+pub const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
+/// A new gRPC connection is closed unless it sends the HTTP/2 preface in this time.
+pub const HTTP2_PREFACE_TIMEOUT: Duration = Duration::from_secs(5);
+/// An idle connection is pinged after this long.
+pub const HTTP2_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
+/// The connection is closed if the ping is not acknowledged in this time.
+pub const HTTP2_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+// Request ids
+
+/// The period of the two budgets below, and the longest time that requests share one log line.
+pub(crate) const REQUEST_LOG_WINDOW: Duration = Duration::from_secs(60);
+/// Requests with one method and outcome that get a log line each in that period: an ordinary day's.
+pub(crate) const REQUEST_LINES_OF_KIND_MAX: u32 = 300;
+/// The same for all requests together. At under 500 bytes each, a burst fits the log's queue.
+pub(crate) const REQUEST_LINES_MAX: u32 = 1_200;
+/// Characters of a caller's own request id that is logged. Those of proxies have at most about 70.
+pub(crate) const CALLER_REQUEST_ID_CHARS_MAX: usize = 128;
+
+// Peers
+
+/// Timeout for connecting to a peer. On a local network it takes a millisecond.
+pub const PEER_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+/// A peer connection is closed when data stays unacknowledged for this long (`TCP_USER_TIMEOUT`,
+/// RFC 5482), which allows two retransmissions on a local network. The same happens if the peer
+/// stalls for this long with a full receive buffer.
+pub const PEER_TCP_USER_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout for adding one member to a new cluster, which takes a connection and a small write. It
+/// is shorter than `CLI_ATTEMPT_TIMEOUT`.
+pub const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
+/// Delay between the rounds in which a node requests an id, or asks the members for their cluster.
+pub const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
+
+// Reads, lists and streaming responses
+
+/// Threads that serve ledger reads. A point read takes microseconds, and the second thread keeps
+/// one slow read from blocking all others.
+pub const READ_THREADS: usize = 2;
+/// How many of those may read history pages for watches and audit exports at a time. A page of
+/// `AUDIT_PAGE_BYTES` takes far longer than a point read, so pages on all threads would delay every
+/// other read.
+pub const HISTORY_READ_THREADS: usize = 1;
+const _: () =
+    assert!(HISTORY_READ_THREADS < READ_THREADS, "one thread must be left for point reads");
+/// Payments in the response to `GetOrder`. An honest order has a handful. With all their reversals
+/// they take under 400 KiB, which leaves room for the order's codes.
+pub const ORDER_PAYMENTS_SHOWN_MAX: usize = 100;
+/// Records in one page of a list. At under 512 bytes each, a page is about 500 KiB at most.
+pub const PAGE_SIZE_MAX: u32 = 1_000;
+/// Page size of a request that sets none.
+pub const PAGE_SIZE_DEFAULT: u32 = 100;
+
+// Payment gateways
+
+/// The highest configurable rate of those questions, per second.
+pub const MIDTRANS_POLLS_PER_SECOND_MAX: u64 = 100;
+/// Notifications in flight to the ledger, which is far more than gateways send at a time. Further
+/// ones are shed and retried by the gateway.
+pub const WEBHOOKS_IN_FLIGHT_MAX: usize = 512;
+/// Time for a TLS handshake, including the wait for a connection's first byte.
+pub const TLS_HANDSHAKE_TIMEOUT: Duration = HTTP2_PREFACE_TIMEOUT;
+/// Wait for a server's first bytes after a handshake. With TLS 1.3, only they show that it accepted
+/// the client's certificate. A proxy may send none before the client does.
+pub const TLS_ACCEPTANCE_WAIT: Duration = Duration::from_millis(500);
+/// Time for the calls in flight on a connection whose certificate is no longer trusted.
+pub const TLS_DISTRUST_GRACE: Duration = Duration::from_secs(2);
+/// Interval at which the leader asks the members for their certificates. Renewals are rare, and a
+/// removal asks again first.
+pub(crate) const NODE_KEY_SURVEY_INTERVAL: Duration = Duration::from_secs(5);
+/// How long a member has to answer that question. It includes opening a connection.
+pub(crate) const NODE_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Interval at which an idle stream checks whether its credentials were revoked.
+pub const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// A key's use is recorded again after this long. Each record stays in the audit trail.
+pub(crate) const KEY_USE_PRECISION_MS: u64 = 10 * 60 * 1_000;
+/// Pause before a node tries again to record a key's use.
+pub(crate) const KEY_USE_RETRY_DELAY: Duration = Duration::from_millis(500);
+/// Time to commit the record of a key's use or of an export. An export that needs no quorum then
+/// begins without it, within `CLI_ATTEMPT_TIMEOUT`.
+pub(crate) const RECORD_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time from the first denial that is left out of the log to the line that counts them.
+pub(crate) const DENIALS_LEFT_OUT_DELAY: Duration = Duration::from_secs(5);

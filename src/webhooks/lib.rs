@@ -1,0 +1,92 @@
+//! Outbound webhooks: the leader delivers each portal's events to its endpoint, at least once.
+//!
+//! Each endpoint has a task of its own, so none waits for another. The ledger learns of a delivery
+//! only after it, so a new leader repeats what the old one had not yet recorded, and skips nothing.
+
+pub(crate) mod address;
+pub mod endpoints;
+pub mod limits;
+pub mod metrics;
+mod outbox;
+pub(crate) mod secret;
+pub(crate) mod sender;
+mod worker;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use stampede_domain::portal::{Endpoint, EndpointState, PortalName};
+use stampede_domain::{FeatureLevel, LedgerView as _};
+use stampede_storage::{LedgerStore as _, RocksView, StorageError};
+use stampede_transport::events::Feed;
+use stampede_transport::handler::Handler;
+use stampede_transport::ledger_node::ClusterNode;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, MissedTickBehavior, interval};
+
+use self::metrics::DeliveryMetrics;
+
+#[derive(Clone)]
+pub struct Deliveries {
+    pub handler: Handler<ClusterNode>,
+    pub feed: Arc<Feed>,
+    pub metrics: Arc<DeliveryMetrics>,
+}
+
+/// A rehearsal is a copy of a cluster that may still run, so it must tell the portals nothing.
+/// Each endpoint comes with whether it is held.
+fn endpoints_to_serve(view: &RocksView) -> Result<Vec<(bool, Endpoint)>, StorageError> {
+    let totals = view.totals()?;
+    let endpoints = if totals.recovery.terms.is_rehearsal { Vec::new() } else { view.endpoints()? };
+    Ok(endpoints
+        .into_iter()
+        .map(|endpoint| (endpoint.is_held(totals.restored_at_index), endpoint))
+        .collect())
+}
+
+impl Deliveries {
+    /// Never returns. While this node leads, it keeps one worker for each active endpoint, and
+    /// replaces that when an admin changes the endpoint.
+    pub async fn run(self) {
+        let mut tasks = JoinSet::new();
+        let mut workers = BTreeMap::<(u64, PortalName, u32), AbortHandle>::new();
+        let mut ticks = interval(limits::ENDPOINT_SCAN_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            let Some((term, endpoints)) = self.survey().await else { continue };
+            self.metrics.follow(&endpoints);
+            let active = endpoints
+                .iter()
+                .filter(|(is_held, endpoint)| !is_held && endpoint.state == EndpointState::Active);
+            let wanted: Vec<_> =
+                active.map(|(_, endpoint)| (term, endpoint.portal, endpoint.version)).collect();
+            workers
+                .iter()
+                .filter(|(key, _)| !wanted.contains(key))
+                .for_each(|(_, worker)| worker.abort());
+            workers.retain(|key, worker| wanted.contains(key) && !worker.is_finished());
+            while tasks.try_join_next().is_some() {}
+            for key @ (_, portal, version) in wanted {
+                workers
+                    .entry(key)
+                    .or_insert_with(|| tasks.spawn(worker::run(self.clone(), portal, version)));
+            }
+        }
+    }
+
+    /// Returns the term and the endpoints that this node serves, or `None` if it cannot tell now.
+    async fn survey(&self) -> Option<(u64, Vec<(bool, Endpoint)>)> {
+        let node = self.handler.node();
+        let status = node.status();
+        if !status.leads() || node.level() < FeatureLevel::TWO || node.ledger_differs() {
+            return Some((status.term, Vec::new()));
+        }
+        let view = node.ledger().view();
+        let deadline = Instant::now() + stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+        Some((
+            status.term,
+            self.handler.look_up(deadline, move || endpoints_to_serve(&view)).await.ok()?,
+        ))
+    }
+}

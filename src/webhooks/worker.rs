@@ -1,0 +1,284 @@
+//! Delivery task of one version of one endpoint: reads the feed, sends, and records its progress.
+
+use std::sync::Arc;
+
+use stampede_base::clock;
+use stampede_base::planted::PortalBug;
+use stampede_consensus::Consistency;
+use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+use stampede_domain::portal::{
+    DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointState, EndpointTarget,
+    FeedPosition, PortalCommand, PortalName,
+};
+use stampede_domain::{LedgerView as _, Outcome};
+use stampede_storage::{LedgerStore as _, RocksView, StorageError};
+use stampede_transport::errors::Failure;
+use stampede_transport::events::{Event, Reader};
+use stampede_transport::handler::read_pool::Lane;
+use stampede_transport::ledger_node::LedgerNode as _;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, MissedTickBehavior, interval};
+
+use super::Deliveries;
+use super::outbox::Outbox;
+use super::sender::{Failed, Sender};
+use crate::limits;
+
+enum Attempt {
+    /// With the event's id.
+    Sent(String, Result<(), Failed>),
+    /// An admin has changed the endpoint's accounts since the event was listed.
+    NotItsEvent,
+    NotRead,
+}
+
+struct Worker {
+    node: Deliveries,
+    /// As the ledger has it.
+    endpoint: Endpoint,
+    target: Arc<EndpointTarget>,
+    sender: Arc<Result<Sender, String>>,
+    outbox: Outbox<Arc<Event>>,
+    /// The count of deliveries that the ledger's cursor accounts for.
+    recorded_deliveries: u64,
+    last_cause: String,
+    /// The outbox's clock is the wall clock of the start, and never jumps.
+    started: (Instant, u64),
+}
+
+/// Returns when the ledger no longer has this version as active, or cannot be read.
+pub(super) async fn run(node: Deliveries, portal: PortalName, version: u32) {
+    let Some(endpoint) = node.active_endpoint(portal, version).await else { return };
+    let mut worker = Worker {
+        sender: Arc::new(Sender::new(&endpoint, node.handler.keys())),
+        target: Arc::new(endpoint.target.clone()),
+        outbox: Outbox::new(&endpoint.progress),
+        recorded_deliveries: 0,
+        last_cause: String::new(),
+        started: (Instant::now(), clock::unix_ms()),
+        node,
+        endpoint,
+    };
+    worker.run().await;
+}
+
+fn is_for(target: &EndpointTarget, event: &Event) -> bool {
+    let covers = |account| target.covers(account) || PortalBug::DeliverToEveryPortal.is_active();
+    event.is_for_all() || event.account.as_ref().is_some_and(covers)
+}
+
+impl Deliveries {
+    /// The read is linearizable, because a new leader may not have applied a removal yet.
+    async fn active_endpoint(&self, portal: PortalName, version: u32) -> Option<Endpoint> {
+        let look_up = move |view: &RocksView| view.endpoint(portal);
+        let (_, endpoint) = self
+            .handler
+            .read(Consistency::Linearizable, CALL_DEADLINE_DEFAULT, look_up)
+            .await
+            .ok()?;
+        endpoint.filter(|endpoint| {
+            (endpoint.version, endpoint.state) == (version, EndpointState::Active)
+        })
+    }
+
+    async fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Reader) -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let reader = Reader {
+            feed: Arc::clone(&self.feed),
+            view: self.handler.node().ledger().view(),
+            drill: None,
+        };
+        self.handler
+            .look_up_in(Lane::Deliveries, Instant::now() + CALL_DEADLINE_DEFAULT, move || {
+                read(&reader)
+            })
+            .await
+    }
+}
+
+impl Worker {
+    fn now(&self) -> u64 {
+        self.started
+            .1
+            .saturating_add(self.started.0.elapsed().as_millis().try_into().unwrap_or(u64::MAX))
+    }
+
+    async fn run(&mut self) {
+        let mut attempts = JoinSet::new();
+        let mut is_behind = self.fill().await;
+        let [mut polls, mut records] =
+            [stampede_transport::limits::EVENT_POLL_INTERVAL, limits::DELIVERY_RECORD_INTERVAL]
+                .map(|period| {
+                    let mut ticks = interval(period);
+                    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+                    ticks
+                });
+        loop {
+            let now = self.now();
+            while let Some((position, event)) = self.outbox.start(now) {
+                attempts.spawn(self.attempt(position, event));
+            }
+            let wants_page = is_behind && self.outbox.room() >= limits::DELIVERIES_PENDING_MAX / 2;
+            tokio::select! {
+                () = std::future::ready(()), if wants_page => is_behind = self.fill().await,
+                _ = polls.tick() => is_behind = self.fill().await,
+                _ = records.tick() => if !self.record().await {
+                    return;
+                },
+                Some(ended) = attempts.join_next() => match ended {
+                    Ok((position, attempt)) => self.finish(position, attempt),
+                    // A panic was reported where it happened. The next worker sends its event.
+                    Err(_) => return,
+                },
+            }
+        }
+    }
+
+    /// Reads a page of the feed into the outbox. Returns whether the feed has more.
+    async fn fill(&mut self) -> bool {
+        let from = self.outbox.unread;
+        let room = self.outbox.room();
+        let target = Arc::clone(&self.target);
+        let has_news = self.node.handler.node().applied_index() >= Some(from.log_index);
+        if !has_news || room == 0 {
+            return has_news;
+        }
+        let portal = self.endpoint.portal;
+        let version = self.endpoint.version;
+        let page = self.node.read(move |reader| {
+            // An event that follows a change must not go out under the earlier URL or secret.
+            let is_current =
+                reader.view.endpoint(portal)?.is_some_and(|endpoint| endpoint.version == version);
+            is_current.then(|| reader.page(from, room, |event| is_for(&target, event))).transpose()
+        });
+        // A node that sheds reads is asked again at the next poll.
+        let Ok(Some(page)) = page.await else { return false };
+        self.outbox.add(page.events, page.next);
+        page.has_more
+    }
+
+    fn attempt(
+        &self,
+        position: FeedPosition,
+        event: Option<Arc<Event>>,
+    ) -> impl Future<Output = (FeedPosition, Attempt)> + use<> {
+        let node = self.node.clone();
+        let sender = Arc::clone(&self.sender);
+        let target = Arc::clone(&self.target);
+        async move {
+            let event = match event {
+                Some(event) => event,
+                None => match node.read(move |reader| reader.event_at(position)).await {
+                    Ok(Some(event)) if is_for(&target, &event) => event,
+                    Ok(_) => return (position, Attempt::NotItsEvent),
+                    Err(_) => return (position, Attempt::NotRead),
+                },
+            };
+            let result = match &*sender {
+                Ok(sender) => sender.send(&event.message).await,
+                Err(cause) => Err(Failed::new(DeliveryProblem::NotConfigured, cause.clone())),
+            };
+            (position, Attempt::Sent(event.message.id.clone(), result))
+        }
+    }
+
+    fn finish(&mut self, position: FeedPosition, attempt: Attempt) {
+        let portal = self.endpoint.portal;
+        let now = self.now();
+        let (event_id, result) = match attempt {
+            Attempt::Sent(event_id, result) => (event_id, result),
+            Attempt::NotItsEvent => return self.outbox.forget(position),
+            Attempt::NotRead => return self.outbox.postpone(position, now),
+        };
+        self.node.metrics.update(portal, |stats| {
+            stats.count(result.as_ref().err().map(|failed| failed.problem))
+        });
+        let Err(Failed { problem, retry_after_ms, cause }) = result else {
+            return self.outbox.succeed(position);
+        };
+        if self.outbox.fail(position, problem, retry_after_ms, now) {
+            tracing::warn!(
+                event = "portal_webhook_event_listed",
+                %portal,
+                event_id,
+                %problem,
+                cause,
+                "the endpoint keeps failing on one event, which is now retried apart from the others"
+            );
+        }
+        self.last_cause = cause;
+    }
+
+    /// Whether the ledger should learn of `progress`. A cursor that has passed only other entries
+    /// can wait, or else each record would lead to the next one.
+    fn is_news(&self, progress: &DeliveryProgress) -> bool {
+        let recorded = &self.endpoint.progress;
+        let has_delivered =
+            progress.cursor != recorded.cursor && self.outbox.delivered != self.recorded_deliveries;
+        let is_far = progress.cursor.log_index.saturating_sub(recorded.cursor.log_index)
+            >= limits::DELIVERY_CURSOR_ENTRIES_MAX;
+        has_delivered
+            || is_far
+            || progress.failures != recorded.failures
+            || progress.problem != recorded.problem
+    }
+
+    /// Records the progress, if there is any. Returns whether this worker goes on.
+    async fn record(&mut self) -> bool {
+        let progress = self.outbox.progress();
+        let Endpoint { portal, version, revision, .. } = &self.endpoint;
+        let portal = *portal;
+        let version = *version;
+        let revision = *revision;
+        let lag_ms = self.outbox.oldest().map_or(0, |event| {
+            clock::unix_ms().saturating_sub(event.message.time_ms.unsigned_abs())
+        });
+        self.node.metrics.update(portal, |stats| {
+            (stats.lag_ms, stats.failures) = (lag_ms, self.outbox.failures())
+        });
+        if !self.is_news(&progress) {
+            return true;
+        }
+        let failures = (progress.failures != self.endpoint.progress.failures)
+            .then(|| progress.failures.clone());
+        let report =
+            DeliveryReport { cursor: progress.cursor, failures, problem: progress.problem };
+        let command = PortalCommand::RecordDeliveries { portal, revision, report };
+        if !matches!(
+            self.node.handler.execute(command.into(), CALL_DEADLINE_DEFAULT).await,
+            Ok((_, Outcome::PortalUpdated))
+        ) {
+            // It may have taken effect all the same, or an earlier leader's may have.
+            let Some(endpoint) = self.node.active_endpoint(portal, version).await else {
+                return false;
+            };
+            self.endpoint = endpoint;
+            return true;
+        }
+        if progress.problem != self.endpoint.progress.problem {
+            self.log_change(progress.problem);
+        }
+        self.endpoint.revision = revision + 1;
+        self.endpoint.progress = progress;
+        self.recorded_deliveries = self.outbox.delivered;
+        !self.outbox.is_gone()
+    }
+
+    fn log_change(&self, problem: Option<DeliveryProblem>) {
+        let portal = self.endpoint.portal;
+        let cause = &self.last_cause;
+        match problem {
+            Some(DeliveryProblem::GONE) => {
+                tracing::warn!(event = "portal_webhook_gone", %portal, "the endpoint answered 410, and is disabled");
+            }
+            Some(problem) => {
+                tracing::warn!(event = "portal_webhook_failing", %portal, %problem, cause, "the endpoint takes no events, which wait");
+            }
+            None => {
+                tracing::info!(event = "portal_webhook_recovered", %portal, "the endpoint's events no longer wait")
+            }
+        }
+    }
+}
