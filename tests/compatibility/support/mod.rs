@@ -6,5 +6,4 @@ pub(crate) mod command_line;
 pub(crate) mod contract;
 pub(crate) mod json;
 pub(crate) mod metrics_page;
-mod public_names;
 pub(crate) mod rust_paths;

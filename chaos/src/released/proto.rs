@@ -1,0 +1,3 @@
+//! The released paths below `stampede_chaos::proto`.
+
+pub use stampede_chaos_proto::*;
