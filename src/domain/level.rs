@@ -16,11 +16,13 @@ impl FeatureLevel {
     /// rotation, fees, payment aliases, reversals, corrections, drill ledgers and stamping from an
     /// account.
     pub const ONE: Self = Self(1);
-    /// Not yet released, so every new command, field and rule belongs here. Has automatic
-    /// repairs, whose records no older program would obey.
+    /// Release 0.3.0. Has automatic repairs, serial leases, receipts, automatic refunds, seals,
+    /// quotas and webhooks to portals.
     pub const TWO: Self = Self(2);
+    /// Not yet released, so every new command, field and rule belongs here.
+    pub const THREE: Self = Self(3);
     /// The highest level that this program implements.
-    pub const LATEST: Self = Self::TWO;
+    pub const LATEST: Self = Self::THREE;
 
     /// Checks that this level, the one in force, has a feature of level `needed`.
     ///

@@ -247,7 +247,7 @@ fn level_one_has_neither_methods_nor_refund_commands() {
             );
             assert_eq!(
                 (command.level(), decision.reply.outcome),
-                (FeatureLevel::LATEST, Outcome::Refused(Refusal::LevelTooLow))
+                (FeatureLevel::TWO, Outcome::Refused(Refusal::LevelTooLow))
             );
         }
     }

@@ -106,7 +106,7 @@ impl Cluster {
     }
 
     pub fn repairs_itself(&self, node_id: u64) -> bool {
-        self.swarm.repair.automatic && self.ledger(node_id).pledged_level() >= FeatureLevel::LATEST
+        self.swarm.repair.automatic && self.ledger(node_id).pledged_level() >= FeatureLevel::TWO
     }
 
     /// Takes all but the first `kept` writes from the log of a stopped node.
