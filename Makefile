@@ -10,7 +10,7 @@ export CARGO_TARGET_DIR
 # Tests and drills must not use a developer's own cluster.
 export STAMPEDE_CONTEXT = none
 # The revision that `stampede version` and a drill report. Tests are built without it, because each
-# commit would recompile both crates.
+# commit would link every test again.
 STAMPEDE_REVISION ?= $(shell git describe --always --dirty 2>/dev/null || echo unknown)
 unexport STAMPEDE_REVISION
 WITH_REVISION := STAMPEDE_REVISION=$(STAMPEDE_REVISION)
@@ -36,12 +36,17 @@ CARGO_RELEASE := $(WITH_REVISION) $(WITH_STATIC_ROCKSDB) cargo
 # same features, so that none recompiles what another built.
 FEATURES := --features drill-controls
 ALL := --locked --workspace $(FEATURES)
-CARGO_TEST := RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/test-rustc $(CARGO) test $(ALL)
+SHIPPED := --package stampede --package stampede-chaos
+CARGO_QUICK := RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/test-rustc $(CARGO)
 # Type-checks the code that a release has, without the release profile's build of the dependencies.
 AS_IN_A_RELEASE := --config profile.dev.debug-assertions=false
 
 CARGO_DENY_VERSION := 0.19.0
 CARGO_DENY := $(CACHE)/cargo-deny-$(CARGO_DENY_VERSION)/bin/cargo-deny
+NEXTEST_VERSION := 0.9.132
+NEXTEST := $(CACHE)/cargo-nextest-$(NEXTEST_VERSION)
+ACTIONLINT_VERSION := 1.7.12
+ACTIONLINT := $(CACHE)/actionlint-$(ACTIONLINT_VERSION)
 CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_MUTANTS := $(CACHE)/tools/bin/cargo-mutants
 # The S3 server of the backup tests.
@@ -78,8 +83,7 @@ MANUAL := $(CARGO_TARGET_DIR)/manual
 PYTHON_TOOLS := $(CACHE)/tools/python
 # Is newer than tests/requirements.txt once those are installed.
 PYTHON_INSTALLED := $(PYTHON_TOOLS)/installed
-PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
-PYTHON_SOURCES += tests/mutants/judge.py
+PYTHON_SOURCES := tests/mutants/judge.py
 PYTHON_SOURCES += examples/purchase.py
 PYTHON_SOURCES += benches/support/documents.py
 # The generated client of the example, for the type checker.
@@ -88,7 +92,8 @@ PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 # The commit of each release, and the release from which `make upgrade-drill` upgrades.
 RELEASE_0.1.0 := f9fcc7e
 RELEASE_0.2.0 := 14031837
-FROM ?= 0.2.0
+RELEASE_0.3.0 := bcc803b7
+FROM ?= 0.3.0
 RELEASED_COMMIT := $(RELEASE_$(FROM))
 RELEASED := $(CACHE)/released-$(RELEASED_COMMIT)/stampede
 
@@ -97,6 +102,7 @@ DRILL_ARGS ?=
 # Which verdicts make a drill fail: `safety`, or `any` for the objectives too.
 FAIL_ON ?= safety
 TEST ?=
+CRATE ?=
 SEEDS ?= 200
 DEMO_ARGS ?=
 BENCH ?=
@@ -104,11 +110,13 @@ MUTANTS ?= chaos/src/checks/**
 MUTANT_ARGS ?=
 FUZZ_SECONDS ?= 10
 FUZZ_TARGET ?= notifications snap_notifications replay_files statements payouts audit_lines serial_codes manifests documents
+# The crates that have fuzz targets.
+FUZZED := audit backup gateways input pdf reconciliation
 ARGS ?= --help
 IMAGE ?= stampede
 DRILL_IMAGE ?= stampede-drill
 KUBECTL ?= $(KUBERNETES_CLIENT)/bin/kubectl
-# Has every planted bug; each is picked by its number (src/planted.rs).
+# Has every planted bug; each is picked by its number (src/base/planted.rs).
 PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 # All but 11 and 12, which live in transport, and 16, which has a test of its own.
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
@@ -117,7 +125,7 @@ DISK_BUGS := 19 20 21 22 23 24 25 26 27 28 30 31
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants ledger-mutants
 .PHONY: record-release fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
-.PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium pdf-tools verify-pages docs msrv advisories
+.PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium pdf-tools verify-pages docs msrv advisories nextest rules
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -137,60 +145,43 @@ upgrade-drill: $(RELEASED) build ## Upgrade three nodes under load from a releas
 	LD_LIBRARY_PATH="$$(cat $(ROCKSDB_CHOICE))" $(BIN)/stampede-chaos run rolling-upgrade --previous-binary $(RELEASED) --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 simulation: setup ## Run the deterministic simulation in an optimised build, with more seeds than `make test` (SEEDS=200)
-	SIMULATION_SEEDS=$(SEEDS) $(CARGO_DRILL) test $(ALL) --profile dev --test simulation
+	SIMULATION_SEEDS=$(SEEDS) $(CARGO) test $(ALL) --profile dev --test simulation
 
 check: setup ## Type-check all code, including the tests
 	CARGO_INCREMENTAL=1 $(CARGO) check $(ALL) --all-targets
 
-unit: setup ## Run the unit tests (TEST=consensus:: filters them by name)
-	$(CARGO_TEST) --lib $(TEST)
-
 # Written by tests/support/skip.rs. The path is absolute, because each crate's tests run in its folder.
 SKIPPED := $(abspath $(CARGO_TARGET_DIR))/skipped-tests
+# Many tests mostly wait, so more run at once than there are cores. .config/nextest.toml has the groups.
+TEST_THREADS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 # Tests start thousands of short processes, and each would spend its time zeroing huge pages.
-RUN_TESTS := SKIPPED_TESTS_FILE=$(SKIPPED) MIMALLOC_ALLOW_THP=0 MAKEFLAGS= \
-  PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO_TEST) --no-fail-fast
-test: setup prometheus seaweedfs grpcurl curl chromium pdf-tools kubernetes drill-tools python-tools ## Run every test, and list those that were skipped (TEST=name, or TEST="--test cluster name")
-	@# Some tests run the other package's program, which cargo builds only for a test of that package.
-	$(CARGO_TEST) --no-run $(if $(TEST),--test tidy --test checker)
+RUN_TESTS := SKIPPED_TESTS_FILE=$(SKIPPED) MIMALLOC_ALLOW_THP=0 MAKEFLAGS= NEXTEST_TEST_THREADS=$(TEST_THREADS) \
+  PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$(KUBERNETES_PATH):$(PYTHON_TOOLS)/bin:$(NEXTEST)/bin:$$PATH" $(CARGO_QUICK) nextest run
+
+unit: setup nextest ## Run the unit tests (CRATE=consensus builds only that crate; TEST=proposer:: filters by name)
+	$(RUN_TESTS) $(if $(CRATE),--locked --package stampede-$(CRATE),$(ALL)) --lib $(TEST)
+
+rules: nextest ## Test the ledger's rules, which needs only the crate domain (TEST=refunds::)
+	PATH="$(NEXTEST)/bin:$$PATH" RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/test-rustc cargo nextest run --locked --package stampede-domain $(TEST)
+
+# Some tests run the other package's program, which cargo builds only for a test of that package.
+.PHONY: test-build
+test-build: setup
+	$(CARGO_QUICK) test $(ALL) --no-run $(if $(TEST),--test tidy --test checker)
+
+.PHONY: test-tools
+test-tools: setup nextest prometheus seaweedfs grpcurl curl chromium pdf-tools kubernetes drill-tools python-tools
+
+test: test-tools test-build ## Run every test, and list those that were skipped (TEST=name, or TEST="--test cluster name")
 	@rm -f $(SKIPPED)
-	@trap '[ ! -s $(SKIPPED) ] || { echo "Skipped, although shown as ok:"; sort -u $(SKIPPED) | sed "s/^/  /"; }' EXIT; \
-	$(if $(TEST),$(RUN_TESTS) $(TEST),$(MAKE) --jobs=2 --keep-going real-time-tests idle-time-tests)
+	@trap '[ ! -s $(SKIPPED) ] || { echo "Skipped, although shown as passed:"; sort -u $(SKIPPED) | sed "s/^/  /"; }' EXIT; \
+	$(RUN_TESTS) $(ALL) $(TEST)
 
-# Tests with timeouts run one binary at a time, and mostly wait. Tests that only compute use the idle
-# time at the lowest priority, as do the targets in ALSO, and print their output when they finish.
-COMPUTING := checker domain simulation
-OTHER_TESTS := $(filter-out $(COMPUTING) cluster drills report_in_browser,$(sort $(notdir \
-  $(patsubst %/main.rs,%,$(wildcard tests/*/main.rs chaos/tests/*/main.rs)) $(basename $(wildcard tests/*.rs chaos/tests/*.rs)))))
-TEST_LOG := $(CARGO_TARGET_DIR)/real-time-tests.log
-IDLE_LOG := $(CARGO_TARGET_DIR)/idle-time-tests.log
-.PHONY: real-time-tests idle-time-tests computing-tests
-real-time-tests:
-	@{ status=0; \
-	$(RUN_TESTS) --test drills || status=$$?; \
-	$(RUN_TESTS) --test cluster -- --test-threads $$(($$(getconf _NPROCESSORS_ONLN) + 1)) || status=$$?; \
-	$(RUN_TESTS) --lib --bins $(addprefix --test ,$(OTHER_TESTS)) || status=$$?; \
-	exit $$status; } 2>&1 | tee $(TEST_LOG) || \
-	  { echo "Failed (see $(TEST_LOG)):"; grep -a -A 1 "^thread .* panicked" $(TEST_LOG) | cut -c 1-200 || true; grep -a '\.\.\. FAILED$$' $(TEST_LOG); exit 1; }
-
-idle-time-tests:
-	@trap 'cat $(IDLE_LOG)' EXIT; MAKEFLAGS= nice -n 19 $(MAKE) --keep-going CACHE=$(CACHE) computing-tests $(ALSO) >$(IDLE_LOG) 2>&1
-
-computing-tests:
-	$(RUN_TESTS) $(addprefix --test ,$(COMPUTING))
-	$(RUN_TESTS) --doc
-
-# RocksDB stores the host name in its files, so the fixtures are written under another.
-RECORD_PATHS := tests/compatibility/record_rust_paths.py
-RUSTDOC_JSON := RUSTDOC=$(CURDIR)/.ci/rustdoc-json $(CARGO) doc --locked --workspace --lib --no-deps
-JSON_DOCS := $(CARGO_TARGET_DIR)/doc
-record-release: setup kubernetes ## Add this version's contracts and fixtures to the release guard
+# RocksDB stores the host name in its files, so the fixtures are written under another. Tests share
+# fixtures, so they run one at a time.
+record-release: test-tools ## Add this version's contracts and fixtures to the release guard
 	RECORD_RELEASE=$$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml) unshare --map-root-user --uts \
-	  sh -c 'hostname localhost && $(MAKE) test TEST="--test compatibility"'
-	$(RUSTDOC_JSON) && cp $(JSON_DOCS)/stampede.json $(JSON_DOCS)/plain.json
-	$(RUSTDOC_JSON) $(FEATURES)
-	$(RECORD_PATHS) $(JSON_DOCS)/plain.json $(JSON_DOCS)/stampede.json > tests/compatibility/released/rust_paths.rs
-	$(RECORD_PATHS) $(JSON_DOCS)/stampede_chaos.json > chaos/tests/compatibility/released/rust_paths.rs
+	  sh -c 'hostname localhost && $(MAKE) test TEST="--test compatibility" TEST_THREADS=1'
 
 demo: build ## Run a local three-node cluster until Ctrl-C, and print commands to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)
@@ -202,6 +193,8 @@ verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages docs ## Check forma
 	cargo fmt --all --check
 	@.ci/need shellcheck shellcheck ShellCheck shellcheck
 	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh cluster-config/systemd/install.sh tests/cluster/security/machines.sh
+	@.ci/prebuilt-tool actionlint $(ACTIONLINT_VERSION) $(ACTIONLINT) actionlint --version
+	$(ACTIONLINT)/bin/actionlint .github/workflows/*.yml
 	$(PYTHON_TOOLS)/bin/ruff check --no-cache $(PYTHON_SOURCES) tests/cluster/integrating tests/documents
 	mkdir -p $(PYTHON_STUBS) && PATH="$(PYTHON_TOOLS)/bin:$$PATH" python3 -m grpc_tools.protoc --proto_path=proto \
 	  --mypy_out=quiet:$(PYTHON_STUBS) --mypy_grpc_out=quiet:$(PYTHON_STUBS) stampede/v1/issuance.proto
@@ -209,7 +202,6 @@ verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages docs ## Check forma
 	$(CARGO) clippy $(ALL) --all-targets -- -D warnings
 	$(CARGO) check --locked --workspace --bins $(AS_IN_A_RELEASE)
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(ALL) --no-deps
-	$(CARGO_TEST) --test tidy
 	$(CARGO_DENY) check bans licenses sources
 
 verify-pages: $(PYTHON_INSTALLED) ## Type-check and lint the web pages and their tests (part of verify)
@@ -245,10 +237,10 @@ bench: setup $(findstring postgres,$(BENCH_PEERS)) $(findstring etcd,$(BENCH_PEE
 	PATH="$(ETCD)/bin:$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO_BENCH) --bench cluster -- $(BENCH)
 	$(if $(BENCH),,$(CARGO_BENCH) --bench checker)
 
-planted-bugs: planted ## Check that drills detect every planted bug, and report nothing in clean runs
+planted-bugs: planted nextest ## Check that drills detect every planted bug, and report nothing in clean runs
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED)
 	$(CARGO) test --profile dev $(ALL),planted-bugs --no-run --test tidy
-	$(CARGO) test --profile dev $(ALL),planted-bugs --test drills live::planted
+	PATH="$(NEXTEST)/bin:$$PATH" $(CARGO) nextest run --cargo-profile dev $(ALL),planted-bugs --test drills live::planted
 
 KILL_MATRIX := $(CARGO_TARGET_DIR)/kill-matrix.md
 kill-matrix: planted ## Detect every planted bug three times, and write the results to target/kill-matrix.md
@@ -276,7 +268,7 @@ planted: setup
 	$(MAKE) build
 
 mutants: $(CARGO_MUTANTS) ## Run mutation tests on the checker; a full run takes many hours (MUTANTS=chaos/src/checks/ledger/money.rs)
-	CARGO_TARGET_DIR=$(CARGO_TARGET_DIR)/mutants $(CARGO_MUTANTS) mutants --package stampede-chaos --file '$(MUTANTS)' --output $(CARGO_TARGET_DIR)
+	CARGO_TARGET_DIR=$(CARGO_TARGET_DIR)/mutants $(CARGO_MUTANTS) mutants --workspace --file '$(MUTANTS)' --output $(CARGO_TARGET_DIR)
 
 ledger-mutants: build $(CARGO_MUTANTS) ## Check how many of 60 changes to the ledger the simulation and a short drill find (MUTANT_ARGS="--seed 2")
 	$(WITH_ROCKSDB) STAMPEDE_REVISION=unknown RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/test-rustc tests/mutants/judge.py $(MUTANT_ARGS) \
@@ -285,10 +277,14 @@ ledger-mutants: build $(CARGO_MUTANTS) ## Check how many of 60 changes to the le
 
 fuzz: setup ## Fuzz each parser for ten seconds (FUZZ_SECONDS=300 FUZZ_TARGET=statements)
 	@[ "$(FUZZ_SECONDS)" -gt 0 ] || { echo "FUZZ_SECONDS must be a positive number." >&2; exit 1; }
-	@tests=$$(RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/fuzz-rustc $(CARGO) test $(ALL),libfuzzer-sys/link_libfuzzer --lib --no-run \
-	  --message-format json-render-diagnostics | sed -n 's/.*"executable":"\([^"]*\/stampede-[0-9a-f]*\)".*/\1/p'); \
+	@binaries=$$(RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/fuzz-rustc $(CARGO) test --locked $(FUZZED:%=--package stampede-%) \
+	  --features stampede-testkit/libfuzzer --lib --no-run --message-format json-render-diagnostics | sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'); \
 	for target in $(FUZZ_TARGET); do \
-	  name=$$("$$tests" --list | sed -n "s/\(.*::fuzz_$$target\): test/\1/p"); folder=$(CARGO_TARGET_DIR)/fuzz/$$target; \
+	  for tests in $$binaries; do \
+	    name=$$("$$tests" --list | sed -n "s/\(.*::fuzz_$$target\): test/\1/p"); \
+	    [ -z "$$name" ] || break; \
+	  done; \
+	  folder=$(CARGO_TARGET_DIR)/fuzz/$$target; \
 	  [ -n "$$name" ] || { echo "There is no fuzz target $$target: see docs/reference/development.md." >&2; exit 1; }; \
 	  mkdir -p "$$folder"; \
 	  FUZZ_DIR=$$folder FUZZ_SECONDS=$(FUZZ_SECONDS) "$$tests" --exact "$$name" --nocapture >"$$folder/log" 2>&1 || \
@@ -307,7 +303,7 @@ build: setup ## Build stampede and stampede-chaos, and print their folder
 RELEASE := $(CARGO_TARGET_DIR)/release
 PROGRAM := $(CARGO_TARGET_DIR)/stampede
 release: libclang $(ROCKSDB_COMPILED) ## Build both programs for production: release profile, no drill controls, static RocksDB
-	$(CARGO_RELEASE) build --locked --release --workspace --bins
+	$(CARGO_RELEASE) build --locked --release $(SHIPPED) --bins
 	@if ldd $(RELEASE)/stampede 2>/dev/null | grep -F -e rocksdb -e $(CACHE); then echo "A release must not need these libraries." >&2; exit 1; fi
 	ln -f $(RELEASE)/stampede $(RELEASE)/stampede-chaos $(CARGO_TARGET_DIR)/
 	@echo "The programs are $(PROGRAM) and $(PROGRAM)-chaos"
@@ -323,11 +319,11 @@ dist: docs release ## Pack both programs with the manual, completions, man pages
 	.ci/dist $(RELEASE) $(MANUAL) $(CARGO_TARGET_DIR)/dist
 
 INSTALLED := $(CARGO_TARGET_DIR)/installed
-install-check: setup release ## Test the archive of `make dist` and a `cargo install` of the last commit, each with the demo and a drill
-	PROGRAMS_TO_PACK=$(RELEASE) $(CARGO) test $(ALL) --test drills installed::
+install-check: setup nextest release ## Test the archive of `make dist` and a `cargo install` of the last commit, each with the demo and a drill
+	PROGRAMS_TO_PACK=$(RELEASE) $(RUN_TESTS) $(ALL) --test drills installed::
 	cd / && $(WITH_STATIC_ROCKSDB) cargo install --locked --force --git file://$(CURDIR) --root $(INSTALLED) --target-dir $(INSTALLED)/build stampede stampede-chaos
 	$(INSTALLED)/bin/stampede --version | grep -F "$$(git rev-parse HEAD | cut -c 1-7)"
-	PROGRAMS_TO_PACK=$(INSTALLED)/bin $(CARGO) test $(ALL) --test drills installed::
+	PROGRAMS_TO_PACK=$(INSTALLED)/bin $(RUN_TESTS) $(ALL) --test drills installed::
 
 setup: libclang $(ROCKSDB_CHOICE)
 
@@ -352,6 +348,12 @@ $(RELEASED): | libclang $(ROCKSDB_CHOICE)
 	cd $(@D)/source && CARGO_TARGET_DIR=$(@D)/build STAMPEDE_REVISION=$(RELEASED_COMMIT) $(WITH_ROCKSDB) cargo build --locked --bin stampede
 	mv $(@D)/build/debug/stampede $@
 	rm -rf $(@D)/source $(@D)/build
+
+# An installed cargo-nextest is used if .config/nextest.toml accepts its version.
+nextest:
+	@PATH="$(NEXTEST)/bin:$$PATH" cargo nextest show-config version >/dev/null 2>&1 || \
+	  .ci/prebuilt-tool cargo-nextest $(NEXTEST_VERSION) $(NEXTEST) cargo-nextest --version || \
+	  cargo install cargo-nextest --version $(NEXTEST_VERSION) --locked --root $(NEXTEST)
 
 $(CARGO_DENY):
 	@.ci/prebuilt-tool cargo-deny $(CARGO_DENY_VERSION) $(@:/bin/cargo-deny=) cargo-deny --version

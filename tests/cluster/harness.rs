@@ -1,15 +1,17 @@
 //! Cluster test harness: starts `stampede node` processes in a temporary folder, and kills them
 //! however the test ends.
 
+#[path = "../support/ports.rs"]
+mod ports;
+
+pub(crate) use self::ports::free_port;
 use std::ffi::OsStr;
 use std::fs;
 use std::io::{Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
-use std::ops::Range;
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::str::FromStr;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
@@ -76,30 +78,15 @@ pub(crate) fn until(what: &str, mut condition: impl FnMut() -> bool) {
     }
 }
 
-/// Below the ephemeral range and outside the drills' range, so that a port stays free while its
-/// node is down.
-const PORTS: Range<u16> = 10_000..20_000;
-
-/// Returns a free port for a process other than a node.
-pub(crate) fn free_port() -> u16 {
-    free_ports(1)[0].client
-}
-
 fn free_ports(nodes: usize) -> Vec<Ports> {
-    /// Each port is handed out once per process, and processes start at different offsets.
-    static GIVEN: AtomicU32 = AtomicU32::new(0);
-    let first = std::process::id().wrapping_mul(97);
-    let next = || {
-        let nth = first.wrapping_add(GIVEN.fetch_add(1, Ordering::Relaxed))
-            % u32::try_from(PORTS.len()).unwrap();
-        PORTS.start + u16::try_from(nth).unwrap()
+    let of_one_node = || Ports {
+        client: free_port(),
+        peer: free_port(),
+        admin: free_port(),
+        metrics: free_port(),
+        webhook: free_port(),
     };
-    let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
-    let ports: Vec<u16> = std::iter::repeat_with(next).filter(is_free).take(nodes * 5).collect();
-    let ports = ports.chunks(5);
-    ports
-        .map(|p| Ports { client: p[0], peer: p[1], admin: p[2], metrics: p[3], webhook: p[4] })
-        .collect()
+    std::iter::repeat_with(of_one_node).take(nodes).collect()
 }
 
 impl Cluster {

@@ -7,7 +7,7 @@
 //! To replay one seed, run the command below. Add `STAMPEDE_SIM_TRACE=file` for the whole trace.
 //!
 //! ```text
-//! STAMPEDE_SIM_SEED=n make test TEST="--test simulation one_seed -- --ignored --nocapture"
+//! STAMPEDE_SIM_SEED=n make test TEST="--test simulation one_seed --run-ignored only --no-capture"
 //! ```
 
 // A failed unwrap is a failed test. A test binary exports nothing, so `pub` only marks each

@@ -33,8 +33,8 @@ fn seed_count() -> u64 {
 
 fn reproduction(seed: u64) -> String {
     format!(
-        "STAMPEDE_SIM_SEED={seed} make test TEST=\"--test simulation one_seed -- --ignored \
-         --nocapture\""
+        "STAMPEDE_SIM_SEED={seed} make test TEST=\"--test simulation one_seed --run-ignored only \
+         --no-capture\""
     )
 }
 

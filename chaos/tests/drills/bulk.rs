@@ -6,11 +6,10 @@ use std::process::Command;
 use stampede_chaos_checks::verdict::{Objectives, Ruling, Verdict};
 use stampede_chaos_scenario::{Scenario, Span};
 
-use crate::support::{TOOL, exclusive, node_program};
+use crate::support::{TOOL, node_program};
 
 /// Appends `tables` to the scenario. Returns the verdict, and what the tool printed.
 fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
-    let _machine = exclusive();
     node_program();
     let (mut scenario, _) = Scenario::load("casn2024-full").unwrap();
     let bulk = scenario.traffic.bulk.as_mut().unwrap();

@@ -4,8 +4,6 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::shared;
-
 const EXAMPLES: [&str; 3] = [
     include_str!("../../clusters/ssh.toml"),
     include_str!("../../clusters/docker.toml"),
@@ -48,7 +46,6 @@ fn install_stand_ins(folder: &Path) {
 
 #[test]
 fn undo_commands_are_idempotent_and_report_failure() {
-    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path();
     install_stand_ins(root);

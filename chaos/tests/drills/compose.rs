@@ -12,7 +12,7 @@ use stampede_chaos_checks::verdict::Verdict;
 
 use crate::support::requires::compose_command;
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{TOOL, exclusive, node_program, until, verdict};
+use crate::support::{TOOL, node_program, until, verdict};
 
 const HARD_FAULTS: &str = "required = { isolate-leader = 1, kill-leader = 1 }
 faults.at = [{ kind = 'kill-leader', at = '100ms', lasts = '5s' }, { kind = 'isolate-leader', at = \
@@ -251,7 +251,6 @@ impl Project {
 
 #[test]
 fn compose_cluster_is_drilled_twice_and_a_customers_orders_stay_whole() {
-    let _machine = exclusive();
     let Some(compose) = compose_command() else { return };
     let project = Project::start(compose);
     project.cli("series open EM1 --capacity 100000");

@@ -8,11 +8,9 @@ use stampede_chaos_scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::coverage::assert_covers;
-use crate::support::shared;
 
 /// Runs the disaster of a built-in scenario with these `changes`, and returns `restore.json`.
 fn rehearse(name: &str, changes: &str) -> Value {
-    let _machine = shared();
     let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
     built_in.retain(|key, _| ["cluster", "disaster"].contains(&key));
     // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.

@@ -14,7 +14,7 @@ use nix::unistd::Pid;
 use stampede_chaos_scenario::BUILT_IN;
 
 use crate::scenarios_hold::base;
-use crate::support::{Killed, TOOL, exclusive, node_program, until};
+use crate::support::{Killed, TOOL, node_program, until};
 
 const PROGRAMS: [&str; 2] = ["stampede", "stampede-chaos"];
 
@@ -153,7 +153,6 @@ fn smoke(scratch: &Path) -> PathBuf {
 
 #[test]
 fn archive_is_complete_and_runs_demo_and_drill() {
-    let _machine = exclusive();
     let scratch = tempfile::tempdir().unwrap();
     let empty = tempfile::tempdir().unwrap();
     let prefix = install(scratch.path());

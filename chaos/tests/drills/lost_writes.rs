@@ -8,7 +8,6 @@ use stampede_chaos_history::{ProcessEvent, ProcessStep, Record};
 
 use crate::scenarios_hold::{base, history, run_scenario};
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::shared;
 
 /// Without snapshots, a purge cannot move the entries to lose out of the log's tail.
 fn with_fault(kind: &str, lasts: &str) -> ScenarioBuilder {
@@ -36,7 +35,6 @@ fn has_finished(cause: &str) -> impl Fn(&RepairSample) -> bool {
 
 #[test]
 fn node_with_a_lost_tail_waits_for_the_only_intact_copy() {
-    let _machine = shared();
     let (_folder, run) = run_scenario(&with_fault("lose-tail-in-outage", "3s"));
     let repaired = nodes_with(&run, has_finished("lost_writes"));
     assert_eq!(repaired.len(), 1);
@@ -45,7 +43,6 @@ fn node_with_a_lost_tail_waits_for_the_only_intact_copy() {
 
 #[test]
 fn node_on_an_old_disk_waits_if_restarts_are_distrusted() {
-    let _machine = shared();
     let (_folder, run) = run_scenario(
         &with_fault("old-disk-in-outage", "3s")
             .with("cluster.config.repair.distrust_restarts = true"),
@@ -58,14 +55,12 @@ fn node_on_an_old_disk_waits_if_restarts_are_distrusted() {
 
 #[test]
 fn cluster_comes_back_after_a_torn_write_on_every_node() {
-    let _machine = shared();
     let (_folder, run) = run_scenario(&with_fault("tear-page-all", "200ms"));
     assert_eq!(nodes_with(&run, has_finished("torn_write")), [1, 2, 3].into());
 }
 
 #[test]
 fn node_exits_on_a_lost_tail_without_automatic_repair() {
-    let _machine = shared();
     let (_folder, run) = run_scenario(
         &with_fault("lose-tail-follower", "200ms").with("cluster.config.repair.automatic = false"),
     );

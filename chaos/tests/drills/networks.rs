@@ -17,7 +17,7 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 use tokio::time::timeout;
 
 use crate::support::requires::has_network;
-use crate::support::{HANG_TIMEOUT, Killed, drill_links, exclusive, shared};
+use crate::support::{HANG_TIMEOUT, Killed, drill_links};
 
 const PORT: u16 = 7_701;
 
@@ -142,7 +142,6 @@ fn bad_checksums() -> u64 {
 
 #[test]
 fn tcp_data_survives_20_percent_loss() {
-    let _machine = shared();
     with_each(&[BackEnd::Switch], async |_| {
         send_over_bad_links(impaired("20%", "0%"), LinkEffect::Lost).await
     });
@@ -150,7 +149,6 @@ fn tcp_data_survives_20_percent_loss() {
 
 #[test]
 fn corrupted_packets_are_rejected_and_retransmitted() {
-    let _machine = shared();
     with_each(&[BackEnd::Switch], async |_| {
         send_over_bad_links(impaired("0%", "20%"), LinkEffect::Corrupted).await
     });
@@ -158,7 +156,6 @@ fn corrupted_packets_are_rejected_and_retransmitted() {
 
 #[test]
 fn one_way_cut_drops_only_that_direction() {
-    let _machine = shared();
     with_each(&[BackEnd::Switch, BackEnd::Nftables], async |back_end| {
         let (_run, network) = make(back_end);
         let one = udp(&network, 1);
@@ -188,7 +185,6 @@ fn one_way_cut_drops_only_that_direction() {
 
 #[test]
 fn concurrent_drills_have_separate_networks() {
-    let _machine = shared();
     with_each(&[BackEnd::Switch, BackEnd::Nftables], async |back_end| {
         let (_run, network) = make(back_end);
         let (_other_run, other) = make(back_end);
@@ -229,7 +225,6 @@ fn open_network_handles() -> Vec<String> {
 
 #[test]
 fn scan_finds_process_in_namespace_and_release_frees_everything() {
-    let _machine = exclusive();
     for back_end in [BackEnd::Switch, BackEnd::Nftables] {
         if !has_network(back_end) {
             continue;

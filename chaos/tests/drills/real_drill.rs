@@ -20,7 +20,7 @@ use stampede_chaos_host::undo::{is_mounted, scan};
 use crate::support::prometheus::{self, Prometheus};
 use crate::support::requires::has_disks;
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{Killed, TOOL, exclusive, node_program, shared, until, verdict};
+use crate::support::{Killed, TOOL, node_program, until, verdict};
 
 /// Seven seconds of light traffic, without faults.
 fn without_faults() -> ScenarioBuilder {
@@ -155,7 +155,6 @@ fn is_gone(pid: i32) -> bool {
 
 #[test]
 fn short_drill_holds_and_recheck_agrees() {
-    let _machine = shared();
     let mut drill = Drill::start(&short());
     let printed = drill.has_held();
     let verdict = drill.verdict();
@@ -216,7 +215,6 @@ fn assert_recheck_gives_the_same_verdict(drill: &Drill) {
 /// The leader is stopped afterwards, so that the new member's vote counts.
 #[test]
 fn wiped_follower_rejoins_as_a_new_voter() {
-    let _machine = shared();
     let faults = without_faults()
         .required_fault("lose-disk-follower", "100ms", "200ms")
         .required_fault("stop-leader", "7s", "200ms");
@@ -249,7 +247,6 @@ fn wiped_follower_rejoins_as_a_new_voter() {
 
 #[test]
 fn failures_of_2024_are_provoked_and_do_not_recur() {
-    let _machine = shared();
     let mut drill = Drill::start(&provoking());
     drill.has_held();
     let verdict = drill.verdict();
@@ -269,8 +266,7 @@ fn failures_of_2024_are_provoked_and_do_not_recur() {
 /// One fault lasts for several scrapes, the other hardly for one.
 #[test]
 fn prometheus_sees_the_faults_that_dashboards_mark() {
-    let _machine = shared();
-    let port = prometheus::free_port();
+    let port = crate::support::ports::free_port();
     let Some(prometheus) = Prometheus::start(port) else { return };
     prometheus.wait_for("it is there", "vector(1)", |series| series.len() == 1);
     // Give Prometheus time to start: it sees no increase for a fault that fired before its first
@@ -308,7 +304,6 @@ fn prometheus_sees_the_faults_that_dashboards_mark() {
 
 #[test]
 fn interrupt_exits_130_and_leaves_no_process() {
-    let _machine = shared();
     let mut drill = Drill::start(&short());
     drill.wait_for_phase("faults");
     let pids = drill.node_pids();
@@ -319,7 +314,6 @@ fn interrupt_exits_130_and_leaves_no_process() {
 
 #[test]
 fn nodes_exit_when_the_tool_is_killed() {
-    let _machine = shared();
     let mut drill = Drill::start(&short());
     drill.wait_for_phase("faults");
     let pids = drill.node_pids();
@@ -330,7 +324,6 @@ fn nodes_exit_when_the_tool_is_killed() {
 
 #[test]
 fn tripped_guard_exits_4_and_leaves_no_process() {
-    let _machine = shared();
     let mut drill = Drill::start(&short().with("guards.disk = '1KiB'"));
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
@@ -343,7 +336,6 @@ fn tripped_guard_exits_4_and_leaves_no_process() {
 
 #[test]
 fn money_at_risk_guard_exits_4() {
-    let _machine = shared();
     // No clerk refunds the double payments, and the guard has enough time on any machine.
     let owing = short()
         .with("traffic.shares = { cancel = '0%', double_payment = '50%' }")
@@ -363,7 +355,6 @@ fn money_at_risk_guard_exits_4() {
 
 #[test]
 fn quorum_margin_guard_blocks_the_fault_and_exits_4() {
-    let _machine = shared();
     let mut drill = Drill::start(&starting_with("kill-all").with("guards.quorum_margin = 0"));
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
@@ -381,7 +372,6 @@ fn quorum_margin_guard_blocks_the_fault_and_exits_4() {
 
 #[test]
 fn failed_injection_exits_3_without_a_verdict() {
-    let _machine = exclusive();
     if !has_disks() {
         return;
     }
@@ -413,7 +403,6 @@ fn failed_injection_exits_3_without_a_verdict() {
 
 #[test]
 fn interrupted_planted_bugs_exits_130() {
-    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(TOOL);
     command.current_dir(folder.path()).args(["planted-bugs", "--only", "9", "--planted-binary"]);

@@ -8,7 +8,7 @@ use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::{HistoryReader, Invoke, Outcome, Purpose, Record, Request};
 
 use crate::scenarios_hold::{base, run_scenario};
-use crate::support::{TOOL, shared};
+use crate::support::TOOL;
 
 /// Every kind of call is frequent, so that a few hundred buyers make each through REST.
 const REST_SHARES: &str = r#"
@@ -30,7 +30,6 @@ fn kind(request: &Request) -> String {
 
 #[test]
 fn every_kind_of_call_goes_through_rest_and_survives_a_leader_kill() {
-    let _machine = shared();
     let scenario =
         base().with(REST_SHARES).with("clients.deadline_on_wire = '50%'").phases("2s", "5s", "2s");
     let (_evidence, run) = run_scenario(&scenario.required_fault("kill-leader", "500ms", "2s"));

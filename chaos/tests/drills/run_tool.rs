@@ -11,7 +11,7 @@ use stampede_chaos_history::HistoryWriter;
 use stampede_chaos_host::undo::{ProcessIdentity, Undo, is_alive, pending};
 use stampede_chaos_scenario::Scenario;
 
-use crate::support::{Killed, TOOL, shared, stub_node, until, watchdog_of};
+use crate::support::{Killed, TOOL, stub_node, until, watchdog_of};
 
 fn tool(arguments: &[&str]) -> Output {
     Command::new(TOOL).args(arguments).output().expect("the tool starts")
@@ -23,7 +23,6 @@ fn text(bytes: &[u8]) -> String {
 
 #[test]
 fn missing_or_invalid_scenario_is_a_usage_error() {
-    let _machine = shared();
     let output = tool(&["plan", "no-such-scenario"]);
     assert_eq!(output.status.code(), Some(64));
     assert!(text(&output.stderr).contains("casn2024-leader-kill"), "it names what is built in");
@@ -39,7 +38,6 @@ fn missing_or_invalid_scenario_is_a_usage_error() {
 
 #[test]
 fn help_lists_the_exit_codes() {
-    let _machine = shared();
     let output = tool(&["--help"]);
     assert_eq!(output.status.code(), Some(0));
     assert!(text(&output.stdout).contains("130  interrupted"));
@@ -47,7 +45,6 @@ fn help_lists_the_exit_codes() {
 
 #[test]
 fn plan_is_deterministic_for_a_seed() {
-    let _machine = shared();
     let plan = |seed| text(&tool(&["plan", "casn2024-leader-kill", "--seed", seed]).stdout);
     assert_eq!(plan("7"), plan("7"));
     assert_ne!(plan("7"), plan("8"));
@@ -55,7 +52,6 @@ fn plan_is_deterministic_for_a_seed() {
 
 #[test]
 fn node_that_does_not_start_is_a_tool_failure() {
-    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("run");
     // This program exits at once, whatever its arguments.
@@ -82,7 +78,6 @@ fn node_that_does_not_start_is_a_tool_failure() {
 
 #[test]
 fn shrink_requires_a_violated_run() {
-    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("run");
     let failed = tool(&[
@@ -113,7 +108,6 @@ fn shrink_requires_a_violated_run() {
 
 #[test]
 fn unsupported_fault_is_rejected_before_the_run() {
-    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("cluster.toml");
     let out = folder.path().join("run");
@@ -162,7 +156,6 @@ async fn stub_cluster(folder: &Path) -> (Cluster, HistoryWriter) {
 
 #[test]
 fn sigterm_and_sighup_interrupt_a_run() {
-    let _machine = shared();
     for signal in [Signal::SIGTERM, Signal::SIGHUP] {
         let folder = tempfile::tempdir().unwrap();
         let run = folder.path().canonicalize().unwrap().join("run");
@@ -212,7 +205,6 @@ fn working_directory(process: &ProcessIdentity) -> PathBuf {
 
 #[test]
 fn nodes_run_in_the_run_folder() {
-    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (mut tool, nodes) = stub_run(folder.path());
     let at: Vec<PathBuf> = nodes.iter().map(working_directory).collect();
@@ -226,7 +218,6 @@ fn nodes_run_in_the_run_folder() {
 /// kills it too.
 #[test]
 fn node_killed_by_the_interrupt_does_not_fail_the_run() {
-    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (mut tool, nodes) = stub_run(folder.path());
     kill(Pid::from_raw(nodes[0].pid as i32), Signal::SIGHUP).unwrap();
@@ -240,7 +231,6 @@ fn node_killed_by_the_interrupt_does_not_fail_the_run() {
 
 #[tokio::test]
 async fn node_that_ignores_sigterm_is_killed_and_reported() {
-    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (cluster, _writer) = stub_cluster(folder.path()).await;
     let problems = cluster.stop(Duration::ZERO).await;
@@ -255,7 +245,6 @@ async fn node_that_ignores_sigterm_is_killed_and_reported() {
 
 #[tokio::test]
 async fn watchdog_lives_as_long_as_the_cluster() {
-    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (cluster, _writer) = stub_cluster(folder.path()).await;
     let run = folder.path().join("run").canonicalize().unwrap();

@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use crate::support::coverage::{DEFAULT_DRILL, assert_covers};
 use crate::support::requires::{has_disks, has_groups};
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{TOOL, exclusive, node_program, shared, verdict};
+use crate::support::{TOOL, node_program, verdict};
 
 /// Light traffic. The guards end a run that hangs.
 pub fn base() -> ScenarioBuilder {
@@ -81,7 +81,6 @@ fn drill(length: &str, faults: &str) -> (Evidence, PathBuf) {
 
 #[test]
 fn kill_during_leadership_transfer_loses_nothing() {
-    let _machine = shared();
     // A kill can come too late to interrupt the hand-over, so there are several.
     let faults = r#"
         [faults]
@@ -113,7 +112,6 @@ fn with_calls_of(name: &str) -> ScenarioBuilder {
 
 #[test]
 fn default_drill_sends_every_method_and_command() {
-    let _machine = shared();
     let scenario = with_calls_of(DEFAULT_DRILL)
         .phases("3s", "2s", "4s")
         .required_fault("kill-all", "100ms", "100ms");
@@ -123,7 +121,6 @@ fn default_drill_sends_every_method_and_command() {
 
 #[test]
 fn every_kind_of_old_request_is_repeated() {
-    let _machine = shared();
     let faults = "traffic = { prefill = 200, orders = '5/s' }\nfaults.at = [{ kind = \
                   'kill-leader', at = '100ms', lasts = '300ms' }]";
     let (_evidence, run) =
@@ -187,7 +184,6 @@ fn assert_old_settlements_are_repeated(run: &Path) {
 
 #[test]
 fn upgrade_with_a_leader_kill_and_a_rollback_loses_nothing() {
-    let _machine = shared();
     let faults = r#"
         [faults]
         at = [
@@ -211,7 +207,6 @@ fn upgrade_with_a_leader_kill_and_a_rollback_loses_nothing() {
 #[test]
 fn certificate_rotation_fails_no_call_and_leaves_no_key() {
     // One late response would fail the run.
-    let _machine = exclusive();
     // The built-in scenario, with the light traffic and the timeouts of the other tests.
     let mut scenario: toml::Table =
         toml::from_str(&Scenario::load("certificate-rotation").unwrap().1).unwrap();
@@ -252,7 +247,6 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
 
 #[test]
 fn member_is_replaced_over_tls() {
-    let _machine = shared();
     // With roles, the log also records who asked for each membership change.
     let scenario =
         base().phases("1s", "6s", "2s").required_fault("lose-disk-follower", "100ms", "200ms");
@@ -264,7 +258,6 @@ fn member_is_replaced_over_tls() {
 
 #[test]
 fn power_cuts_lose_nothing() {
-    let _machine = shared();
     if !has_disks() {
         return;
     }
@@ -285,7 +278,6 @@ fn power_cuts_lose_nothing() {
 
 #[test]
 fn out_of_memory_kill_loses_nothing() {
-    let _machine = shared();
     if !has_groups() {
         return;
     }
@@ -304,7 +296,6 @@ fn out_of_memory_kill_loses_nothing() {
 
 #[test]
 fn one_way_isolated_leader_is_replaced_before_the_heal() {
-    let _machine = shared();
     // A deaf leader still sends heartbeats. It pauses them for 1.6 s in every 3.2 s, just long
     // enough for one election, so a split vote or a late timer costs a whole cycle. The cut lasts
     // for seven.
@@ -330,7 +321,6 @@ fn one_way_isolated_leader_is_replaced_before_the_heal() {
 /// `lost-notices` with less traffic, and with more incidents among it.
 #[test]
 fn reconciliation_recovers_the_payments_of_an_outage() {
-    let _machine = shared();
     let traffic = r#"
         [traffic]
         think_time_max = "2s"
@@ -363,7 +353,6 @@ fn reconciliation_recovers_the_payments_of_an_outage() {
 
 #[test]
 fn suite_runs_the_named_scenario() {
-    let _machine = shared();
     // Even the lightest built-in scenario overloads unoptimised nodes.
     run_safely(
         &base().phases("1s", "2s", "1s").to_string(),
@@ -443,7 +432,6 @@ fn portal_results(run: &Path) -> serde_json::Value {
 /// Safety holds only if V32 and V33 were conclusive: each mishap and each refusal occurred.
 #[test]
 fn portals_get_their_events_through_leader_kills() {
-    let _machine = exclusive();
     let scenario = with_portals_of("portal-webhooks").phases("1s", "5s", "2s");
     // A busy cluster may be without a leader, so the kill is tried twice and must take effect once.
     let scenario = ["500ms", "3s"]
@@ -472,7 +460,6 @@ fn portals_get_their_events_through_leader_kills() {
 /// The shares are objectives, so they are only required to be reported.
 #[test]
 fn noisy_portal_is_held_to_its_quota() {
-    let _machine = exclusive();
     let flood = "traffic.shares.through_stream = '0%'\nportals.portal_quota = 300\nportals.flood \
                  = { orders = '3000/s', senders = 8 }";
     let (_folder, run) =

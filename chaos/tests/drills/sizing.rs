@@ -7,7 +7,7 @@ use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::{RunFacts, RunFolder};
 
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{TOOL, exclusive, node_program};
+use crate::support::{TOOL, node_program};
 
 /// No machine serves this upper limit, and no election meets this bound on the first write.
 fn scenario() -> ScenarioBuilder {
@@ -32,7 +32,6 @@ fn scenario() -> ScenarioBuilder {
 
 #[test]
 fn load_scales_to_capacity_and_missed_objectives_exit_0() {
-    let _machine = exclusive();
     node_program();
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("sized.toml"), scenario().to_string()).unwrap();

@@ -5,7 +5,7 @@ use stampede_chaos_host::undo::scan;
 use super::drill::Drill;
 use super::kill_delays::KillDelays;
 use crate::support::requires::has_disks;
-use crate::support::{node_program, shared, until, watchdog_of};
+use crate::support::{node_program, until, watchdog_of};
 
 /// Back-to-back disk faults.
 const STALLS: &str = r#"
@@ -31,7 +31,6 @@ impl Drill {
 
 #[test]
 fn watchdog_cleans_up_disks() {
-    let _machine = shared();
     if !has_disks() {
         return;
     }
@@ -48,7 +47,6 @@ fn watchdog_cleans_up_disks() {
 /// The tool creates the disks one by one and then starts the nodes. It journals each step first.
 #[test]
 fn watchdog_cleans_up_after_a_kill_during_setup() {
-    let _machine = shared();
     if !has_disks() {
         return;
     }
@@ -66,7 +64,6 @@ fn watchdog_cleans_up_after_a_kill_during_setup() {
 
 #[test]
 fn heal_cleans_up_disks() {
-    let _machine = shared();
     if !has_disks() {
         return;
     }
@@ -83,7 +80,6 @@ fn heal_cleans_up_disks() {
 
 #[test]
 fn heal_thaws_a_frozen_disk() {
-    let _machine = shared();
     if !has_disks() {
         return;
     }

@@ -7,7 +7,7 @@ use stampede_chaos_host::undo::scan;
 use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
 use super::kill_delays::KillDelays;
 use crate::support::requires::has_groups;
-use crate::support::{shared, until, watchdog_of};
+use crate::support::{until, watchdog_of};
 
 /// Nodes in control groups of their own.
 const GROUPED: &str = r#"
@@ -32,7 +32,6 @@ fn groups(run: &Path) -> usize {
 
 #[test]
 fn watchdog_removes_control_groups() {
-    let _machine = shared();
     if !has_groups() {
         return;
     }
@@ -47,7 +46,6 @@ fn watchdog_removes_control_groups() {
 
 #[test]
 fn heal_removes_control_groups() {
-    let _machine = shared();
     if !has_groups() {
         return;
     }

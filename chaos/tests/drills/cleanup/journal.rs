@@ -12,7 +12,7 @@ use stampede_chaos_host::undo::{
 };
 
 use crate::support::requires::has_disks;
-use crate::support::{HealedAtTheEnd, Killed, TOOL, exclusive, shared, until};
+use crate::support::{HealedAtTheEnd, Killed, TOOL, until};
 
 /// Starts a watchdog and waits until it is armed.
 fn watchdog(run: &Path) -> Killed {
@@ -48,7 +48,6 @@ fn mount_a_disk(run: &Path, journal: &Journal) -> PathBuf {
 
 #[test]
 fn watchdog_kills_orphans_when_its_pipe_closes() {
-    let _machine = shared();
     let run = tempfile::tempdir().unwrap();
     let journal = Journal::create(run.path()).unwrap();
     let sleep = || Killed::spawn(Command::new("sleep").arg("600").current_dir(run.path()));
@@ -71,7 +70,6 @@ fn watchdog_kills_orphans_when_its_pipe_closes() {
 
 #[test]
 fn watchdog_thaws_a_disk_after_its_deadline() {
-    let _machine = exclusive();
     if !has_disks() {
         return;
     }
@@ -104,7 +102,6 @@ fn watchdog_thaws_a_disk_after_its_deadline() {
 
 #[test]
 fn heal_undoes_the_readable_part_of_a_corrupt_journal() {
-    let _machine = shared();
     if !has_disks() {
         return;
     }

@@ -6,7 +6,7 @@ use stampede_chaos_scenario::BackEnd;
 use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
 use super::kill_delays::KillDelays;
 use crate::support::requires::has_network;
-use crate::support::{drill_links, shared, until, watchdog_of};
+use crate::support::{drill_links, until, watchdog_of};
 
 /// Nodes in namespaces of their own; `BACK_END` is to be replaced.
 const SWITCHED: &str = r#"
@@ -42,7 +42,6 @@ fn networks() -> impl Iterator<Item = BackEnd> {
 
 #[test]
 fn watchdog_removes_namespaces() {
-    let _machine = shared();
     for back_end in networks() {
         let mut drill = Drill::with_namespaces(back_end, STUBBORN_NODE);
         drill.until("three nodes were in their namespaces", Drill::is_up);
@@ -65,7 +64,6 @@ fn watchdog_removes_namespaces() {
 
 #[test]
 fn heal_removes_namespaces() {
-    let _machine = shared();
     let mut delays = KillDelays::from_printed_seed();
     for back_end in networks() {
         let mut drill = Drill::with_namespaces(back_end, STUBBORN_NODE);
@@ -95,7 +93,6 @@ fn heal_removes_namespaces() {
 /// A paused node does not see its standard input close.
 #[test]
 fn paused_node_and_partition_are_cleaned_up() {
-    let _machine = shared();
     let mut delays = KillDelays::from_printed_seed();
     // Prefer nftables, whose rules are in the kernel. The other back ends' partitions end with the
     // tool.

@@ -56,7 +56,6 @@ fn pushgateway() -> (String, std::thread::JoinHandle<(String, String)>) {
 
 #[test]
 fn expected_alert_is_seen_beside_its_fault_and_a_wrong_one_fails_the_run() {
-    let _machine = shared();
     let Some((found, prometheus)) = watched_cluster() else { return };
     let run = found.root.join("run");
     let url = format!("http://sre:hunter2@{}", prometheus.address());
@@ -96,7 +95,6 @@ fn expected_alert_is_seen_beside_its_fault_and_a_wrong_one_fails_the_run() {
 
 #[test]
 fn named_alert_stops_the_run_and_the_result_is_pushed() {
-    let _machine = shared();
     let Some((found, prometheus)) = watched_cluster() else { return };
     let long_kill = scenario(
         "100s",

@@ -4,19 +4,18 @@ mod alerts;
 mod guards;
 mod live;
 
-use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use stampede_chaos_history::{HistoryReader, ProcessStep, Record, RunFacts, RunFolder};
 use stampede_chaos_host::undo::{Undo, pending};
 
+use crate::support::ports::free_port;
 use crate::support::proxy::Relays;
 use crate::support::scenario::{LONG_ELECTION_TIMEOUTS, ScenarioBuilder};
-use crate::support::{Killed, TOOL, node_program, shared, until, verdict, watchdog_of};
+use crate::support::{Killed, TOOL, node_program, until, verdict, watchdog_of};
 
 /// Light traffic, some of it by REST and webhook, with a fault phase of this length.
 fn without_faults(length: &str) -> ScenarioBuilder {
@@ -101,7 +100,7 @@ impl ExternalCluster {
         write("midtrans.keys", "a-server-key\n");
         write("xendit.tokens", "a-callback-token\n");
         write("control", &CONTROL.replace("PROGRAM", program));
-        let ports = free_ports();
+        let ports: Vec<u16> = std::iter::repeat_with(free_port).take(15).collect();
         let [client, peer, admin, metrics, webhook] = [0, 1, 2, 3, 4];
         let at = |node: usize, what: usize| format!("127.0.0.1:{}", ports[(node - 1) * 5 + what]);
         let relays = Relays::new(&root);
@@ -213,21 +212,6 @@ impl Drop for ExternalCluster {
     }
 }
 
-/// Picks ports below the ephemeral range, so that they stay free while a node is down.
-fn free_ports() -> Vec<u16> {
-    /// No port is handed out twice in this process, whose tests run concurrently.
-    static TRIED: AtomicU16 = AtomicU16::new(0);
-    let first = 10_000 + (std::process::id() % 8_000) as u16;
-    let candidates = std::iter::repeat_with(|| first + TRIED.fetch_add(1, Ordering::Relaxed))
-        .take_while(|port| *port < 20_000);
-    let ports: Vec<u16> = candidates
-        .filter(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok())
-        .take(15)
-        .collect();
-    assert_eq!(ports.len(), 15, "there are free ports");
-    ports
-}
-
 fn text(output: &Output) -> String {
     format!(
         "{}{}",
@@ -238,7 +222,6 @@ fn text(output: &Output) -> String {
 
 #[test]
 fn external_cluster_is_drilled_and_keeps_running() {
-    let _machine = shared();
     let found = ExternalCluster::start();
     let gentle = without_faults("6s")
         .required_fault("drain-leader", "100ms", "500ms")
@@ -315,7 +298,6 @@ fn external_cluster_is_drilled_and_keeps_running() {
 
 #[test]
 fn commands_isolate_the_leader_and_heal_every_link() {
-    let _machine = shared();
     let found = ExternalCluster::start();
     // The partition is required, so the run passes only if it took effect.
     let scenario = kill_then("isolate-leader", "3s", "7s");
@@ -331,7 +313,6 @@ fn commands_isolate_the_leader_and_heal_every_link() {
 /// Kills the tool with its watchdog, and then the tool alone.
 #[test]
 fn watchdog_or_heal_resumes_a_paused_external_node() {
-    let _machine = shared();
     for has_watchdog in [false, true] {
         let found = ExternalCluster::start();
         let run = found.root.join("run");

@@ -2,7 +2,8 @@
 
 pub mod coverage;
 mod guards;
-mod lock;
+#[path = "../../../../tests/support/ports.rs"]
+pub mod ports;
 pub mod prometheus;
 pub mod proxy;
 pub mod requires;
@@ -18,7 +19,6 @@ use std::time::{Duration, Instant};
 use nix::unistd::Pid;
 
 pub use guards::{HealedAtTheEnd, Killed};
-pub use lock::{exclusive, shared};
 
 pub const TOOL: &str = env!("CARGO_BIN_EXE_stampede-chaos");
 

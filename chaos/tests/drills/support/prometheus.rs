@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -16,10 +16,6 @@ pub struct Prometheus {
     port: u16,
     _process: Killed,
     _folder: tempfile::TempDir,
-}
-
-pub fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
 /// The query of the dashboard annotation with this name.
@@ -79,7 +75,7 @@ impl Prometheus {
             return None;
         }
         fs::write(folder.path().join("prometheus.yml"), config).unwrap();
-        let port = free_port();
+        let port = super::ports::free_port();
         let mut command = Command::new("prometheus");
         command.args(["--config.file=prometheus.yml", "--storage.tsdb.path=data"]);
         command.arg(format!("--web.listen-address=127.0.0.1:{port}")).current_dir(folder.path());

@@ -183,7 +183,6 @@ fn assert_has_none_of(secrets: &[&str], folder: &Path) {
 
 #[test]
 fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
-    let _machine = shared();
     let live = LiveCluster::start(node_program().to_str().unwrap());
     let ([first, second], purchases) = live.with_customer(|| {
         let first = live.drill_safely(&kill_then("pause-leader", "2s", "7s"), "first");
@@ -257,7 +256,6 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
 
 #[test]
 fn cluster_without_drill_ledgers_is_refused_before_any_write() {
-    let _machine = shared();
     let found = ExternalCluster::configure(
         &format!("env STAMPEDE_LEVEL_CAP=0 {}", node_program().display()),
         "",

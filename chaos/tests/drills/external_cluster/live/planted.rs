@@ -6,7 +6,6 @@ use super::*;
 
 /// Drills a cluster with real orders, whose nodes have the bug. One of `ids` must be violated.
 fn finds_planted_bug(bug: u8, scenario: &str, ids: &[&str]) {
-    let _machine = shared();
     let program = node_program();
     let live = LiveCluster::start(&format!("env STAMPEDE_PLANTED_BUG={bug} {}", program.display()));
     let (run, output) = live.drill(scenario, "run");
@@ -49,7 +48,6 @@ fn bug_3_is_found() {
 
 #[test]
 fn bug_18_is_found_in_the_requests_of_an_earlier_drill() {
-    let _machine = shared();
     let program = node_program();
     let live = LiveCluster::start(&format!(
         "env STAMPEDE_PLANTED_BUG=$(cat bug 2>/dev/null || echo 17) {}",
