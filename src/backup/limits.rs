@@ -87,3 +87,8 @@ pub(crate) const HISTORY_FIRST_RESPONSE_WAIT: Duration = Duration::from_secs(5);
 /// Time to read the history in a target that responds. S3 lists a month of segments in about one
 /// minute.
 pub(crate) const HISTORY_READ_TIMEOUT: Duration = Duration::from_secs(2 * 60);
+
+// Metrics
+
+/// Longest time that a lease is reported to last. A year stands for one that does not run out.
+pub(crate) const LEASE_LEFT_SECONDS_MAX: f64 = 365.0 * 24.0 * 3600.0;

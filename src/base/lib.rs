@@ -1,4 +1,5 @@
-//! Foundations of every other crate: the clock, exit codes, build information and planted bugs.
+//! Foundations of every other crate: the clock, exit codes, metrics, build information and
+//! planted bugs.
 //!
 //! A change here recompiles the whole program, so whatever has one owner belongs in that crate.
 
@@ -7,7 +8,7 @@ compile_error!("planted bugs and drill controls are for drills; a release cannot
 
 pub mod build_info;
 pub mod clock;
-pub mod counters;
 pub mod exit;
 pub mod limits;
+pub mod metrics;
 pub mod planted;

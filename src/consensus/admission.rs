@@ -26,7 +26,7 @@
 //! (`READS_WAITING_MAX`) because they wait elsewhere and do not use the log. While that limit is
 //! reached, new orders and batches are shed too.
 
-use stampede_base::counters::{Counter, Gauge};
+use stampede_base::metrics::{Counter, Gauge};
 use stampede_domain::portal::PortalName;
 use stampede_domain::{Caller, Command, Role};
 

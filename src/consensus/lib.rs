@@ -25,6 +25,7 @@ pub mod proto;
 mod raft;
 mod read_index;
 pub mod repair;
+pub mod status_metrics;
 mod types;
 
 pub use api::*;

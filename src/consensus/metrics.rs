@@ -1,13 +1,14 @@
-//! Metrics of the consensus layer, exported by `operations::metrics`.
+//! Metrics of the consensus layer: admission control, the proposer and the state machine.
 //!
 //! Each value is updated on its own, so a reader may see one of a pair change before the other.
 
 use std::time::Duration;
 
-pub use stampede_base::counters::{Counter, Gauge, Histogram, Latencies};
+use stampede_base::metrics::publish::{self, US_PER_SECOND};
+pub use stampede_base::metrics::{Counter, Gauge, Histogram, Latencies};
 use stampede_domain::{Outcome, PaymentOutcome, Reply};
 
-use super::admission::{ClassCounters, QueueDepths};
+use super::admission::{ClassCounters, PriorityClass, QueueDepths};
 
 /// Counts since the node started.
 #[derive(Debug, Default)]
@@ -86,7 +87,17 @@ impl Metrics {
                 Outcome::PolicySet => &self.replayed_policies,
                 // A refusal is decided again each time, a seal is repeated only with its stamping,
                 // and the other commands are rare.
-                _ => continue,
+                Outcome::OrdersExpired { .. }
+                | Outcome::RestoreRecorded
+                | Outcome::SerialsSkipped(_)
+                | Outcome::SerialKeyRotated
+                | Outcome::Refused(_)
+                | Outcome::PaymentReversed(_)
+                | Outcome::EntryCorrected(_)
+                | Outcome::Recovery(_)
+                | Outcome::Refund(_)
+                | Outcome::SealRecorded { .. }
+                | Outcome::PortalUpdated => continue,
             };
             if reply.replayed {
                 replayed.add(1);
@@ -96,6 +107,175 @@ impl Metrics {
             }
         }
     }
+}
+
+pub fn publish(metrics: &Metrics) {
+    publish_client_results(metrics);
+    publish_work(metrics);
+    publish_latencies(metrics);
+}
+
+/// Publishes the results for this node's own clients.
+fn publish_client_results(metrics: &Metrics) {
+    publish::counters(
+        "stampede_duplicates_suppressed_total",
+        "Duplicate commands that got the stored result",
+        [
+            ([("kind", "open_series")], metrics.replayed_series.get()),
+            ([("kind", "place_order")], metrics.replayed_orders.get()),
+            ([("kind", "record_payment")], metrics.replayed_payments.get()),
+            ([("kind", "cancel_order")], metrics.replayed_cancellations.get()),
+            ([("kind", "void_order")], metrics.replayed_voids.get()),
+            ([("kind", "stamp_document")], metrics.replayed_stampings.get()),
+            ([("kind", "settle_refund")], metrics.replayed_settlements.get()),
+            ([("kind", "set_policy")], metrics.replayed_policies.get()),
+        ],
+    );
+    publish::latencies(
+        "stampede_issue_latency_seconds",
+        "Time from a payment's arrival until its stamps were issued",
+        &metrics.issued_after,
+    );
+}
+
+fn publish_work(metrics: &Metrics) {
+    publish::counters(
+        "stampede_raft_proposals_total",
+        "Write calls by outcome: committed; retry (no effect); overloaded (no effect); unknown",
+        [
+            ([("outcome", "committed")], metrics.submits_answered.get()),
+            ([("outcome", "retry")], metrics.submits_retry.get()),
+            ([("outcome", "overloaded")], metrics.submits_overloaded.get()),
+            ([("outcome", "unknown")], metrics.submits_unknown.get()),
+        ],
+    );
+    publish::counters(
+        "stampede_admission_shed_total",
+        "Calls shed because the queue or concurrency limit of their priority class was reached",
+        PriorityClass::ALL.map(|class| ([("class", class.name())], metrics.shed.of(class).get())),
+    );
+    publish::counters(
+        "stampede_admission_not_in_time_total",
+        "Calls admitted but not proposed before their deadline",
+        PriorityClass::ALL
+            .map(|class| ([("class", class.name())], metrics.not_in_time.of(class).get())),
+    );
+    publish::counter(
+        "stampede_admission_disk_low_total",
+        "Calls with new orders rejected because too few voters have enough disk space",
+        metrics.refused_disk_low.get(),
+    );
+    publish::gauges(
+        "stampede_admission_queue_commands_max",
+        "Total queue length up to which a priority class is admitted",
+        PriorityClass::ALL.map(|class| ([("class", class.name())], class.queue_commands_max())),
+    );
+    publish::gauges(
+        "stampede_admission_queued_commands",
+        "Commands waiting to be proposed, by priority class; a stream's commands queue behind its \
+         earlier ones",
+        PriorityClass::ALL
+            .map(|class| ([("class", class.name())], metrics.queued_commands.of(class))),
+    );
+    publish::counter(
+        "stampede_raft_commands_answered_total",
+        "Commands that got a reply",
+        metrics.commands_answered.get(),
+    );
+    publish::gauge(
+        "stampede_raft_proposals_queued_commands",
+        "Commands waiting to be proposed",
+        metrics.queued_commands.get(),
+    );
+    publish::gauge(
+        "stampede_raft_proposals_pending",
+        "Entries and forwarded batches in flight",
+        metrics.entries_in_flight.get(),
+    );
+    publish::counter(
+        "stampede_raft_entries_proposed_total",
+        "Entries that this node proposed as leader",
+        metrics.entries_proposed.get(),
+    );
+    publish::counter(
+        "stampede_raft_forwarded_batches_total",
+        "Batches forwarded to the leader",
+        metrics.batches_forwarded.get(),
+    );
+    publish::counter(
+        "stampede_raft_repeated_batches_total",
+        "Batches proposed again after an unknown outcome",
+        metrics.batches_repeated.get(),
+    );
+    publish::counter(
+        "stampede_raft_disk_stall_step_downs_total",
+        "Times that this node, as leader, stepped down because its disk stalled",
+        metrics.disk_stall_step_downs.get(),
+    );
+    publish::counter(
+        "stampede_raft_disk_low_step_downs_total",
+        "Times that this node transferred its leadership because of low disk space",
+        metrics.disk_low_step_downs.get(),
+    );
+    publish::counters(
+        "stampede_raft_reads_total",
+        "Reads by outcome",
+        [
+            ([("outcome", "answered")], metrics.reads_answered.get()),
+            ([("outcome", "retry")], metrics.reads_retry.get()),
+        ],
+    );
+    publish::counter(
+        "stampede_raft_read_rounds_total",
+        "Rounds that confirmed leadership for reads",
+        metrics.read_rounds.get(),
+    );
+}
+
+/// Publishes the latency of each stage of a write, and of snapshots.
+fn publish_latencies(metrics: &Metrics) {
+    publish::histogram(
+        "stampede_raft_batch_commands",
+        "Commands in one entry or forwarded batch",
+        &metrics.batch_commands,
+        1.0,
+    );
+    publish::histogram(
+        "stampede_raft_proposal_queue_duration_seconds",
+        "Time from a call's arrival until its entry was proposed",
+        &metrics.queue_us,
+        US_PER_SECOND,
+    );
+    publish::histogram(
+        "stampede_raft_proposal_commit_duration_seconds",
+        "Time from the proposal until the replies: replication, fsync and apply",
+        &metrics.commit_us,
+        US_PER_SECOND,
+    );
+    publish::histogram(
+        "stampede_raft_apply_duration_seconds",
+        "Time of one write to the ledger",
+        &metrics.apply_us,
+        US_PER_SECOND,
+    );
+    publish::histogram(
+        "stampede_raft_apply_batch_entries",
+        "Entries in one write to the ledger",
+        &metrics.apply_entries,
+        1.0,
+    );
+    publish::histogram(
+        "stampede_raft_snapshot_build_duration_seconds",
+        "Time to build a snapshot",
+        &metrics.snapshot_build_us,
+        US_PER_SECOND,
+    );
+    publish::histogram(
+        "stampede_raft_snapshot_install_duration_seconds",
+        "Time to install a snapshot after it was received",
+        &metrics.snapshot_install_us,
+        US_PER_SECOND,
+    );
 }
 
 #[cfg(test)]

@@ -21,6 +21,7 @@ mod fuzz;
 pub mod http;
 pub mod limits;
 pub mod link_checker;
+pub mod metrics;
 pub mod midtrans;
 mod poll;
 mod response;
@@ -35,10 +36,10 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 pub use fields::ForeignIds;
+pub use metrics::WebhookMetrics;
 pub use midtrans::StatusClient;
 pub use midtrans::snap::{SharedSnapKeys, SnapKey};
 pub use poll::Polling;
-use stampede_base::counters::Counter;
 use stampede_domain::{
     Command, OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah,
     SettlementReference,
@@ -262,31 +263,6 @@ impl Outcome {
             Self::NotConfigured => "not_configured",
             Self::ReversalRecorded => "reversal_recorded",
         }
-    }
-}
-
-/// Webhook counters since the node started.
-#[derive(Debug, Default)]
-pub struct WebhookMetrics {
-    /// Notifications by gateway and outcome.
-    notices: [[Counter; Outcome::ALL.len()]; Source::ALL.len()],
-    /// Requests to an unknown path, reported as [`Outcome::NotConfigured`] of [`OTHER_GATEWAY`].
-    pub elsewhere: Counter,
-    /// Authentic notifications that were shed because too many were in flight.
-    pub turned_away: Counter,
-    /// Idle or slow connections that were closed because the port was full.
-    pub made_room: Counter,
-    /// Orders about which Midtrans was asked before their expiry, by what it said.
-    pub polled_paid: Counter,
-    pub polled_unpaid: Counter,
-    /// Such questions that got no answer, or whose payment could not be recorded.
-    pub polls_failed: Counter,
-}
-
-impl WebhookMetrics {
-    #[must_use]
-    pub fn of(&self, source: Source, outcome: Outcome) -> &Counter {
-        &self.notices[source as usize][outcome as usize]
     }
 }
 

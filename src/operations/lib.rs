@@ -17,5 +17,6 @@ pub mod serial_key;
 pub mod status_watcher;
 pub mod storage_stats;
 pub mod support;
+mod task_metrics;
 pub mod telemetry;
 pub mod tls_dir;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use stampede_base::clock;
-use stampede_base::counters::Counter;
+use stampede_base::metrics::Counter;
 use stampede_domain::invariants::Contradiction;
 pub(crate) use stampede_refunds::survey::RefundSurvey;
 use stampede_storage::{DiskStats, StorageError, StoreStats};
@@ -33,8 +33,6 @@ pub struct StorageStatsCache {
     last: ArcSwap<StorageSample>,
     violations: [Counter; Contradiction::ALL.len()],
     pub refunds: ArcSwap<RefundSurvey>,
-    pub(super) refund_calls: Arc<stampede_refunds::RefundMetrics>,
-    pub(super) deliveries: Arc<stampede_webhooks::metrics::DeliveryMetrics>,
 }
 
 impl StorageStatsCache {

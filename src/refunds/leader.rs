@@ -105,7 +105,7 @@ impl<N: LedgerNode> Refunder<N> {
         };
         self.metrics
             .unconfigured(source)
-            .set((is_needed(&totals.payouts.policy, source) && !is_configured).into());
+            .set(f64::from(is_needed(&totals.payouts.policy, source) && !is_configured));
         let Some(conditions) =
             term.filter(|_| is_configured).and_then(|term| conditions(&totals, source, term))
         else {

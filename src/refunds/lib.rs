@@ -16,6 +16,7 @@
 
 mod examine;
 mod leader;
+pub mod ledger_metrics;
 pub mod limits;
 mod links;
 mod metrics;
@@ -31,7 +32,6 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 pub use links::PayoutLinks;
-pub use metrics::{AttemptResult, RefundMetrics, RequestResult};
 use stampede_base::clock;
 use stampede_consensus::Consistency;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
@@ -51,6 +51,8 @@ use stampede_transport::wire;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
+use self::metrics::AttemptResult;
+pub use self::metrics::RefundMetrics;
 use self::midtrans::{Midtrans, Route};
 use self::plan::Records;
 use self::statement::Statement;
@@ -280,10 +282,14 @@ impl<N: LedgerNode> Refunder<N> {
     }
 
     async fn submit(&self, records: &Records, command: Command) -> Result<Taken, Failure> {
-        let taken = match self.handler.execute(command.clone(), CALL_DEADLINE_DEFAULT).await? {
-            (_, Outcome::Refused(refusal)) => Taken::Refused(refusal),
-            (receipt, _) if receipt.replayed => Taken::Replayed,
-            _ => Taken::Done,
+        let (receipt, outcome) =
+            self.handler.execute(command.clone(), CALL_DEADLINE_DEFAULT).await?;
+        let taken = if let Outcome::Refused(refusal) = outcome {
+            Taken::Refused(refusal)
+        } else if receipt.replayed {
+            Taken::Replayed
+        } else {
+            Taken::Done
         };
         if let (Taken::Done, Command::Refund(command)) = (taken, command.action())
             && let RefundCommand::Of(_, step) = &**command
@@ -310,10 +316,18 @@ impl<N: LedgerNode> Refunder<N> {
                 (AttemptResult::Paid, paid.link_and_amount().0)
             }
             RefundStep::Fail { .. } => (AttemptResult::Failed, open.link()),
-            _ => return,
+            RefundStep::Approve(_)
+            | RefundStep::Claim { .. }
+            | RefundStep::Unclaim { .. }
+            | RefundStep::Retry
+            | RefundStep::Abandon { .. }
+            | RefundStep::OpenDispute { .. }
+            | RefundStep::FailTransfer { .. }
+            | RefundStep::Defer { .. }
+            | RefundStep::Accept { .. } => return,
         };
         if let Some(source) = if link > 0 { Some(Source::Xendit) } else { records.source() } {
-            self.metrics.attempts(source, result).add(1);
+            self.metrics.attempts(source, result).increment(1);
         }
     }
 }

@@ -1,11 +1,11 @@
 //! Counters of the calls and attempts with which this node pays refunds.
 
-use stampede_base::counters::{Counter, Gauge};
+use metrics::{Counter, Gauge, counter, gauge};
 use stampede_input::gateway::Source;
 
 /// Result of one HTTP call to a gateway.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RequestResult {
+pub(crate) enum RequestResult {
     Ok,
     /// The gateway declined a request to pay.
     Rejected,
@@ -14,9 +14,9 @@ pub enum RequestResult {
 }
 
 impl RequestResult {
-    pub const ALL: [Self; 3] = [Self::Ok, Self::Rejected, Self::Failed];
+    pub(crate) const ALL: [Self; 3] = [Self::Ok, Self::Rejected, Self::Failed];
 
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Ok => "ok",
             Self::Rejected => "rejected",
@@ -27,7 +27,7 @@ impl RequestResult {
 
 /// A step of an attempt that this node has committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AttemptResult {
+pub(crate) enum AttemptResult {
     Started,
     Resent,
     Paid,
@@ -35,9 +35,9 @@ pub enum AttemptResult {
 }
 
 impl AttemptResult {
-    pub const ALL: [Self; 4] = [Self::Started, Self::Resent, Self::Paid, Self::Failed];
+    pub(crate) const ALL: [Self; 4] = [Self::Started, Self::Resent, Self::Paid, Self::Failed];
 
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Started => "started",
             Self::Resent => "resent",
@@ -47,25 +47,67 @@ impl AttemptResult {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct RefundMetrics {
     requests: [[Counter; RequestResult::ALL.len()]; Source::ALL.len()],
     attempts: [[Counter; AttemptResult::ALL.len()]; Source::ALL.len()],
     unconfigured: [Gauge; Source::ALL.len()],
 }
 
+/// Metrics that record nothing, for a port that is served without a metrics page.
+impl Default for RefundMetrics {
+    fn default() -> Self {
+        metrics::with_local_recorder(&metrics::NoopRecorder, Self::register)
+    }
+}
+
 impl RefundMetrics {
-    pub fn requests(&self, source: Source, result: RequestResult) -> &Counter {
+    /// Registers every series with the current recorder.
+    pub fn register() -> Self {
+        let requests = |source: Source, result: RequestResult| {
+            counter!(
+                description: "Calls to a gateway's API for refunds, with look-ups, by result: ok; \
+                              rejected (it declined to pay); failed (no usable response)",
+                "stampede_refund_gateway_requests_total",
+                "gateway" => source.name(),
+                "result" => result.name(),
+            )
+        };
+        let attempts = |source: Source, result: AttemptResult| {
+            counter!(
+                description: "Steps of attempts that this node committed, without those of \
+                              notifications; payout links count under xendit",
+                "stampede_refund_attempts_total",
+                "gateway" => source.name(),
+                "result" => result.name(),
+            )
+        };
+        let unconfigured = |source: Source| {
+            gauge!(
+                description: "1 if the refund policy needs a gateway whose URL or key this node \
+                              lacks",
+                "stampede_refund_gateway_unconfigured",
+                "gateway" => source.name(),
+            )
+        };
+        Self {
+            requests: Source::ALL.map(|source| RequestResult::ALL.map(|it| requests(source, it))),
+            attempts: Source::ALL.map(|source| AttemptResult::ALL.map(|it| attempts(source, it))),
+            unconfigured: Source::ALL.map(unconfigured),
+        }
+    }
+
+    pub(crate) fn requests(&self, source: Source, result: RequestResult) -> &Counter {
         &self.requests[source as usize][result as usize]
     }
 
     /// Payout links count under Xendit.
-    pub fn attempts(&self, source: Source, result: AttemptResult) -> &Counter {
+    pub(crate) fn attempts(&self, source: Source, result: AttemptResult) -> &Counter {
         &self.attempts[source as usize][result as usize]
     }
 
     /// 1 if the policy needs the gateway, but this node has no address or key for it.
-    pub fn unconfigured(&self, source: Source) -> &Gauge {
+    pub(crate) fn unconfigured(&self, source: Source) -> &Gauge {
         &self.unconfigured[source as usize]
     }
 }

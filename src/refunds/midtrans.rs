@@ -120,7 +120,7 @@ impl Midtrans {
     }
 
     fn count(&self, result: RequestResult) {
-        self.metrics.requests(Source::Midtrans, result).add(1);
+        self.metrics.requests(Source::Midtrans, result).increment(1);
     }
 }
 

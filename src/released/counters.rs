@@ -1,3 +1,3 @@
 //! The released paths below `stampede::counters`.
 
-pub use stampede_base::counters::{Counter, Gauge, Histogram, Latencies};
+pub use stampede_base::metrics::{Counter, Gauge, Histogram, Latencies};

@@ -1,18 +1,12 @@
 //! Metrics page of a sealer. `cluster-config/monitoring/sealer-metrics.md` documents it.
 
-use std::collections::BTreeMap;
-use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{DescriptorEncoder, text};
-use prometheus_client::registry::Registry;
-use stampede_base::counters::Latencies;
+use metrics::{Counter, counter, with_local_recorder};
+use stampede_base::metrics::publish::{self, as_f64};
+use stampede_base::metrics::{Latencies, Registry};
 use stampede_operations::http::Monitored as _;
-use stampede_operations::metrics::page::{Page, as_f64};
 use stampede_operations::metrics::process;
 use stampede_transport::errors::{Effect, Reason};
 use stampede_transport::security::Validity;
@@ -25,90 +19,88 @@ const OK: &str = "OK";
 const STAMP: &str = "stamp";
 const PREVIEW: &str = "preview";
 
-/// Requests that have ended.
-pub(super) struct Requests {
-    /// By kind and reason.
-    counts: Mutex<BTreeMap<(&'static str, &'static str), u64>>,
+pub(super) struct Metrics {
+    registry: Registry,
     durations: Latencies,
 }
 
-impl Requests {
+impl Metrics {
     /// Every reason that an alert may watch starts at 0. A node's refusals appear when they occur.
     pub(super) fn new() -> Self {
+        let metrics = Self { registry: Registry::default(), durations: Latencies::default() };
         let faults = Reason::ALL.iter().filter(|reason| {
             reason.effect() == Effect::Retry || **reason == Reason::OutcomeUnknown
         });
-        let reasons = faults.map(|reason| reason.name()).chain(problems::reasons()).chain([OK]);
-        let counts =
-            reasons.flat_map(|reason| [((STAMP, reason), 0), ((PREVIEW, reason), 0)]).collect();
-        Self { counts: Mutex::new(counts), durations: Latencies::default() }
+        for reason in faults.map(|reason| reason.name()).chain(problems::reasons()).chain([OK]) {
+            metrics.requests(STAMP, reason).absolute(0);
+            metrics.requests(PREVIEW, reason).absolute(0);
+        }
+        metrics
     }
 
+    /// Counts a request that has ended.
     pub(super) fn record(&self, is_preview: bool, error: Option<&'static str>, duration: Duration) {
-        *self
-            .counts
-            .lock()
-            .entry((if is_preview { PREVIEW } else { STAMP }, error.unwrap_or(OK)))
-            .or_default() += 1;
+        let kind = if is_preview { PREVIEW } else { STAMP };
+        self.requests(kind, error.unwrap_or(OK)).increment(1);
         self.durations.record(duration);
     }
-}
 
-pub(super) fn render(sealer: Arc<Sealer>) -> Result<String, String> {
-    let mut registry = Registry::default();
-    let mut page = String::new();
-    registry.register_collector(Box::new(Scrape(sealer)));
-    text::encode(&mut page, &registry).map_err(|error| error.to_string())?;
-    Ok(page)
-}
+    fn requests(&self, kind: &'static str, reason: &'static str) -> Counter {
+        with_local_recorder(&self.registry, || {
+            counter!(
+                description: "Requests to stamp or preview a document, by the reason of their \
+                              error, or OK",
+                "stampede_sealer_requests_total",
+                "kind" => kind,
+                "reason" => reason,
+            )
+        })
+    }
 
-struct Scrape(Arc<Sealer>);
+    pub(super) fn worker_restarts(&self) -> Counter {
+        with_local_recorder(&self.registry, || {
+            counter!(
+                description: "Worker processes that were lost",
+                "stampede_sealer_worker_restarts_total",
+            )
+        })
+    }
 
-impl fmt::Debug for Scrape {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Scrape").finish_non_exhaustive()
+    pub(super) fn reload_failures(&self, files: &'static str) -> Counter {
+        with_local_recorder(&self.registry, || {
+            counter!(
+                description: "Changes of files that were refused",
+                "stampede_sealer_reload_failures_total",
+                "files" => files,
+            )
+        })
     }
 }
 
-impl Collector for Scrape {
-    fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
-        let Self(sealer) = self;
-        let mut page = Page::new(encoder);
-        let counts = sealer.requests.counts.lock().clone();
-        page.counters(
-            "stampede_sealer_requests",
-            "Requests to stamp or preview a document, by the reason of their error, or OK",
-            counts
-                .into_iter()
-                .map(|((kind, reason), count)| ([("kind", kind), ("reason", reason)], count)),
-        )?;
-        page.latencies(
-            "stampede_sealer_request_duration_seconds",
-            "Time from a request's headers to those of its response, including the upload",
-            &sealer.requests.durations,
-        )?;
-        page.gauge(
-            "stampede_sealer_in_flight",
-            "Requests that are admitted and not yet sent",
-            sealer.budget.in_flight() as u64,
-        )?;
-        let is_ready = sealer.checks().iter().all(|check| check.is_ok);
-        page.gauge(
-            "stampede_sealer_ready",
-            "1 while every check of /readyz passes",
-            u64::from(is_ready),
-        )?;
-        page.counter(
-            "stampede_sealer_worker_restarts",
-            "Worker processes that were lost",
-            sealer.pool.restarts.get(),
-        )?;
-        encode_keys(&mut page, &sealer.keys)?;
-        process::encode(&mut page, sealer.started_at_ms)
-    }
+pub(super) fn render(sealer: &Sealer) -> String {
+    sealer.metrics.registry.render(|| {
+        publish_state(sealer);
+        publish_keys(&sealer.keys);
+        process::publish(sealer.started_at_ms);
+    })
 }
 
-fn encode_keys(page: &mut Page<'_>, keys: &Keys) -> fmt::Result {
+fn publish_state(sealer: &Sealer) {
+    publish::latencies(
+        "stampede_sealer_request_duration_seconds",
+        "Time from a request's headers to those of its response, including the upload",
+        &sealer.metrics.durations,
+    );
+    publish::gauge(
+        "stampede_sealer_in_flight",
+        "Requests that are admitted and not yet sent",
+        sealer.budget.in_flight(),
+    );
+    let is_ready = sealer.checks().iter().all(|check| check.is_ok);
+    publish::gauge("stampede_sealer_ready", "1 while every check of /readyz passes", is_ready);
+}
+
+fn publish_keys(keys: &Keys) {
     let signing = keys.signer.load().valid_ms();
     let periods = [
         (
@@ -120,28 +112,23 @@ fn encode_keys(page: &mut Page<'_>, keys: &Keys) -> fmt::Result {
     ];
     let periods =
         periods.map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
-    page.gauges(
+    publish::gauges(
         "stampede_sealer_certificate_expiry_timestamp_seconds",
         "Unix time at which a certificate in use expires; 0 if there is none",
         periods.map(|(labels, period)| (labels, as_f64(period.not_after))),
-    )?;
-    page.gauges(
+    );
+    publish::gauges(
         "stampede_sealer_certificate_lifetime_seconds",
         "Time from the start to the end of that certificate's validity; 0 if there is none",
         periods.map(|(labels, period)| {
             (labels, as_f64(period.not_after.saturating_sub(period.not_before)))
         }),
-    )?;
-    page.counters(
-        "stampede_sealer_reload_failures",
-        "Changes of files that were refused",
-        keys.reloads.iter().map(|reloads| ([("files", reloads.files)], reloads.failures.get())),
-    )?;
-    page.gauges(
+    );
+    publish::gauges(
         "stampede_sealer_reload_failing",
         "1 while changed files are refused, and their previous version stays in use",
         keys.reloads.iter().map(|reloads| {
-            ([("files", reloads.files)], u64::from(reloads.is_failing.load(Ordering::Relaxed)))
+            ([("files", reloads.files)], reloads.is_failing.load(Ordering::Relaxed))
         }),
-    )
+    );
 }

@@ -9,9 +9,9 @@ use std::path::PathBuf;
 use std::process::Stdio;
 
 use futures_util::future::try_join_all;
+use metrics::Counter;
 use parking_lot::Mutex;
 use signal_hook::consts::{SIGABRT, SIGBUS, SIGILL, SIGSEGV};
-use stampede_base::counters::Counter;
 use stampede_pdf::limits::PLAN_BYTES_MAX;
 use stampede_pdf::{Plan, Rejection, Request};
 use stampede_transport::rest::problem::Problem;
@@ -32,7 +32,7 @@ pub(super) struct Pool {
     idle: Mutex<Vec<Worker>>,
     heap_bytes: u64,
     /// Workers that were lost. Each is replaced when a request needs it.
-    pub(super) restarts: Counter,
+    restarts: Counter,
 }
 
 /// The cause of a worker's end.
@@ -49,15 +49,14 @@ enum Loss {
 
 impl Pool {
     /// Starts every worker now, so that a machine which cannot run them is noticed at once.
-    pub(super) async fn start(workers: usize, file_bytes_max: u64) -> io::Result<Self> {
+    pub(super) async fn start(
+        workers: usize,
+        file_bytes_max: u64,
+        restarts: Counter,
+    ) -> io::Result<Self> {
         let heap_bytes = WORKER_HEAP_BYTES + WORKER_HEAP_FILES * file_bytes_max;
         let idle = try_join_all((0..workers).map(|_| Worker::start(heap_bytes))).await?;
-        Ok(Self {
-            turns: Semaphore::new(workers),
-            idle: Mutex::new(idle),
-            heap_bytes,
-            restarts: Counter::default(),
-        })
+        Ok(Self { turns: Semaphore::new(workers), idle: Mutex::new(idle), heap_bytes, restarts })
     }
 
     pub(super) async fn plan(&self, document: &[u8], request: &Request) -> Result<Plan, Problem> {
@@ -108,7 +107,7 @@ impl Pool {
     }
 
     fn count(&self, loss: Loss) {
-        self.restarts.add(1);
+        self.restarts.increment(1);
         let cause = match loss {
             Loss::Crashed => "crashed",
             Loss::TimedOut => "timed_out",

@@ -12,7 +12,7 @@ use stampede_operations::http::Monitored;
 use stampede_pdf::Signer;
 
 use super::keys::Keys;
-use super::metrics::{self, Requests};
+use super::metrics::{self, Metrics};
 use super::nodes::Nodes;
 use super::pool::Pool;
 use super::settings::Settings;
@@ -25,7 +25,7 @@ pub(super) struct Sealer {
     pub(super) nodes: Nodes,
     pub(super) pool: Pool,
     pub(super) budget: Budget,
-    pub(super) requests: Requests,
+    pub(super) metrics: Metrics,
     pub(super) started_at_ms: u64,
     pub(super) is_stopping: AtomicBool,
     /// Result of the last check of the sealer's own credentials.
@@ -35,23 +35,28 @@ pub(super) struct Sealer {
 impl Sealer {
     /// Reads the keys, and starts the workers.
     pub(super) async fn start(settings: &Settings) -> Result<Self, Failure> {
-        let keys = Keys::watch(settings)?;
-        let pool = Pool::start(settings.workers, settings.file_size_max.bytes()).await.map_err(
-            |error| {
-                Failure::new(
-                    Code::Failed,
-                    format!("cannot start a worker process: {error}"),
-                    "check the machine's resource limits",
-                )
-            },
-        )?;
+        let metrics = Metrics::new();
+        let keys = Keys::watch(settings, |files| metrics.reload_failures(files))?;
+        let pool = Pool::start(
+            settings.workers,
+            settings.file_size_max.bytes(),
+            metrics.worker_restarts(),
+        )
+        .await
+        .map_err(|error| {
+            Failure::new(
+                Code::Failed,
+                format!("cannot start a worker process: {error}"),
+                "check the machine's resource limits",
+            )
+        })?;
         Ok(Self {
             public_url: settings.public_url.clone(),
             nodes: Nodes::new(keys.connections.clone()),
             keys,
             pool,
             budget: Budget::new(settings.file_size_max),
-            requests: Requests::new(),
+            metrics,
             started_at_ms: clock::unix_ms(),
             is_stopping: AtomicBool::new(false),
             cluster: Mutex::new(Err("no node has been asked yet".to_owned())),
@@ -103,7 +108,7 @@ pub(super) fn check_signer(signer: &Signer) -> Result<(), String> {
 
 impl Monitored for Sealer {
     fn page(self: Arc<Self>) -> Result<String, String> {
-        metrics::render(self)
+        Ok(metrics::render(&self))
     }
 
     fn checks(&self) -> Vec<Check> {

@@ -94,7 +94,7 @@ async fn serve_and_count(
     let is_preview = query.as_ref().is_ok_and(|query| query.is_preview);
     let served =
         async { serve(&sealer, &Source::try_from(&route)?, &query?, &head, body).await }.await;
-    sealer.requests.record(is_preview, served.as_ref().err().map(Problem::reason), begun.elapsed());
+    sealer.metrics.record(is_preview, served.as_ref().err().map(Problem::reason), begun.elapsed());
     served
 }
 

@@ -28,6 +28,7 @@ pub mod ledger;
 pub mod limits;
 pub mod log;
 mod memory_budget;
+pub mod metrics;
 pub mod offline;
 pub mod proto;
 mod stats;

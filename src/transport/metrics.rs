@@ -4,16 +4,19 @@
 //! A call that its client cancels counts as `Canceled`. A request that never reaches a service,
 //! such as an unknown method or an oversized message, is not counted here.
 
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
-use stampede_base::counters::{Counter, Latencies};
+use stampede_base::metrics::publish::{self, Label, US_PER_SECOND};
+use stampede_base::metrics::{Counter, Latencies};
 use tonic::{Code, Status};
 
 pub use crate::methods::CallMetrics;
+use crate::methods::by_portal;
 
 /// Names of the codes as go-grpc-prometheus spells them, by number.
 pub const CODE_NAMES: [&str; 17] = [
@@ -152,6 +155,85 @@ impl CallMetrics {
             .into_iter()
             .filter(|method| method.service == self.place_order.service && method.kind == "unary")
     }
+}
+
+pub fn publish(calls: &CallMetrics) {
+    let all = calls.all();
+    publish::counters(
+        "grpc_server_started_total",
+        "Calls started",
+        all.iter().map(|call| (names(call), call.started())),
+    );
+    let handled = all.iter().flat_map(|call| {
+        let [kind, service, method] = names(call);
+        call.handled()
+            .map(move |(code, count)| ([kind, service, method, ("grpc_code", code)], count))
+    });
+    publish::counters("grpc_server_handled_total", "Calls finished, by status code", handled);
+    let took = all.iter().map(|call| (names(call), call.took()));
+    publish::latencies_of("grpc_server_handling_seconds", "Call latency", took);
+    publish_drills(calls.of_drills());
+    publish::counter(
+        "stampede_stock_exhausted_refusals_total",
+        "PlaceOrder calls refused because the series had too few stamps left",
+        calls.stock_exhausted.get(),
+    );
+    publish::counter(
+        "stampede_quota_exceeded_refusals_total",
+        "PlaceOrder calls refused because of a quota, which the availability SLI leaves out",
+        calls.quota_exceeded.get(),
+    );
+    by_portal::publish_orders(&calls.portals.get());
+    publish::counter(
+        "stampede_receipt_conflicts_total",
+        "Genuine recovery receipts that the ledger contradicts",
+        calls.receipt_conflicts.get(),
+    );
+    publish::counter(
+        "stampede_client_connections_turned_away_total",
+        "Client connections closed on arrival because the connection limit was reached",
+        calls.client_connections_turned_away.get(),
+    );
+}
+
+/// Publishes the calls to drill ledgers, summed over their methods.
+fn publish_drills(calls: &CallMetrics) {
+    let all = calls.all();
+    let started = all.iter().map(|call| call.started()).sum();
+    publish::counter(
+        "stampede_drill_ledger_calls_total",
+        "Calls to drill ledgers, which the other call metrics leave out",
+        started,
+    );
+    let mut handled = BTreeMap::new();
+    let mut buckets = BTreeMap::new();
+    let mut sum_us = 0;
+    for call in
+        all.iter().filter(|call| call.kind == "unary" && call.service.starts_with("stampede.v1."))
+    {
+        call.handled().for_each(|(code, count)| *handled.entry(code).or_insert(0_u64) += count);
+        call.took()
+            .buckets()
+            .for_each(|(bound, count)| *buckets.entry(bound).or_insert(0_u64) += count);
+        sum_us += call.took().sum_us();
+    }
+    publish::counters(
+        "stampede_drill_ledger_handled_total",
+        "Unary client calls to drill ledgers that finished, by status code",
+        handled.into_iter().map(|(code, count)| ([("grpc_code", code)], count)),
+    );
+    let help = "Latency of unary client calls to drill ledgers";
+    publish::histogram_of(
+        "stampede_drill_ledger_handling_seconds",
+        help,
+        buckets.into_iter(),
+        sum_us,
+        US_PER_SECOND,
+    );
+}
+
+fn names(call: &MethodCalls) -> [Label<'static>; 3] {
+    [("grpc_type", call.kind), ("grpc_service", call.service), ("grpc_method", call.method)]
 }
 
 #[cfg(test)]

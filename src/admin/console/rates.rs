@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use stampede_base::counters::quantile;
+use stampede_base::metrics::quantile;
 use stampede_consensus::proto::SummaryResponse;
 
 /// The summaries of the members that responded to one survey, by node id, and when each arrived.

@@ -91,7 +91,26 @@ impl<'a> Keeper<'a> {
                     (*order, placed.series, placed.quantity)
                 }
                 // A replacement needs one serial, which any renewal provides.
-                _ => continue,
+                Command::OpenSeries(_)
+                | Command::CancelOrder { .. }
+                | Command::VoidOrder { .. }
+                | Command::StampDocument { .. }
+                | Command::SettleRefund { .. }
+                | Command::SetPolicy(_)
+                | Command::ExpireOrders { .. }
+                | Command::RecordRestore { .. }
+                | Command::SkipSerials { .. }
+                | Command::RotateSerialKey { .. }
+                | Command::Attributed(_)
+                | Command::ReversePayment { .. }
+                | Command::CorrectEntry { .. }
+                | Command::VoidForSellerFault { .. }
+                | Command::StampFromAccount { .. }
+                | Command::Drill(_)
+                | Command::Recovery(_)
+                | Command::Refund(_)
+                | Command::Document(_)
+                | Command::Portal(_) => continue,
             };
             let demand = Demand { order, quantity: quantity.get().into(), at: now };
             if self.demands.get(&series).is_none_or(|known| known.quantity <= demand.quantity) {
@@ -133,7 +152,7 @@ impl<'a> Keeper<'a> {
                 let is_urgent = leases.target.is_some() && self.is_short(series);
                 self.retry_at = Instant::now()
                     + if is_urgent { interval.min(LEASE_RETRY_DELAY) } else { interval };
-                stats.failures.add(1);
+                stats.failures.increment(1);
                 if stats.lease_failure.lock().replace(failure.clone()).is_none() {
                     let Failure { message, next, .. } = failure;
                     tracing::warn!(

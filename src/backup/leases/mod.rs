@@ -13,6 +13,7 @@ mod chain;
 mod guard;
 mod keeper;
 mod log;
+pub mod metrics;
 mod record;
 mod renewal;
 mod sizing;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use metrics::{Counter, counter};
 use parking_lot::Mutex;
 use stampede_admin::leases::LeaseHints;
-use stampede_base::counters::Counter;
 use stampede_base::exit::Failure;
 use stampede_domain::SeriesCode;
 use stampede_proto::admin::Problem;
@@ -17,12 +17,12 @@ pub const LEASE_FAILING: &str = "lease";
 /// The cause of the problem of a node that could not serve as the leader yet.
 pub const HISTORY_PENDING: &str = "history_pending";
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct LeaseStats {
     pub hints: Arc<LeaseHints>,
-    pub failures: Counter,
+    pub(super) failures: Counter,
     /// Stamps per second.
-    pub rates: Mutex<BTreeMap<SeriesCode, f64>>,
+    pub(super) rates: Mutex<BTreeMap<SeriesCode, f64>>,
     /// On the leader: the leases cannot start at the cluster's feature level.
     pub(super) awaits_upgrade: AtomicBool,
     /// On the leader: why the last attempt to keep the lease failed.
@@ -32,15 +32,31 @@ pub struct LeaseStats {
 }
 
 impl LeaseStats {
+    /// Registers the counter of failures with the current recorder.
+    pub fn register() -> Self {
+        let failures = counter!(
+            description: "Failed attempts to keep the lease",
+            "stampede_lease_failures_total",
+        );
+        Self {
+            hints: Arc::default(),
+            failures,
+            rates: Mutex::default(),
+            awaits_upgrade: AtomicBool::default(),
+            lease_failure: Mutex::default(),
+            check_failure: Mutex::default(),
+        }
+    }
+
     pub fn is_held(&self) -> bool {
         self.hints.is_held.load(Ordering::Acquire)
     }
 
-    pub fn is_failing(&self) -> bool {
+    pub(crate) fn is_failing(&self) -> bool {
         self.lease_failure.lock().is_some()
     }
 
-    pub fn is_unchecked(&self) -> bool {
+    pub(crate) fn is_unchecked(&self) -> bool {
         self.check_failure.lock().is_some()
     }
 

@@ -9,6 +9,7 @@
 mod archiving;
 mod backups;
 mod checks;
+pub mod metrics;
 mod scrub;
 
 use std::cell::{Cell, RefCell};
@@ -21,8 +22,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use stampede_admin::backup::BackupSource;
-use stampede_base::counters::Counter;
 use stampede_base::exit::{Code, Failure};
+use stampede_base::metrics::Counter;
 
 use self::checks::Survey;
 use super::catalog::{self, Owner};

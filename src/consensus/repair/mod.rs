@@ -3,5 +3,6 @@
 
 pub(super) mod gate;
 pub(super) mod history;
+pub mod metrics;
 pub mod report;
 pub(super) mod survey;

@@ -25,8 +25,9 @@ use stampede_consensus::{NodeStatus, Role};
 use stampede_transport::wire;
 
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
+use crate::task_metrics::TaskMetrics;
 
-/// Process state that readiness depends on, in addition to the node's status.
+/// Process state that readiness and the metrics depend on, in addition to the node's status.
 #[derive(Debug, Default)]
 pub struct Lifecycle {
     is_started: AtomicBool,
@@ -37,7 +38,7 @@ pub struct Lifecycle {
     missing_serial_keys: Mutex<String>,
     /// They degrade the cluster's health, but leave the node ready.
     backup_problems: Arc<TargetProblems>,
-    leases: Arc<LeaseStats>,
+    pub(crate) tasks: TaskMetrics,
 }
 
 impl Lifecycle {
@@ -56,7 +57,7 @@ impl Lifecycle {
     }
 
     pub(crate) fn leases(&self) -> Arc<LeaseStats> {
-        self.leases.clone()
+        self.tasks.leases.clone()
     }
 
     pub(crate) fn is_stopping(&self) -> bool {
@@ -122,7 +123,7 @@ pub(crate) fn readiness_with(
     // A node that rebuilds its stores looks like a new learner, but needs no `init` or promotion.
     let is_in_repair = report.current.is_some();
     // A rolling restart must wait for it, because it would commit nothing as the leader.
-    let is_comparing = status.hears_leader && lifecycle.leases.is_held();
+    let is_comparing = status.hears_leader && lifecycle.leases().is_held();
     let comparing = is_comparing
         .then(|| "this node is comparing its history with the backup target".to_owned());
     let ledger_problem = ledger_problem(status, report).or(comparing);

@@ -1,4 +1,4 @@
-//! Metrics exporter: renders `/metrics` in the OpenMetrics text format.
+//! Assembly of `/metrics` from the metrics of each crate, and those of the node itself.
 //!
 //! The documented contract is `cluster-config/monitoring/metrics.md`, which a test generates from
 //! this page. Every series with a closed set of labels exists from the start, at 0. Units are base
@@ -6,34 +6,21 @@
 //! node metrics are added up with `sum`. Values are read during the scrape, so nothing here is on
 //! the path of a request.
 
-mod backups;
-mod calls;
-mod consensus;
-mod credentials;
-mod deliveries;
-mod leases;
 mod ledger;
-pub mod page;
 mod peers;
 mod portals;
 pub mod process;
-mod refunds;
-mod repairs;
 mod runtimes;
 mod security;
 mod storage;
-mod webhooks;
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Instant;
 
-use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{DescriptorEncoder, text};
-use prometheus_client::registry::Registry;
 use stampede_backup::schedule::BackupStats;
 use stampede_base::clock;
-use stampede_base::counters::Histogram;
+use stampede_base::metrics::Histogram;
+use stampede_base::metrics::publish::{self, US_PER_SECOND};
 use stampede_consensus::NodeStatus;
 use stampede_consensus::repair::report::RepairReport;
 use stampede_domain::portal::{PortalName, Quota};
@@ -46,16 +33,12 @@ use stampede_storage::{RefundsDue, StorageError};
 use stampede_transport::peers::PeerMetrics;
 use stampede_transport::{CallMetrics, OnStorageError};
 
-use self::page::Page;
 pub use self::runtimes::Runtimes;
 pub use self::security::{Reloaded, SecurityStats};
 use super::health::{Check, Lifecycle, readiness_with};
 use super::peer_watch::SharedFindings;
 use super::status_watcher::StatusWatcher;
 use super::storage_stats::StorageStatsCache;
-
-/// Recorded in microseconds, shown in seconds.
-const US_PER_SECOND: f64 = 1e6;
 
 /// Source of the node's state for the page.
 pub trait Observed: Send + Sync + 'static {
@@ -135,39 +118,31 @@ impl<O: Observed> Metrics<O> {
     /// Reads the ledger: blocks.
     ///
     /// # Errors
-    /// The ledger could not be read, which is also reported to the node, or a value cannot be
-    /// written as text.
+    /// The ledger could not be read, which is also reported to the node.
     pub fn render(self: &Arc<Self>) -> Result<String, String> {
         let begun = Instant::now();
-        let read = || {
-            Ok::<_, StorageError>((
-                self.observed.ledger()?,
-                portals::Unpaid::read(&self.observed, &self.calls.portals)?,
-            ))
-        };
-        let (mut stats, unpaid) = read().map_err(|error| {
+        let report = |error: StorageError| {
             (self.on_storage_error)(&error);
             error.to_string()
-        })?;
+        };
+        let mut stats = self.observed.ledger().map_err(report)?;
+        let unpaid = portals::Unpaid::read(&self.observed, &self.calls.portals).map_err(report)?;
         let survey = self.figures.refunds.load_full();
         stats.oldest_refund_due_at = stats
             .oldest_refund_due_at
             .map(|first| survey.oldest_due_at.unwrap_or(first).min(first));
         let status = self.observed.status();
         let repairs = self.observed.repairs();
-        let names = (self.names)();
-        let mut registry = Registry::default();
-        registry.register_collector(Box::new(Scrape {
-            metrics: self.clone(),
-            status,
-            repairs,
-            stats,
-            unpaid,
-            survey,
-            names,
-        }));
-        let mut page = String::new();
-        text::encode(&mut page, &registry).map_err(|error| error.to_string())?;
+        let now = LedgerTime(clock::unix_ms());
+        let page = self.lifecycle.tasks.registry.render(|| {
+            publish_ledger(&stats, &unpaid, &survey, now);
+            self.publish_identity(&status, &repairs);
+            self.publish_consensus(&status, &repairs);
+            self.publish_storage(&status, now);
+            self.publish_ports();
+            self.publish_tasks(&stats, &survey);
+            self.publish_process();
+        });
         self.scrape_us.record_us(begun.elapsed());
         Ok(page)
     }
@@ -176,119 +151,109 @@ impl<O: Observed> Metrics<O> {
     pub fn readiness(&self) -> Vec<Check> {
         readiness_with(&self.observed.status(), &self.observed.repairs(), &self.lifecycle)
     }
-}
 
-/// The values of one page, taken together.
-struct Scrape<O> {
-    metrics: Arc<Metrics<O>>,
-    status: NodeStatus,
-    repairs: RepairReport,
-    stats: LedgerStats,
-    unpaid: portals::Unpaid,
-    survey: Arc<RefundSurvey>,
-    names: NodeLabels,
-}
-
-impl<O> fmt::Debug for Scrape<O> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Scrape").field("status", &self.status).finish_non_exhaustive()
-    }
-}
-
-impl<O: Observed> Collector for Scrape<O> {
-    fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
-        let mut page = Page::new(encoder);
-        self.encode_identity(&mut page)?;
-        ledger::encode(&mut page, &self.stats)?;
-        portals::encode_unpaid(&mut page, &self.unpaid)?;
-        refunds::encode(&mut page, &self.stats.totals, &self.survey, LedgerTime(clock::unix_ms()))?;
-        refunds::encode_node(&mut page, &self.metrics.figures.refund_calls, &self.survey)?;
-        let observed = &self.metrics.observed;
-        consensus::encode_state(
-            &mut page,
-            &self.status,
-            observed.unheard_voters(),
-            &self.metrics.seen,
-        )?;
-        consensus::encode_members(&mut page, &self.status, &self.metrics.seen)?;
-        consensus::encode_client_results(&mut page, observed.counters())?;
-        consensus::encode_work(&mut page, observed.counters())?;
-        consensus::encode_latencies(&mut page, observed.counters(), &self.metrics.log_times)?;
-        let others = self.metrics.seen.peers(&self.status);
-        peers::encode(&mut page, &others, &self.metrics.peers)?;
-        peers::encode_timing(&mut page, &others, &self.metrics.findings.lock())?;
-        storage::encode_disk(&mut page, &self.metrics, &self.status)?;
-        storage::encode(&mut page, &self.metrics.figures)?;
-        repairs::encode(&mut page, &self.repairs)?;
-        backups::encode(
-            &mut page,
-            &self.metrics.backups,
-            &self.metrics.lifecycle.backup_problems(),
-        )?;
-        leases::encode(&mut page, &self.metrics.lifecycle.leases(), &self.stats)?;
-        security::encode(&mut page, &self.metrics.security)?;
-        credentials::encode(
-            &mut page,
-            &observed.access(),
-            &self.metrics.security.denials,
-            LedgerTime(clock::unix_ms()),
-        )?;
-        calls::encode(&mut page, &self.metrics.calls)?;
-        webhooks::encode(&mut page, &self.metrics.notices)?;
-        deliveries::encode(&mut page, &self.metrics.figures.deliveries)?;
-        page.histogram(
-            "stampede_scrape_duration_seconds",
-            "Time to render this page, excluding the current scrape",
-            &self.metrics.scrape_us,
-            US_PER_SECOND,
-        )?;
-        page.counter(
-            "stampede_log_lines_dropped",
-            "Log lines lost because standard error was not read or could not be written",
-            super::telemetry::dropped_lines(),
-        )?;
-        self.metrics.runtimes.encode(&mut page)?;
-        process::encode(&mut page, self.metrics.started_at_ms)
-    }
-}
-
-impl<O: Observed> Scrape<O> {
-    fn encode_identity(&self, page: &mut Page<'_>) -> fmt::Result {
+    fn publish_identity(&self, status: &NodeStatus, repairs: &RepairReport) {
         let build = [
             ("version", env!("CARGO_PKG_VERSION")),
             ("revision", stampede_base::build_info::revision()),
             ("profile", if cfg!(debug_assertions) { "dev" } else { "release" }),
-            ("features", self.metrics.features.as_str()),
+            ("features", self.features.as_str()),
         ];
-        page.gauges(
+        publish::gauges(
             "stampede_build_info",
             "Version, revision, profile and features of this binary",
             [(build, 1_u64)],
-        )?;
-        let names = &self.names;
+        );
+        let names = (self.names)();
         let node = [
             ("node_id", names.node_id.as_str()),
             ("node_name", names.node_name.as_str()),
             ("cluster_id", names.cluster_id.as_str()),
             ("cluster_name", names.cluster_name.as_str()),
         ];
-        page.gauges(
+        publish::gauges(
             "stampede_node_info",
             "Identity of this node and its cluster",
             [(node, 1_u64)],
-        )?;
-        let checks = readiness_with(&self.status, &self.repairs, &self.metrics.lifecycle);
-        page.gauges(
+        );
+        let checks = readiness_with(status, repairs, &self.lifecycle);
+        publish::gauges(
             "stampede_healthcheck",
             "Checks of /readyz: 1 passes, 0 fails",
-            checks.into_iter().map(|check| ([("name", check.name)], u64::from(check.is_ok))),
-        )?;
-        page.gauge(
+            checks.into_iter().map(|check| ([("name", check.name)], check.is_ok)),
+        );
+        publish::gauge(
             "stampede_draining",
             "1 while new calls should go to other nodes",
-            u64::from(self.status.draining),
-        )
+            status.draining,
+        );
     }
+
+    fn publish_consensus(&self, status: &NodeStatus, repairs: &RepairReport) {
+        let others = self.seen.peers(status);
+        stampede_consensus::metrics::publish(self.observed.counters());
+        stampede_consensus::status_metrics::publish_state(status, self.observed.unheard_voters());
+        stampede_consensus::status_metrics::publish_members(status, &others);
+        stampede_consensus::repair::metrics::publish(repairs);
+        stampede_transport::peers::publish_calls(&others, &self.peers);
+        peers::publish_timing(&others, &self.findings.lock());
+        publish::counter(
+            "stampede_raft_leader_changes_seen_total",
+            "Leader changes seen by this node",
+            self.seen.leader_changes(),
+        );
+    }
+
+    fn publish_storage(&self, status: &NodeStatus, now: LedgerTime) {
+        stampede_storage::metrics::publish_log(&self.log_times);
+        stampede_storage::metrics::publish_api_keys(&self.observed.access(), now);
+        storage::publish_disk(self, status);
+        storage::publish(&self.figures);
+    }
+
+    fn publish_ports(&self) {
+        stampede_transport::metrics::publish(&self.calls);
+        stampede_transport::security::publish_denials(&self.security.denials);
+        stampede_gateways::metrics::publish(&self.notices);
+        security::publish(&self.security);
+    }
+
+    fn publish_tasks(&self, stats: &LedgerStats, survey: &RefundSurvey) {
+        let tasks = &self.lifecycle.tasks;
+        let problems = self.lifecycle.backup_problems();
+        stampede_backup::schedule::metrics::publish(&self.backups, &problems);
+        stampede_backup::leases::metrics::publish(&tasks.leases, &stats.totals, &stats.series);
+        stampede_refunds::ledger_metrics::publish_survey_time(survey);
+        stampede_webhooks::metrics::publish(&tasks.deliveries);
+    }
+
+    fn publish_process(&self) {
+        publish::histogram(
+            "stampede_scrape_duration_seconds",
+            "Time to render this page, excluding the current scrape",
+            &self.scrape_us,
+            US_PER_SECOND,
+        );
+        publish::counter(
+            "stampede_log_lines_dropped_total",
+            "Log lines lost because standard error was not read or could not be written",
+            super::telemetry::dropped_lines(),
+        );
+        self.runtimes.publish();
+        process::publish(self.started_at_ms);
+    }
+}
+
+/// Publishes the metrics that are equal on all nodes.
+fn publish_ledger(
+    stats: &LedgerStats,
+    unpaid: &portals::Unpaid,
+    survey: &RefundSurvey,
+    now: LedgerTime,
+) {
+    ledger::publish(stats);
+    portals::publish_unpaid(unpaid);
+    stampede_refunds::ledger_metrics::publish(&stats.totals, survey, now);
 }
 
 #[cfg(test)]

@@ -4,16 +4,13 @@
 //! `transport::methods::by_portal` says what does.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
+use stampede_base::metrics::publish;
 use stampede_domain::portal::{Limit, PortalName, QuotaHolder};
 use stampede_storage::StorageError;
-use stampede_transport::methods::by_portal::{CountsByPortal, OrderCounts, PortalCounters};
+use stampede_transport::methods::by_portal::{OTHER, OrderCounts, PortalCounters};
 
 use super::Observed;
-use super::page::Page;
-
-const OTHER: &str = "_other";
 
 /// The unpaid stamps of each portal that has a label, with its limit, and those of all others.
 #[derive(Debug, Default)]
@@ -52,50 +49,23 @@ impl Unpaid {
     }
 }
 
-pub(super) fn encode_unpaid(page: &mut Page<'_>, unpaid: &Unpaid) -> fmt::Result {
+pub(super) fn publish_unpaid(unpaid: &Unpaid) {
     let all = || {
         unpaid
             .labelled
             .iter()
             .map(|(portal, stamps, limit)| ([("portal", portal.as_str())], *stamps, *limit))
     };
-    page.gauges(
+    publish::gauges(
         "stampede_portal_unpaid_stamps",
         "Stamps that a portal's unpaid orders reserve",
         all()
             .map(|(labels, stamps, _)| (labels, stamps))
             .chain([([("portal", OTHER)], unpaid.other)]),
-    )?;
-    page.gauges(
+    );
+    publish::gauges(
         "stampede_portal_unpaid_stamps_limit",
         "Most unpaid stamps that a portal may have; absent without a limit",
         all().filter_map(|(labels, _, limit)| Some((labels, limit?))),
-    )
-}
-
-pub(super) fn encode_orders(page: &mut Page<'_>, counts: &CountsByPortal) -> fmt::Result {
-    let labelled =
-        || counts.labelled.iter().map(|(portal, counts)| (("portal", portal.as_str()), counts));
-    let all = || labelled().chain([(("portal", OTHER), &counts.other)]);
-    page.counters(
-        "stampede_portal_orders_admitted",
-        "New orders that reached the ledger, in calls, batches and streams",
-        all().map(|(portal, counts)| ([portal], counts.admitted)),
-    )?;
-    page.counters(
-        "stampede_portal_orders_shed",
-        "New orders shed because of overload; a portal's batch that is shed unread counts as one",
-        all().map(|(portal, counts)| ([portal], counts.shed)),
-    )?;
-    let refusals = all().flat_map(|(portal, counts)| {
-        [
-            ([portal, ("limit", "portal")], counts.over_portal_limit),
-            ([portal, ("limit", "account")], counts.over_account_limit),
-        ]
-    });
-    page.counters(
-        "stampede_portal_quota_refusals",
-        "New orders that a quota refused, by its limit",
-        refusals,
-    )
+    );
 }

@@ -1,19 +1,21 @@
 //! Process metrics, under the names that Prometheus client libraries share. A value that the
 //! operating system does not report is left out.
 
-use std::fmt;
+use stampede_base::metrics::publish::{self, as_f64};
 
-use super::page::{Page, as_f64};
-
-pub fn encode(page: &mut Page<'_>, started_at_ms: u64) -> fmt::Result {
-    page.gauge(
+pub fn publish(started_at_ms: u64) {
+    publish::gauge(
         "process_start_time_seconds",
         "Unix time at which the process started",
         as_f64(started_at_ms) / 1e3,
-    )?;
+    );
     let process = metrics_process::collector::collect();
     if let Some(seconds) = process.cpu_seconds_total {
-        page.counter_of_seconds("process_cpu_seconds", "User and system CPU time", seconds)?;
+        publish::fractional_counters(
+            "process_cpu_seconds_total",
+            "User and system CPU time",
+            [([], seconds)],
+        );
     }
     let gauges = [
         ("process_resident_memory_bytes", "Resident memory", process.resident_memory_bytes),
@@ -27,7 +29,9 @@ pub fn encode(page: &mut Page<'_>, started_at_ms: u64) -> fmt::Result {
         ),
         ("process_threads", "Threads", process.threads),
     ];
-    gauges.into_iter().try_for_each(|(name, help, value)| {
-        value.map_or(Ok(()), |value| page.gauge(name, help, value))
-    })
+    for (name, help, value) in gauges {
+        if let Some(value) = value {
+            publish::gauge(name, help, value);
+        }
+    }
 }

@@ -1,10 +1,7 @@
 //! Metrics of the two async runtimes: one for consensus, peers and operators, one for clients.
 
-use std::fmt;
-
+use stampede_base::metrics::publish;
 use tokio::runtime::{Handle, RuntimeMetrics};
-
-use super::page::Page;
 
 pub struct Runtimes([(&'static str, RuntimeMetrics); 2]);
 
@@ -14,32 +11,32 @@ impl Runtimes {
         Self([("consensus", consensus.metrics()), ("clients", clients.metrics())])
     }
 
-    pub(super) fn encode(&self, page: &mut Page<'_>) -> fmt::Result {
+    pub(super) fn publish(&self) {
         let each = || self.0.iter().map(|(name, runtime)| ([("runtime", *name)], runtime));
         let busy = |runtime: &RuntimeMetrics| -> f64 {
             (0..runtime.num_workers())
                 .map(|worker| runtime.worker_total_busy_duration(worker).as_secs_f64())
                 .sum()
         };
-        page.gauges(
+        publish::gauges(
             "stampede_runtime_threads",
             "Worker threads of a runtime",
             each().map(|(labels, runtime)| (labels, runtime.num_workers())),
-        )?;
-        page.gauges(
+        );
+        publish::gauges(
             "stampede_runtime_tasks",
             "Live tasks",
             each().map(|(labels, runtime)| (labels, runtime.num_alive_tasks())),
-        )?;
-        page.gauges(
+        );
+        publish::gauges(
             "stampede_runtime_waiting_tasks",
             "Runnable tasks waiting in the runtime's global queue",
             each().map(|(labels, runtime)| (labels, runtime.global_queue_depth())),
-        )?;
-        page.counters(
-            "stampede_runtime_busy_seconds",
+        );
+        publish::fractional_counters(
+            "stampede_runtime_busy_seconds_total",
             "Total time that the worker threads spent running tasks",
             each().map(|(labels, runtime)| (labels, busy(runtime))),
-        )
+        );
     }
 }

@@ -1,13 +1,11 @@
 //! Metrics of certificates, of reloads and of denied calls.
 
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwap;
-use stampede_transport::security::{Denial, Denials, HttpsCertificate, Tls};
-
-use super::page::{Page, as_f64};
+use stampede_base::metrics::publish::{self, as_f64};
+use stampede_transport::security::{Denials, HttpsCertificate, Tls};
 
 /// Files that a node reloads together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,7 +49,7 @@ impl SecurityStats {
     }
 }
 
-pub(super) fn encode(page: &mut Page<'_>, stats: &SecurityStats) -> fmt::Result {
+pub(super) fn publish(stats: &SecurityStats) {
     let node = stats.node.as_ref().map(Tls::current);
     let periods = [
         ("node", node.as_ref().map(|node| node.validity)),
@@ -60,37 +58,24 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &SecurityStats) -> fmt::Result 
     ];
     let periods =
         periods.map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
-    page.gauges(
+    publish::gauges(
         "stampede_certificate_expiry_timestamp_seconds",
         "Unix time at which a certificate in use expires, or the first of several; 0 if there is \
          none",
         periods.map(|(labels, period)| (labels, as_f64(period.not_after))),
-    )?;
-    page.gauges(
+    );
+    publish::gauges(
         "stampede_certificate_lifetime_seconds",
         "Time from the start to the end of that certificate's validity; 0 if there is none",
         periods.map(|(labels, period)| {
             (labels, as_f64(period.not_after.saturating_sub(period.not_before)))
         }),
-    )?;
-    page.gauges(
+    );
+    publish::gauges(
         "stampede_reload_failing",
         "1 while changed files are refused, and their previous version stays in use",
         Reloaded::ALL.map(|files| {
-            (
-                [("files", files.name())],
-                i64::from(stats.is_reload_failing(files).load(Ordering::Relaxed)),
-            )
+            ([("files", files.name())], stats.is_reload_failing(files).load(Ordering::Relaxed))
         }),
-    )?;
-    page.counters(
-        "stampede_access_denied",
-        "Calls that were denied, and TLS handshakes that failed",
-        Denial::ALL.map(|denial| ([("reason", denial.name())], stats.denials.count(denial))),
-    )?;
-    page.counter(
-        "stampede_unprotected_calls",
-        "gRPC calls that were served in plaintext or without credentials",
-        stats.denials.unprotected_calls.get(),
-    )
+    );
 }

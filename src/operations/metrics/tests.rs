@@ -4,6 +4,7 @@ mod outages;
 
 use std::sync::Arc;
 
+use stampede_base::metrics::Registry;
 use stampede_domain::Rupiah;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::obstacle::Obstacle;
@@ -106,8 +107,8 @@ fn render_with(
     };
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     // With a series comes a portal's webhook endpoint.
-    let figures = Arc::<StorageStatsCache>::default();
-    figures.deliveries.0.lock().extend(
+    let lifecycle = Arc::<Lifecycle>::default();
+    lifecycle.tasks.deliveries.0.lock().extend(
         ledger.iter().flat_map(|it| &it.series).map(|_| (PortalName::NONE, Default::default())),
     );
     let metrics = Metrics {
@@ -118,12 +119,12 @@ fn render_with(
         peers: Arc::default(),
         runtimes: Runtimes::new(runtime.handle(), runtime.handle()),
         log_times: Arc::default(),
-        figures,
+        figures: Arc::default(),
         findings: Arc::default(),
         backups: Arc::default(),
         security: Arc::default(),
         scrape_us: Histogram::default(),
-        lifecycle: Arc::default(),
+        lifecycle,
         seen: Arc::new(StatusWatcher::new([1, 3])),
         disk_floor_bytes: 0,
         started_at_ms: 1_500,
@@ -154,19 +155,19 @@ fn series(page: &str, name: &str) -> Vec<String> {
 #[test]
 fn closed_label_sets_start_at_zero() {
     let page = page();
-    let states = ["awaiting_payment", "issued", "cancelled", "expired", "voided"];
+    let states = ["awaiting_payment", "cancelled", "expired", "issued", "voided"];
     assert_eq!(
         series(&page, "stampede_orders"),
         states.map(|state| format!("{{state=\"{state}\"}} 0")),
         "{page}"
     );
     let reasons = [
-        "order_unknown",
-        "order_cancelled",
-        "order_voided",
         "already_paid",
-        "wrong_amount",
         "no_stock",
+        "order_cancelled",
+        "order_unknown",
+        "order_voided",
+        "wrong_amount",
     ];
     let refunds_due = reasons.map(|reason| format!("{{outcome=\"refund_due_{reason}\"}} 0"));
     assert_eq!(
@@ -174,25 +175,26 @@ fn closed_label_sets_start_at_zero() {
         [&["{outcome=\"applied\"} 0".to_owned()], &refunds_due[..]].concat()
     );
     for due in ["stampede_refunds_due_orders", "stampede_refunds_due_amount_idr"] {
-        let reasons = [&reasons[..], &["void", "seller_fault", "reversal_undone"]].concat();
+        let mut reasons = [&reasons[..], &["void", "seller_fault", "reversal_undone"]].concat();
+        reasons.sort_unstable();
         let expected: Vec<_> =
             reasons.iter().map(|reason| format!("{{reason=\"{reason}\"}} 0")).collect();
         assert_eq!(series(&page, due), expected);
     }
     assert_eq!(
         series(&page, "stampede_raft_replication_lag_entries"),
-        ["{peer=\"1\"} 0.0", "{peer=\"3\"} 0.0"]
+        ["{peer=\"1\"} 0", "{peer=\"3\"} 0"]
     );
     assert_eq!(series(&page, "stampede_raft_proposals_total").len(), 4);
     let kinds = [
+        "cancel_order",
         "open_series",
         "place_order",
         "record_payment",
-        "cancel_order",
-        "void_order",
-        "stamp_document",
-        "settle_refund",
         "set_policy",
+        "settle_refund",
+        "stamp_document",
+        "void_order",
     ];
     let suppressed = kinds.map(|kind| format!("{{kind=\"{kind}\"}} 0"));
     assert_eq!(series(&page, "stampede_duplicates_suppressed_total"), suppressed);
@@ -239,20 +241,20 @@ fn repairs_and_forks_are_exported() {
     assert_eq!(series(&page, "stampede_repairs_total"), ["9"]);
     let times = series(&page, "stampede_repair_timestamp_seconds");
     assert_eq!(
-        times[..3],
-        ["{cause=\"torn_write\"} 8.5", "{cause=\"lost_writes\"} 0.0", "{cause=\"old_copy\"} 9.0"]
+        times[2..],
+        ["{cause=\"lost_writes\"} 0", "{cause=\"old_copy\"} 9", "{cause=\"torn_write\"} 8.5"]
     );
 
     let forked = RepairReport { fork: Some(Fork::default()), ..RepairReport::default() };
     for (report, expected) in
-        [(in_repair(false, false), "0100"), (in_repair(true, true), "1010"), (forked, "0001")]
+        [(in_repair(false, false), "1000"), (in_repair(true, true), "0110"), (forked, "0001")]
     {
         let page = page_of(report);
         let lines = ["stampede_repair_state", "stampede_history_lost", "stampede_history_forked"]
             .map(|name| series(&page, name));
         let values: String =
             lines.iter().flatten().filter_map(|line| line.chars().last()).collect();
-        assert_eq!(values, expected, "waiting, catching up, lost, forked");
+        assert_eq!(values, expected, "catching up, waiting, lost, forked");
         assert!(series(&page, "stampede_healthcheck").contains(&"{name=\"ledger\"} 0".to_owned()));
     }
 }
@@ -278,26 +280,26 @@ fn refund_metrics_show_the_totals_and_the_survey() {
     };
     let page = ledger_page(LedgerStats { totals, ..LedgerStats::default() }, survey);
     let is_set = |line: &&str| {
-        !line.starts_with('#') && ![" 0", " 0.0", " NaN"].iter().any(|end| line.ends_with(end))
+        !line.starts_with('#') && ![" 0", " NaN"].iter().any(|end| line.ends_with(end))
     };
     let is_inner_bucket =
         |line: &&str| line.contains("_bucket") && !line.contains("\"60.0") && !line.contains("Inf");
     let expected = [
-        "stampede_ledger_time_seconds 100.0",
-        "stampede_refund_due_to_paid_seconds_sum 1.5",
-        "stampede_refund_due_to_paid_seconds_count 3",
+        "stampede_ledger_time_seconds 100",
+        r#"stampede_oldest_refund_attempt_age_seconds{stage="accepted"} 1"#,
+        r#"stampede_oldest_refund_waiting_age_seconds{payer="clerk"} 60"#,
         r#"stampede_refund_due_to_paid_seconds_bucket{le="60.0"} 2"#,
         r#"stampede_refund_due_to_paid_seconds_bucket{le="+Inf"} 3"#,
+        "stampede_refund_due_to_paid_seconds_count 3",
+        "stampede_refund_due_to_paid_seconds_sum 1.5",
         r#"stampede_refund_policy{gateway="midtrans",mode="off"} 1"#,
         r#"stampede_refund_policy{gateway="xendit",mode="dry_run"} 1"#,
         "stampede_refund_spent_today_idr 70",
-        r#"stampede_refunds_unpaid{state="bounced",payer="automatic"} 2"#,
-        r#"stampede_refunds_unpaid_amount_idr{state="bounced",payer="automatic"} 30"#,
+        r#"stampede_refund_window_left_seconds{method="qris"} 30"#,
         r#"stampede_refunds_blocked{obstacle="low_balance"} 2"#,
         r#"stampede_refunds_blocked_amount_idr{obstacle="low_balance"} 30"#,
-        r#"stampede_oldest_refund_waiting_age_seconds{payer="clerk"} 60.0"#,
-        r#"stampede_oldest_refund_attempt_age_seconds{stage="accepted"} 1.0"#,
-        r#"stampede_refund_window_left_seconds{method="qris"} 30.0"#,
+        r#"stampede_refunds_unpaid{state="bounced",payer="automatic"} 2"#,
+        r#"stampede_refunds_unpaid_amount_idr{state="bounced",payer="automatic"} 30"#,
     ];
     assert_eq!(
         page.lines().filter(is_set).filter(|line| !is_inner_bucket(line)).collect::<Vec<_>>(),
@@ -344,11 +346,8 @@ fn fresh_node_exports_every_counter_at_zero() {
     let page = page();
     let is_free =
         |line: &&str| !line.starts_with('#') && !NOT_ZERO.iter().any(|name| line.starts_with(name));
-    let others: Vec<&str> = page
-        .lines()
-        .filter(is_free)
-        .filter(|line| !line.ends_with(" 0") && !line.ends_with(" 0.0"))
-        .collect();
+    let others: Vec<&str> =
+        page.lines().filter(is_free).filter(|line| !line.ends_with(" 0")).collect();
     assert_eq!(others, Vec::<&str>::new());
     let is_of_a_setting = |name: &str| {
         name == "stampede_portal_unpaid_stamps_limit"
@@ -471,21 +470,8 @@ fn a_series() -> Series {
 
 /// What comes of the ledger, alone, at the ledger's own time.
 fn ledger_page(stats: LedgerStats, survey: RefundSurvey) -> String {
-    #[derive(Debug)]
-    struct Ledger(LedgerStats, RefundSurvey);
-    impl Collector for Ledger {
-        fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
-            let mut page = Page::new(encoder);
-            ledger::encode(&mut page, &self.0)?;
-            portals::encode_unpaid(&mut page, &portals::Unpaid::default())?;
-            refunds::encode(&mut page, &self.0.totals, &self.1, LedgerTime(0))
-        }
-    }
-    let mut registry = Registry::default();
-    registry.register_collector(Box::new(Ledger(stats, survey)));
-    let mut page = String::new();
-    text::encode(&mut page, &registry).unwrap();
-    page
+    let unpaid = portals::Unpaid::default();
+    Registry::default().render(|| publish_ledger(&stats, &unpaid, &survey, LedgerTime(0)))
 }
 
 /// The name says it.
@@ -549,7 +535,8 @@ fn labels(page: &str, name: &str) -> String {
         }
     }
     let descriptions =
-        known.into_iter().filter(|(label, _)| label != "le").map(|(label, values)| {
+        known.into_iter().filter(|(label, _)| label != "le").map(|(label, mut values)| {
+            values.sort_unstable();
             let is_open =
                 OPEN.contains(&label.as_str()) || label == "portal" || values.len() > VALUES_MAX;
             if is_open { format!("`{label}`") } else { format!("`{label}`: {}", values.join(" ")) }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use stampede_base::clock;
-use stampede_base::counters::Histogram;
+use stampede_base::metrics::Histogram;
 use stampede_consensus::NodeStatus;
 use stampede_consensus::repair::report::RepairReport;
 use stampede_domain::LedgerView as _;

@@ -106,11 +106,11 @@ impl Ports {
         let edge = start_handler(running, secrets.serial_keys).await?;
         start_watchers(config, running, &edge, &metrics, &close_outer);
         protection.lock_out_removed_nodes(running, wait_for(close_peers.subscribe()));
-        let refunds = (edge.clone(), apis, metrics.figures.refund_calls.clone());
         let refunder = super::refunds::start(
             config,
             running,
-            refunds,
+            edge.clone(),
+            apis,
             clients,
             wait_for(close_outer.subscribe()),
         );
@@ -123,7 +123,7 @@ impl Ports {
         let client = Listener { public_url, ..grpc(client, Port::Grpc) };
         let admin = Listener { local, ..grpc(admin, Port::Grpc) };
         let metrics_listener = protection.metrics(bind("metrics", listen.metrics).await?, config);
-        let feed = start_deliveries(&edge, &metrics.figures, clients, close_outer.subscribe());
+        let feed = start_deliveries(&edge, running, clients, close_outer.subscribe());
         let served = production::serve_clients(
             client,
             edge.clone(),
@@ -263,7 +263,7 @@ async fn start_handler(
 /// Runs the portals' webhooks among the clients. Returns the feed that they share with the port.
 fn start_deliveries(
     edge: &Handler<ClusterNode>,
-    figures: &StorageStatsCache,
+    running: &RunningNode,
     clients: &Handle,
     closed: watch::Receiver<bool>,
 ) -> Arc<Feed> {
@@ -271,7 +271,7 @@ fn start_deliveries(
     let task = Deliveries {
         handler: edge.clone(),
         feed: feed.clone(),
-        metrics: figures.deliveries.clone(),
+        metrics: running.lifecycle.tasks.deliveries.clone(),
     }
     .run();
     clients.spawn(async {

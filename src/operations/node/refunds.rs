@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use stampede_base::exit::{Code, Failure};
 use stampede_gateways::endpoint::Endpoint;
-use stampede_refunds::{Apis, RefundMetrics, Refunder, Settings};
+use stampede_refunds::{Apis, Refunder, Settings};
 use stampede_storage::LedgerStore as _;
 use stampede_transport::{ClusterNode, Handler};
 use tokio::runtime::Handle;
@@ -48,7 +48,8 @@ pub(super) fn apis(secrets: &Secrets) -> Apis {
 pub(super) fn start(
     config: &Config,
     running: &RunningNode,
-    (handler, apis, metrics): (Handler<ClusterNode>, Apis, Arc<RefundMetrics>),
+    handler: Handler<ClusterNode>,
+    apis: Apis,
     clients: &Handle,
     closed: impl Future<Output = ()> + Send + 'static,
 ) -> Arc<Refunder<ClusterNode>> {
@@ -59,6 +60,7 @@ pub(super) fn start(
         retry_interval: keys.retry_interval,
         per_second: keys.per_second,
     };
+    let metrics = running.lifecycle.tasks.refunds.clone();
     let refunder = Refunder::new(handler, apis, settings, metrics);
     let task = Arc::clone(&refunder).run(move || {
         let status = node.status();

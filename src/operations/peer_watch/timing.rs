@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use stampede_base::counters::Histogram;
+use stampede_base::metrics::Histogram;
 
 use crate::config::{Profile, Timing};
 use crate::limits::{TIMING_SAMPLES_MIN, TIMING_WINDOW};

@@ -30,7 +30,7 @@ pub use recovery::LAST_WRITE;
 pub use repair::{DamagedWrite, LogRepair};
 use rocksdb::statistics::Ticker;
 use rocksdb::{DB, Options};
-use stampede_base::counters::Histogram;
+use stampede_base::metrics::Histogram;
 use writer::{QueuedWrite, Writer};
 
 use super::files::{io, rocks};

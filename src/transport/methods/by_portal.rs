@@ -6,9 +6,13 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
+use stampede_base::metrics::publish;
 use stampede_domain::portal::PortalName;
 
 use crate::limits;
+
+/// The label of all portals that have none of their own.
+pub const OTHER: &str = "_other";
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct OrderCounts {
@@ -54,6 +58,33 @@ impl PortalCounters {
     pub fn get(&self) -> CountsByPortal {
         self.0.lock().clone()
     }
+}
+
+pub(crate) fn publish_orders(counts: &CountsByPortal) {
+    let labelled =
+        || counts.labelled.iter().map(|(portal, counts)| (("portal", portal.as_str()), counts));
+    let all = || labelled().chain([(("portal", OTHER), &counts.other)]);
+    publish::counters(
+        "stampede_portal_orders_admitted_total",
+        "New orders that reached the ledger, in calls, batches and streams",
+        all().map(|(portal, counts)| ([portal], counts.admitted)),
+    );
+    publish::counters(
+        "stampede_portal_orders_shed_total",
+        "New orders shed because of overload; a portal's batch that is shed unread counts as one",
+        all().map(|(portal, counts)| ([portal], counts.shed)),
+    );
+    let refusals = all().flat_map(|(portal, counts)| {
+        [
+            ([portal, ("limit", "portal")], counts.over_portal_limit),
+            ([portal, ("limit", "account")], counts.over_account_limit),
+        ]
+    });
+    publish::counters(
+        "stampede_portal_quota_refusals_total",
+        "New orders that a quota refused, by its limit",
+        refusals,
+    );
 }
 
 #[cfg(test)]

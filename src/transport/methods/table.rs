@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
-use stampede_base::counters::Counter;
+use stampede_base::metrics::Counter;
 use stampede_domain::Role::{Auditor, Clerk, Drill, Gateway, Operator, Portal, Sealer, Verifier};
 use stampede_proto::admin::LoadSample;
 
@@ -47,12 +47,12 @@ macro_rules! methods {
             /// `ResourceExhausted`, as shed requests do, so the availability SLI subtracts them.
             pub stock_exhausted: Counter,
             /// The same for unary orders that a quota refused.
-            pub quota_exceeded: Counter,
+            pub(crate) quota_exceeded: Counter,
             pub portals: super::by_portal::PortalCounters,
             /// Connections to the client port that were closed at the connection limit.
             pub client_connections_turned_away: Counter,
             /// Genuine recovery receipts that the ledger contradicts.
-            pub receipt_conflicts: Counter,
+            pub(crate) receipt_conflicts: Counter,
             /// The history in the console's charts, oldest first.
             pub recent_load: Mutex<VecDeque<LoadSample>>,
             of_drills: OnceLock<Arc<Self>>,

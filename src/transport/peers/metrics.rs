@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use stampede_base::counters::{Counter, Latencies};
+use stampede_base::metrics::publish;
+use stampede_base::metrics::{Counter, Latencies};
 use stampede_consensus::LinkError;
 
 /// Metrics of every peer that this node has called.
@@ -52,4 +53,26 @@ impl PeerCalls {
             ("no_answer", self.no_answer.get()),
         ]
     }
+}
+
+/// Publishes the metrics of `peers`, each of which is an id with its label.
+pub fn publish_calls(peers: &[(u64, String)], metrics: &PeerMetrics) {
+    let peers: Vec<_> = peers
+        .iter()
+        .map(|(node_id, name)| (("peer", name.as_str()), metrics.of(*node_id)))
+        .collect();
+    let ended = peers.iter().flat_map(|(peer, calls)| {
+        calls.outcomes().map(|(outcome, count)| ([*peer, ("outcome", outcome)], count))
+    });
+    publish::counters(
+        "stampede_raft_peer_calls_total",
+        "Calls to a peer, counting each stream message, by outcome: answered; refused or \
+         unreachable (no effect); no_answer",
+        ended,
+    );
+    publish::latencies_of(
+        "stampede_raft_replication_duration_seconds",
+        "Leader only: time from sending entries to a peer until they were durable there",
+        peers.iter().map(|(peer, calls)| ([*peer], &calls.synced)),
+    );
 }

@@ -26,6 +26,6 @@ pub use client::{DialOverrides, GrpcPeerLink, GrpcPeers};
 pub use fault::{Cause, Fault, is_connect_error};
 pub use identity::{Ban, ClusterIdentity};
 pub use join::{choose_cluster, join_members};
-pub use metrics::PeerMetrics;
+pub use metrics::{PeerMetrics, publish_calls};
 pub use presence::is_member_running;
 pub use probe::{PeerProbe, Probed};

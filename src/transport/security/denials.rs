@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use stampede_base::counters::Counter;
+use stampede_base::metrics::{Counter, publish};
 
 use crate::errors::repeats::Repeats;
 use crate::errors::{Failure, Reason};
@@ -40,7 +40,7 @@ pub struct Denials {
     /// Calls that were served although they would be denied if TLS and roles were required.
     pub unprotected_calls: Counter,
     /// Exports that were served although the audit trail could not record them.
-    pub unrecorded_exports: Counter,
+    pub(crate) unrecorded_exports: Counter,
     /// Each kind of caller has log lines of its own, so that none can crowd out another.
     unknown: Allowance,
     known: Allowance,
@@ -110,4 +110,22 @@ impl Denials {
         };
         Failure::new(reason, message)
     }
+}
+
+pub fn publish_denials(denials: &Denials) {
+    publish::counters(
+        "stampede_access_denied_total",
+        "Calls that were denied, and TLS handshakes that failed",
+        Denial::ALL.map(|denial| ([("reason", denial.name())], denials.count(denial))),
+    );
+    publish::counter(
+        "stampede_unprotected_calls_total",
+        "gRPC calls that were served in plaintext or without credentials",
+        denials.unprotected_calls.get(),
+    );
+    publish::counter(
+        "stampede_exports_not_recorded_total",
+        "Exports and backups that were served although no leader recorded them in the audit trail",
+        denials.unrecorded_exports.get(),
+    );
 }

@@ -25,7 +25,7 @@ pub use accept::{Acceptor, Remote};
 pub use access::{Access, Guarded, bearer_key};
 pub use certificate::{Certificate, Holder, Identity};
 pub use check::{Findings, trusts};
-pub use denials::{Denial, Denials};
+pub use denials::{Denial, Denials, publish_denials};
 pub use diagnosis::format_time;
 pub use dial::{Connector, Dialer, HandshakeError};
 pub use key_pair::{KeyPair, order_chain, read_certificates};

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use stampede_base::counters::quantile;
+use stampede_base::metrics::quantile;
 use stampede_input::metrics_page::MetricsPage;
 use stampede_proto::admin::{GetStatusResponse, Member, NodeRole};
 

@@ -1,5 +1,7 @@
 //! Tests of the metrics that dashboards read during an outage or a drill.
 
+use stampede_consensus::status_metrics::publish_members;
+
 use super::*;
 use crate::health::tests::member;
 
@@ -7,41 +9,27 @@ use crate::health::tests::member;
 fn new_leader_reports_no_lag_for_a_peer_that_has_not_responded() {
     let lag = |matched, heard| {
         let peer = stampede_consensus::MemberStatus { matched, heard: Some(heard), ..member(3) };
-        consensus::replication_lag(
-            &NodeStatus {
-                role: stampede_consensus::Role::Leader,
-                members: vec![peer],
-                ..healthy()
-            },
-            3,
-        )
+        let status =
+            NodeStatus { role: stampede_consensus::Role::Leader, members: vec![peer], ..healthy() };
+        let page = Registry::default().render(|| publish_members(&status, &[(3, "3".to_owned())]));
+        series(&page, "stampede_raft_replication_lag_entries").concat()
     };
     let lags = [lag(None, false), lag(Some(7), false), lag(None, true)];
     assert_eq!(
-        lags.map(|lag| lag.to_string()),
-        ["NaN", "3", "10"],
+        lags,
+        ["NaN", "3", "10"].map(|lag| format!("{{peer=\"3\"}} {lag}")),
         "dead before the election, dead since, empty"
     );
 }
 
 #[test]
 fn drill_metrics_count_only_the_unary_client_calls_of_drills() {
-    #[derive(Debug)]
-    struct Calls(Arc<CallMetrics>);
-    impl Collector for Calls {
-        fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
-            calls::encode(&mut Page::new(encoder), &self.0)
-        }
-    }
     let calls = CallMetrics::new();
     calls.place_order.start().end(tonic::Code::Internal);
     calls.of_drills().scan_ledger.start().end(tonic::Code::Ok);
     calls.of_drills().place_order.start().end(tonic::Code::Unavailable);
     calls.of_drills().record_payment.start().end(tonic::Code::Unavailable);
-    let mut registry = Registry::default();
-    let mut page = String::new();
-    registry.register_collector(Box::new(Calls(calls)));
-    text::encode(&mut page, &registry).unwrap();
+    let page = Registry::default().render(|| stampede_transport::metrics::publish(&calls));
     let mut handled = series(&page, "stampede_drill_ledger_handled_total");
     handled.retain(|line| !line.ends_with(" 0"));
     assert_eq!(handled, [r#"{grpc_code="Unavailable"} 2"#]);

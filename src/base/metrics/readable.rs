@@ -1,8 +1,7 @@
-//! Counters, gauges and histograms that any layer may record and `operations::metrics` exports.
+//! Values that the program can read back, which the handles of the `metrics` crate do not allow.
 //!
-//! They are plain atomics that belong to their node, so recording takes no lock and nodes in one
-//! process stay apart. `prometheus-client` encodes them during a scrape. Its own histogram cannot
-//! be read, whereas the console and the peer watch compute quantiles from these.
+//! Released types have them as fields, and the console and the peer watch read the histograms. A
+//! histogram has a fixed size, whereas the recorder's would grow between scrapes.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -113,30 +112,6 @@ impl Latencies {
     }
 }
 
-/// Estimates a quantile of the observations between two samples, like Prometheus'
-/// `histogram_quantile`: it interpolates linearly within a bucket, and returns the lower bound for
-/// the last bucket. A sample has each bucket's upper bound and cumulative count. Returns `None` if
-/// there were no observations.
-pub fn quantile(share: f64, before: &[(f64, f64)], now: &[(f64, f64)]) -> Option<f64> {
-    // A restarted node counts from 0, so clamp negative differences.
-    let came: Vec<(f64, f64)> = now
-        .iter()
-        .map(|(bound, count)| {
-            let earlier =
-                before.iter().find(|(known, _)| known == bound).map_or(0.0, |(_, count)| *count);
-            (*bound, (count - earlier).max(0.0))
-        })
-        .collect();
-    let wanted = share * came.last().map(|(_, all)| *all).filter(|all| *all > 0.0)?;
-    let at = came.iter().position(|(_, count)| *count >= wanted)?;
-    let (lower, below) = if at == 0 { (0.0, 0.0) } else { came[at - 1] };
-    let (upper, up_to) = came[at];
-    if upper.is_infinite() {
-        return Some(lower);
-    }
-    Some(lower + (upper - lower) * (wanted - below) / (up_to - below).max(f64::MIN_POSITIVE))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -172,25 +147,5 @@ mod tests {
             [one, other].map(|(counter, gauge)| (counter.get(), gauge.get())),
             [(3, 1 << 53), (0, 0)]
         );
-    }
-
-    #[test]
-    fn quantile_covers_observations_between_samples() {
-        let at = |a, b, c| vec![(0.1, a), (0.2, b), (f64::INFINITY, c)];
-        let table = [
-            (at(0.0, 0.0, 0.0), at(0.0, 0.0, 0.0), None),
-            (at(5.0, 5.0, 5.0), at(5.0, 5.0, 5.0), None),
-            (at(5.0, 5.0, 5.0), at(5.0, 105.0, 105.0), Some(0.199)),
-            (at(0.0, 0.0, 0.0), at(100.0, 100.0, 100.0), Some(0.099)),
-            (at(0.0, 0.0, 0.0), at(0.0, 0.0, 10.0), Some(0.2)),
-            (at(50.0, 50.0, 50.0), at(1.0, 2.0, 2.0), None),
-        ];
-        for (before, now, expected) in table {
-            let found = quantile(0.99, &before, &now);
-            let is_near = found
-                .zip(expected)
-                .map_or(found == expected, |(a, b): (f64, f64)| (a - b).abs() < 1e-9);
-            assert!(is_near, "{before:?} {now:?}: {found:?}");
-        }
     }
 }

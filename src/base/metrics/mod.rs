@@ -1,0 +1,22 @@
+//! Metrics of a node or a sealer, on the `metrics` crate and its Prometheus recorder.
+//!
+//! Each crate declares its own metrics, in one of two ways:
+//!
+//! - An event is counted through a `metrics` handle, registered once with the node's [`Registry`].
+//! - A value that is kept elsewhere, such as a total of the ledger, is [published](publish) during
+//!   each scrape. So are [`Counter`], [`Gauge`], [`Histogram`] and [`Latencies`], which exist
+//!   because a handle cannot be read.
+//!
+//! There is no global recorder, so nodes in one process stay apart.
+
+mod open_metrics;
+pub mod publish;
+mod quantile;
+mod readable;
+mod registry;
+#[cfg(test)]
+mod tests;
+
+pub use quantile::quantile;
+pub use readable::{Counter, Gauge, Histogram, Latencies};
+pub use registry::Registry;

@@ -1,0 +1,70 @@
+//! Tests of the page that a registry renders.
+
+use std::time::Duration;
+
+use super::{Latencies, Registry, publish};
+
+#[test]
+fn page_is_sorted_open_metrics() {
+    let page = Registry::default().render(|| {
+        let buckets = [(500, 1), (5_000, 0), (10_000, 2), (u64::MAX, 1)];
+        publish::histogram_of("wait_seconds", "Wait", buckets.into_iter(), 30_500, 1e3);
+        publish::gauges("lag", "Lag", [([("role", "b \"}")], f64::NAN), ([("role", "a")], 2.0)]);
+        publish::fractional_counters("cpu_seconds_total", "CPU", [([], 0.25)]);
+        publish::counters::<1>("empty_total", "No series", []);
+    });
+    let expected = r#"# HELP cpu_seconds CPU
+# TYPE cpu_seconds counter
+cpu_seconds_total 0.25
+# HELP empty No series
+# TYPE empty counter
+# HELP lag Lag
+# TYPE lag gauge
+lag{role="a"} 2
+lag{role="b \"}"} NaN
+# HELP wait_seconds Wait
+# TYPE wait_seconds histogram
+wait_seconds_bucket{le="0.5"} 1
+wait_seconds_bucket{le="5.0"} 1
+wait_seconds_bucket{le="10.0"} 3
+wait_seconds_bucket{le="+Inf"} 4
+wait_seconds_count 4
+wait_seconds_sum 30.5
+# EOF
+"#;
+    assert_eq!(page, expected);
+}
+
+#[test]
+fn lines_of_one_histogram_stay_together() {
+    let took = Latencies::default();
+    took.record(Duration::from_secs(1));
+    let series = ["2", "1"].map(|peer| ([("peer", peer)], &took));
+    let page = Registry::default().render(|| publish::latencies_of("took", "Latency", series));
+    let boundary = r#"
+took_bucket{peer="1",le="+Inf"} 1
+took_count{peer="1"} 1
+took_sum{peer="1"} 1
+took_bucket{peer="2",le="0.0005"} 0
+"#;
+    assert!(page.contains(boundary), "{page}");
+}
+
+#[test]
+fn registries_in_one_process_stay_apart() {
+    let busy = Registry::default();
+    let idle = Registry::default();
+    let register = || metrics::counter!(description: "Calls", "calls_total");
+    metrics::with_local_recorder(&busy, register).increment(3);
+    let _unused = metrics::with_local_recorder(&idle, register);
+    assert!(busy.render(|| ()).contains("# TYPE calls counter\ncalls_total 3\n"));
+    assert!(idle.render(|| ()).contains("# TYPE calls counter\ncalls_total 0\n"));
+}
+
+#[test]
+fn published_series_lasts_for_one_page() {
+    let registry = Registry::default();
+    let page = |peer| registry.render(|| publish::gauges("up", "Up", [([("peer", peer)], true)]));
+    assert!(page("old").contains("old"));
+    assert!(!page("new").contains("old"));
+}

@@ -1,0 +1,32 @@
+//! The registry of a node, and the metrics of its background tasks.
+//!
+//! They are created with the node, so their series exist even if a task never starts.
+
+use std::sync::Arc;
+
+use stampede_backup::leases::LeaseStats;
+use stampede_base::metrics::Registry;
+use stampede_refunds::RefundMetrics;
+use stampede_webhooks::metrics::DeliveryMetrics;
+
+#[derive(Debug)]
+pub(crate) struct TaskMetrics {
+    pub(crate) registry: Registry,
+    pub(crate) refunds: Arc<RefundMetrics>,
+    pub(crate) leases: Arc<LeaseStats>,
+    pub(crate) deliveries: Arc<DeliveryMetrics>,
+}
+
+impl Default for TaskMetrics {
+    fn default() -> Self {
+        let registry = Registry::default();
+        let refunds = metrics::with_local_recorder(&registry, RefundMetrics::register);
+        let leases = metrics::with_local_recorder(&registry, LeaseStats::register);
+        Self {
+            registry,
+            refunds: refunds.into(),
+            leases: leases.into(),
+            deliveries: Arc::default(),
+        }
+    }
+}

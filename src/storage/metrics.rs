@@ -1,0 +1,106 @@
+//! Metrics of the log's latency, of RocksDB and of the stored API keys.
+
+use stampede_base::metrics::publish::{self, US_PER_SECOND, as_f64};
+use stampede_domain::LedgerTime;
+
+use crate::StoreStats;
+use crate::access::AccessState;
+use crate::log::LogLatencies;
+
+pub fn publish_log(log: &LogLatencies) {
+    publish::histogram(
+        "stampede_raft_log_sync_duration_seconds",
+        "Time of one log write with its fsync",
+        &log.sync_us,
+        US_PER_SECOND,
+    );
+    publish::histogram(
+        "stampede_raft_log_persist_duration_seconds",
+        "Time from queueing an append until it was durable",
+        &log.persist_us,
+        US_PER_SECOND,
+    );
+}
+
+pub fn publish_stores(log: &StoreStats, ledger: &StoreStats) {
+    let gauges = |name, help, of: fn(&StoreStats) -> u64| {
+        publish::gauges(
+            name,
+            help,
+            [([("store", "log")], of(log)), ([("store", "ledger")], of(ledger))],
+        );
+    };
+    gauges("stampede_storage_tables_bytes", "Size of a store's table files", |store| {
+        store.tables_bytes
+    });
+    gauges("stampede_storage_memtables_bytes", "Size of a store's memtables", |store| {
+        store.memtables_bytes
+    });
+    gauges(
+        "stampede_storage_memtables_waiting",
+        "Immutable memtables waiting for a flush",
+        |store| store.memtables_waiting,
+    );
+    gauges(
+        "stampede_storage_pending_compaction_bytes",
+        "Estimated bytes that compactions have to rewrite",
+        |store| store.pending_compaction_bytes,
+    );
+    gauges("stampede_storage_flushes_running", "Flushes in progress", |store| {
+        store.flushes_running
+    });
+    gauges("stampede_storage_compactions_running", "Compactions in progress", |store| {
+        store.compactions_running
+    });
+    gauges("stampede_storage_level0_files", "Table files at level 0", |store| store.level0_files);
+    gauges("stampede_storage_write_stopped", "1 while RocksDB has stopped writes", |store| {
+        u64::from(store.is_write_stopped)
+    });
+    gauges(
+        "stampede_storage_delayed_write_rate_bytes",
+        "Bytes per second to which RocksDB throttles writes; 0 if it does not",
+        |store| store.delayed_write_rate_bytes,
+    );
+    gauges("stampede_storage_block_cache_bytes", "Size of the block cache", |store| {
+        store.block_cache_bytes
+    });
+    gauges("stampede_storage_estimated_keys", "Estimated number of records", |store| store.keys);
+    gauges("stampede_storage_open_snapshots", "RocksDB snapshots held by readers", |store| {
+        store.open_snapshots
+    });
+    publish::counters(
+        "stampede_storage_background_errors_total",
+        "Flushes and compactions that failed",
+        [
+            ([("store", "log")], log.background_errors),
+            ([("store", "ledger")], ledger.background_errors),
+        ],
+    );
+}
+
+pub fn publish_api_keys(access: &AccessState, now: LedgerTime) {
+    // The page needs no credentials, so it leaves out the holder's name, which may be a person's.
+    let keys: Vec<_> = access
+        .expiring_keys(now)
+        .map(|(id, key, expires_at)| (hex::encode(id), key, expires_at))
+        .collect();
+    let labelled = || {
+        keys.iter().map(|(id, key, expires_at)| {
+            (
+                [("key_id", id.as_str()), ("role", key.holder.role.name())],
+                key.created_at.0 / 1_000,
+                expires_at.0 / 1_000,
+            )
+        })
+    };
+    publish::gauges(
+        "stampede_api_key_expiry_timestamp_seconds",
+        "Unix time at which a valid API key expires, for each that does",
+        labelled().map(|(labels, _, end)| (labels, as_f64(end))),
+    );
+    publish::gauges(
+        "stampede_api_key_lifetime_seconds",
+        "Time from the creation of that key to its expiry",
+        labelled().map(|(labels, start, end)| (labels, as_f64(end.saturating_sub(start)))),
+    );
+}
