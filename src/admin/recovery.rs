@@ -4,18 +4,21 @@
 //! refuses to settle one, but a payout script pays before it settles. The list of refunds due
 //! therefore withholds them too.
 
+use std::time::Duration;
+
+use stampede_base::exit::counted;
 use stampede_base::planted::RestoreBug;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryOutcome};
 use stampede_domain::{
-    Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Rupiah, Series,
-    Totals,
+    Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Refusal, Rupiah,
+    Series, Totals,
 };
 use stampede_proto::admin::PayoutEffect;
 use stampede_proto::admin::recovery_service_server::RecoveryService;
 use stampede_proto::{admin, v1};
 use stampede_storage::{RocksView, StorageError};
-use stampede_transport::errors::Failure;
+use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::unexpected_reply;
 use stampede_transport::security::Rights;
 use stampede_transport::wire::{self, deadline, validate};
@@ -117,19 +120,55 @@ fn summarize(view: &RocksView) -> Result<admin::GetRecoveryResponse, StorageErro
     })
 }
 
+/// Refuses to finish a rehearsal, or to refund payments that may still issue stamps. The ledger
+/// accepts both, and must go on doing so for the replay of old logs.
+fn check_finish(
+    recovery: &admin::GetRecoveryResponse,
+    refund_waiting: bool,
+) -> Result<(), Failure> {
+    let state = recovery.state.unwrap_or_default();
+    if state.rehearsal {
+        return Err(Failure::refused(Refusal::Rehearsal, None));
+    }
+    // The ledger checks this too. It comes first here, because no order can be placed until then.
+    if state.traffic_held {
+        return Err(Failure::refused(Refusal::TrafficHeld, None));
+    }
+    if recovery.payments_waiting > 0 && !refund_waiting {
+        let message = format!(
+            "the order is still missing for {} of Rp{}, which would be refunded instead of issuing \
+             stamps: place the orders, or set refund_waiting",
+            counted(recovery.payments_waiting, "payment"),
+            recovery.payments_waiting_idr
+        );
+        return Err(Failure::new(Reason::RecoveryOpen, message));
+    }
+    Ok(())
+}
+
 impl Admin {
+    async fn read_recovery(&self, within: Duration) -> Result<admin::GetRecoveryResponse, Failure> {
+        let deadline = Instant::now() + within;
+        let (mark, view) =
+            self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
+        let summary = self.handler.look_up_page(deadline, move || summarize(&view)).await?;
+        Ok(admin::GetRecoveryResponse { mark: Some(mark), ..summary })
+    }
+
     /// Executes a command that only changes the state of the recovery.
     async fn take_step<Q: Sync>(
         &self,
         request: &Request<Q>,
         step: RecoveryCommand,
+        within: Duration,
     ) -> Result<v1::Receipt, Failure> {
         let command = Rights::of(request).attribute(step.into())?;
-        match self.handler.execute(command, deadline::budget(request.metadata())).await? {
-            (receipt, Outcome::Recovery(_)) => Ok(receipt),
-            (receipt, Outcome::Refused(refusal)) => Err(Failure::refused(refusal, Some(receipt))),
-            _ => Err(unexpected_reply()),
+        let (receipt, outcome) = self.handler.execute(command, within).await?;
+        if let Outcome::Refused(refusal) = outcome {
+            return Err(Failure::refused(refusal, Some(receipt)));
         }
+        let Outcome::Recovery(_) = outcome else { return Err(unexpected_reply()) };
+        Ok(receipt)
     }
 
     async fn record_payout(
@@ -161,7 +200,23 @@ impl Admin {
                 return Err(Failure::refused(refusal, Some(receipt))
                     .about("payment", settlement.payment_id));
             }
-            _ => return Err(unexpected_reply()),
+            Outcome::SeriesOpened
+            | Outcome::OrderPlaced { .. }
+            | Outcome::PaymentRecorded(_)
+            | Outcome::OrderCancelled
+            | Outcome::OrderVoided { .. }
+            | Outcome::DocumentStamped { .. }
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialsSkipped(_)
+            | Outcome::SerialKeyRotated
+            | Outcome::EntryCorrected(_)
+            | Outcome::StampedFromAccount { .. }
+            | Outcome::Recovery(_)
+            | Outcome::Refund(_)
+            | Outcome::SealRecorded { .. }
+            | Outcome::PortalUpdated => return Err(unexpected_reply()),
         };
         Ok(admin::RecordLostPayoutResponse {
             receipt: Some(receipt),
@@ -179,15 +234,7 @@ impl RecoveryService for Admin {
         request: Request<admin::GetRecoveryRequest>,
     ) -> Result<Response<admin::GetRecoveryResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        let summarized = async {
-            let deadline = Instant::now() + within;
-            let (mark, view) = self
-                .handler
-                .read(Consistency::Linearizable, within, |view| Ok(view.clone()))
-                .await?;
-            let summary = self.handler.look_up_page(deadline, move || summarize(&view)).await?;
-            Ok(Response::new(admin::GetRecoveryResponse { mark: Some(mark), ..summary }))
-        };
+        let summarized = async { Ok(Response::new(self.read_recovery(within).await?)) };
         self.calls.get_recovery.count(summarized).await
     }
 
@@ -210,8 +257,9 @@ impl RecoveryService for Admin {
         &self,
         request: Request<admin::ResumeTrafficRequest>,
     ) -> Result<Response<admin::ResumeTrafficResponse>, Status> {
+        let within = deadline::budget(request.metadata());
         let resumed = async {
-            let receipt = self.take_step(&request, RecoveryCommand::Resume).await?;
+            let receipt = self.take_step(&request, RecoveryCommand::Resume, within).await?;
             if !receipt.replayed {
                 tracing::info!(
                     event = "traffic_resumed",
@@ -237,8 +285,13 @@ impl RecoveryService for Admin {
         &self,
         request: Request<admin::FinishRecoveryRequest>,
     ) -> Result<Response<admin::FinishRecoveryResponse>, Status> {
+        let within = deadline::budget(request.metadata());
         let finished = async {
-            let receipt = self.take_step(&request, RecoveryCommand::Finish).await?;
+            let started = Instant::now();
+            let recovery = self.read_recovery(within).await?;
+            check_finish(&recovery, request.get_ref().refund_waiting)?;
+            let left = within.saturating_sub(started.elapsed());
+            let receipt = self.take_step(&request, RecoveryCommand::Finish, left).await?;
             if !receipt.replayed {
                 tracing::info!(
                     event = "recovery_finished",

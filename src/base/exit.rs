@@ -86,6 +86,21 @@ impl fmt::Display for Failure {
 
 impl std::error::Error for Failure {}
 
+/// Whether the node refused a call for this reason.
+pub fn has_reason(failure: &Failure, reason: &str) -> bool {
+    failure.message.ends_with(&format!("({reason})"))
+}
+
+/// Formats an amount as in `Rp1 234 567`. A point or a comma would separate thousands for one
+/// reader and decimals for another.
+pub fn rupiah(idr: i64) -> String {
+    let mut digits = idr.unsigned_abs().to_string();
+    for at in (1..digits.len().saturating_sub(2)).rev().step_by(3) {
+        digits.insert(at, ' ');
+    }
+    format!("{}Rp{digits}", if idr < 0 { "-" } else { "" })
+}
+
 /// Formats a count of a noun with a regular plural: `1 payment`, `2 payments`.
 pub fn counted(count: impl ToString, noun: &str) -> String {
     let count = count.to_string();

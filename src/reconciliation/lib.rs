@@ -2,7 +2,7 @@
 //!
 //! An [`Intake`] takes a gateway's statement and then the ledger's payments. The [`Reconciliation`]
 //! that it becomes compares them order by order, and says which missing payments may be recorded.
-//! [`payouts`] reads a file of refunds that were paid out, and [`sums`] adds up payments.
+//! [`payouts`] reads and records a file of paid refunds, and [`sums`] adds up payments.
 //!
 //! Nothing here calls a node or prints: the caller fetches the payments and sends the requests.
 

@@ -8,7 +8,7 @@ pub(super) use stampede_proto::admin::manual_entry::Entry;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
 use stampede_proto::admin::reverse_payment_request::Amount;
 use stampede_proto::admin::{
-    ApproveEntryRequest, ManualEntry, ReversePaymentRequest, SettleRefundRequest, manual_entry,
+    ApproveEntryRequest, ManualEntry, ReversePaymentRequest, manual_entry,
 };
 use stampede_proto::v1::{Receipt, RecordPaymentRequest};
 
@@ -29,14 +29,6 @@ pub(super) fn payment(request: &RecordPaymentRequest) -> Entry {
     Entry::Payment(manual_entry::Payment {
         order_id: request.order_id.clone(),
         amount_idr: request.amount_idr,
-    })
-}
-
-/// Also the entry of a payout that a restore lost.
-pub(super) fn settlement(request: &SettleRefundRequest) -> Entry {
-    Entry::Settlement(manual_entry::Settlement {
-        amount_idr: request.amount_idr,
-        reference: request.reference.clone(),
     })
 }
 

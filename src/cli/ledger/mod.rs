@@ -19,7 +19,7 @@ pub(super) mod void;
 pub(super) mod webhook;
 
 use serde_json::{Value, json};
-use stampede_base::exit::Failure;
+use stampede_base::exit::{Failure, has_reason};
 use stampede_domain::FeatureLevel;
 use stampede_proto::admin::GetStatusRequest;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
@@ -67,11 +67,6 @@ fn describe_present(present: Option<PresentState>) -> Record {
 /// Returns the field with which `recover receipts` puts a sale or a stamping back.
 fn describe_recovery_receipt(text: String) -> (&'static str, Value) {
     ("recovery_receipt", json!(Some(text).filter(|text| !text.is_empty())))
-}
-
-/// Whether the node refused a call for this reason.
-fn has_reason(failure: &Failure, reason: &str) -> bool {
-    failure.message.ends_with(&format!("({reason})"))
 }
 
 async fn feature_level(global: &Global) -> Result<FeatureLevel, Failure> {

@@ -19,12 +19,12 @@ use std::time::{Duration, SystemTime};
 
 use comfy_table::{Table, presets};
 use serde_json::{Map, Value};
-pub(super) use stampede_base::exit::counted;
 use stampede_base::exit::{Code, Failure};
+pub(super) use stampede_base::exit::{counted, rupiah};
 use stampede_operations::telemetry::{escape, escape_lines};
 
 pub(super) use self::spreadsheet::csv;
-pub(super) use self::words::{duration, rupiah};
+pub(super) use self::words::duration;
 
 /// Formats one line of a message, and prints it on standard error.
 macro_rules! note {

@@ -1,15 +1,8 @@
-//! Amounts and durations in text for people.
+//! Durations in text for people.
 
 use std::time::Duration;
 
 use super::counted;
-
-/// Formats an amount as in `Rp1 234 567`. A point or a comma would separate thousands for one
-/// reader and decimals for another.
-pub(crate) fn rupiah(idr: i64) -> String {
-    let digits = indicatif::HumanCount(idr.unsigned_abs()).to_string().replace(',', " ");
-    format!("{}Rp{digits}", if idr < 0 { "-" } else { "" })
-}
 
 /// Formats a duration as flags take it. Days are the largest unit, because humantime would write 31
 /// of them as `1month 13h 26m 24s`.
@@ -29,6 +22,7 @@ mod tests {
     use stampede_input::typed;
 
     use super::*;
+    use crate::output::rupiah;
 
     #[test]
     fn amount_has_no_point_or_comma_and_can_be_typed_back() {

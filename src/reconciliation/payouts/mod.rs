@@ -1,9 +1,10 @@
 //! Payout file of a bank or a gateway.
 //!
 //! A reference identifies one transfer. So a row that failed or came back undoes the success that
-//! has its reference, in the same file or in the ledger. [`Payout::step`] says what a row asks of
-//! the ledger.
+//! has its reference, in the same file or in the ledger. A [`Recorder`] decides what each row asks
+//! of the ledger, and in which order.
 
+mod recorder;
 mod status;
 mod step;
 #[cfg(test)]
@@ -19,9 +20,10 @@ use stampede_input::table::{self, Column, Layout, Location, Mapping, Notify, Tab
 use stampede_input::typed::time::Zone;
 use stampede_input::typed::{self, Sign};
 
+pub use self::recorder::{Ledger, Mode, Recorder, Verdict, is_refusal, settlement_entry};
 pub use self::status::Status;
 use self::status::{Doubts, STATUS};
-pub use self::step::Step;
+use self::step::Step;
 use super::statement::{TIME, time_of};
 use crate::limits::PAYOUTS_MAX;
 

@@ -10,7 +10,7 @@ use crate::statement::key_of;
 
 /// What a row asks of the ledger. A reference is spelled as the ledger has it.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Step {
+pub(super) enum Step {
     /// Records a payout, or repeats one.
     Pay(String),
     /// The ledger has it as a reversal, or as the payout of a link.
@@ -29,13 +29,13 @@ pub enum Step {
 
 impl Payout {
     /// Whether the row can be sent as it is, without reading its payment.
-    pub const fn is_plain(&self) -> bool {
+    pub(super) const fn is_plain(&self) -> bool {
         self.has_arrived() && self.link.is_none()
     }
 
     /// The same for a failure. A return may have a reference of its own, which only the payment
     /// shows.
-    pub const fn is_plain_failure(&self) -> bool {
+    pub(super) const fn is_plain_failure(&self) -> bool {
         self.link.is_none()
             && matches!(
                 (self.status, self.counterpart),
@@ -44,7 +44,7 @@ impl Payout {
     }
 
     /// With `is_at_gateway`, the row is a refund whose notification may have had another reference.
-    pub fn step(&self, payment: &Payment, is_at_gateway: bool) -> Step {
+    pub(super) fn step(&self, payment: &Payment, is_at_gateway: bool) -> Step {
         let recorded = Recorded::of(payment);
         let attempt = payment.refund.as_ref().and_then(|refund| refund.attempt.as_ref());
         let accepted = attempt

@@ -19,7 +19,7 @@ fn begin() -> LoggedCommand {
 }
 
 fn finish() -> LoggedCommand {
-    recovery(Command::Finish(FinishRecoveryRequest {}))
+    recovery(Command::Finish(FinishRecoveryRequest::default()))
 }
 
 fn skip_to(floor: u64) -> LoggedCommand {

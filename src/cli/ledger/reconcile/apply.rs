@@ -8,11 +8,11 @@ use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client
 use stampede_proto::v1::{PaymentOutcome, RecordPaymentRequest};
 use stampede_reconciliation as reconciliation;
 use stampede_reconciliation::Reconciliation;
+use stampede_reconciliation::payouts::is_refusal;
 
 use super::no_room;
 use crate::Global;
 use crate::connection::Call;
-use crate::ledger::transfers::is_refusal;
 use crate::ledger::{approve, has_reason, order, recovery};
 use crate::limits::ROWS_IN_FLIGHT;
 use crate::output::progress::Progress;

@@ -7,15 +7,15 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
 use serde_json::json;
-use stampede_base::exit::{Code, Failure};
+use stampede_base::exit::{Code, Failure, has_reason};
 use stampede_proto::admin::{FinishRecoveryRequest, GetRecoveryResponse, PayoutEffect};
-use stampede_reconciliation::payouts::{self, Payout};
+use stampede_reconciliation::payouts::{self, Mode, Payout, Recorder, Verdict};
 
 use super::Client;
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::ApproveArgs;
-use crate::ledger::transfers::{self, ColumnArgs, Mode, Recorder, Verdict};
+use crate::ledger::transfers::{self, ColumnArgs, RemoteLedger};
 use crate::output::{self, Format, Record, counted, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -56,6 +56,9 @@ const COLUMNS: [&str; 9] = [
     "message",
     "sheet",
 ];
+
+const PLACE_THE_ORDERS: &str = "have the portals place the orders that `stampede refund list \
+                                --held` shows as unknown, or add --refund-waiting";
 
 /// The file of a row.
 #[derive(Clone, Copy)]
@@ -103,8 +106,8 @@ pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failur
         (_, true) => Mode::Approve,
         _ => Mode::Record,
     };
-    let (verdicts, stopped) =
-        Recorder::new(global, mode, true).run(&payouts, |index| origins[index].is_at_gateway).await;
+    let recorder = Recorder::new(RemoteLedger::new(global), mode, true);
+    let (verdicts, stopped) = recorder.run(&payouts, |index| origins[index].is_at_gateway).await;
     let outcome = match stopped {
         Some((_, failure)) => Err(Failure {
             next: format!("the command is safe to repeat; {}", failure.next),
@@ -174,6 +177,8 @@ fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<Origin<'_>>), Failure> {
     Ok((all, origins))
 }
 
+/// `FinishRecovery` refuses the same, but only after the payouts are recorded, and not on a node of
+/// 0.3.0.
 fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), Failure> {
     let refuse = |message: &str, next| Err(Failure::new(Code::RefusedForSafety, message, next));
     match recovery.state {
@@ -197,8 +202,7 @@ fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), 
                 counted(recovery.payments_waiting, "payment"),
                 rupiah(recovery.payments_waiting_idr)
             ),
-            "have the portals place the orders that `stampede refund list --held` shows as \
-             unknown, or add --refund-waiting",
+            PLACE_THE_ORDERS,
         ),
         Some(_) => Ok(()),
     }
@@ -227,7 +231,15 @@ async fn finish(
     check_ready(&super::fetch(global).await?, args)?;
     let call =
         Call::write("finishing the recovery", "stampede recover status", "repeat the command");
-    global.admins().send(&call, Client::finish_recovery, &FinishRecoveryRequest {}).await.map(drop)
+    let request = FinishRecoveryRequest { refund_waiting: args.refund_waiting };
+    match global.admins().send(&call, Client::finish_recovery, &request).await {
+        Err(failure)
+            if has_reason(&failure, "RECOVERY_OPEN") && failure.code == Code::RefusedForSafety =>
+        {
+            Err(Failure { next: PLACE_THE_ORDERS.to_owned(), ..failure })
+        }
+        result => result.map(drop),
+    }
 }
 
 fn describe(origin: Origin<'_>, payout: &Payout, verdict: &Verdict) -> Record {

@@ -6,12 +6,12 @@ use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_input::table::Location;
-use stampede_reconciliation::payouts::{self, Payout};
+use stampede_reconciliation::payouts::{self, Mode, Payout, Recorder, Verdict};
 
 use crate::Global;
 use crate::ledger::approve::ApproveArgs;
 use crate::ledger::has_reason;
-use crate::ledger::transfers::{self, ColumnArgs, Mode, Recorder, Verdict};
+use crate::ledger::transfers::{self, ColumnArgs, RemoteLedger};
 use crate::output::{self, Record, counted, note, rupiah};
 
 const COLUMNS: [&str; 7] =
@@ -59,8 +59,8 @@ pub(super) async fn run(
     let payouts =
         payouts::read(file, &args.layout.columns, false, |remark| note!("note: {remark}"))
             .map_err(unusable)?;
-    let recorder =
-        Recorder::new(global, if approval.approve { Mode::Approve } else { Mode::Record }, false);
+    let mode = if approval.approve { Mode::Approve } else { Mode::Record };
+    let recorder = Recorder::new(RemoteLedger::new(global), mode, false);
     let (verdicts, stopped) = recorder.run(&payouts, |_| args.at_gateway).await;
     let rows = || verdicts.iter().map(|(index, verdict)| (&payouts[*index], verdict));
     output::print_records(global.output, &COLUMNS, rows().map(describe).collect());

@@ -11,6 +11,7 @@ use stampede_base::exit::Failure;
 use stampede_input::typed;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{SettleRefundRequest, SettleRefundResponse};
+use stampede_reconciliation::payouts::settlement_entry;
 
 pub(super) use self::list::each_refund;
 use super::approve::{self, ApproveArgs};
@@ -143,7 +144,7 @@ async fn settle(global: &Global, args: SettleArgs) -> Result<(), Failure> {
         return approve::run(
             global,
             (&message.gateway, &message.payment_id),
-            approve::settlement(&message),
+            settlement_entry(&message),
         )
         .await;
     }

@@ -12,6 +12,9 @@ use std::fs;
 use std::process::Output;
 
 use serde_json::{Value, json};
+use stampede_proto::admin::FinishRecoveryRequest;
+use stampede_proto::admin::recovery_service_client::RecoveryServiceClient;
+use tonic_types::StatusExt as _;
 
 use super::Folder;
 use super::restored::NewCluster;
@@ -149,6 +152,22 @@ fn steps_left(cluster: &Cluster) -> Value {
         .filter(|step| step["state"] == "todo")
         .map(|step| step["step"].clone())
         .collect()
+}
+
+/// Calls `FinishRecovery` without the command line. Returns `finished`, `replayed`, or the reason
+/// of its refusal.
+fn finish_over_grpc(cluster: &Cluster, refund_waiting: bool) -> String {
+    let address = format!("http://{}", cluster.admin_address(1));
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let result = runtime.block_on(async {
+        let mut client = RecoveryServiceClient::connect(address).await.unwrap();
+        client.finish_recovery(FinishRecoveryRequest { refund_waiting }).await
+    });
+    match result {
+        Ok(response) if response.get_ref().receipt.unwrap().replayed => "replayed".to_owned(),
+        Ok(_) => "finished".to_owned(),
+        Err(status) => status.get_details_error_info().unwrap().reason,
+    }
 }
 
 fn assert_sound(cluster: &Cluster) {

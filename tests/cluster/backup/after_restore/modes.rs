@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::super::{assert_refused, one_node};
 use super::{
-    FLOOR, assert_on_its_document, assert_sound, backed_up, buy, notify, place, redeem, restored,
-    save, stamp, status, stderr_of, steps_left, text,
+    FLOOR, assert_on_its_document, assert_sound, backed_up, buy, finish_over_grpc, notify, place,
+    redeem, restored, save, stamp, status, stderr_of, steps_left, text,
 };
 
 #[test]
@@ -34,6 +34,7 @@ fn held_cluster_takes_only_receipts_until_it_is_resumed() {
         (json!(["resume", "finish"]), Some(1))
     );
     assert_refused(&new.stampede(&["recover", "finish", "--no-payouts"]), 5, &["recover resume"]);
+    assert_eq!(finish_over_grpc(&new, true), "TRAFFIC_HELD");
     assert_eq!(redeem(&new, &[&deed]), json!(["restored"]));
 
     assert_eq!(
@@ -79,6 +80,7 @@ fn rehearsal_never_sells_stamps_or_offers_a_refund() {
     ] {
         assert_refused(&new.stampede(command), 5, &["rehearsal"]);
     }
+    assert_eq!(finish_over_grpc(&new, true), "REHEARSAL");
     assert_eq!(notify(&new, "inv-1", &open), json!([503, "unavailable"]));
     assert_eq!(new.json(None, &["refund", "list"]), json!([]));
     assert_on_its_document(&new, &kept);
@@ -104,6 +106,7 @@ fn cluster_that_was_never_restored_has_nothing_to_recover() {
         5,
         &["never restored"],
     );
+    assert_eq!(finish_over_grpc(&cluster, true), "NOT_RESTORED");
     assert_eq!(redeem(&cluster, &[&deed]), json!(["already_recorded"]));
     assert_sound(&cluster);
 }

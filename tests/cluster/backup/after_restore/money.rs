@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::super::{assert_refused, one_node};
 use super::{
-    FLOOR, assert_sound, attempt, backed_up, buy, column, fields, notify, pay, place, redeem,
-    restored, save, stamp, status, stderr_of, steps_left,
+    FLOOR, assert_sound, attempt, backed_up, buy, column, fields, finish_over_grpc, notify, pay,
+    place, redeem, restored, save, stamp, status, stderr_of, steps_left,
 };
 use crate::harness::{Cluster, until};
 
@@ -185,7 +185,10 @@ fn notification_that_arrives_before_its_lost_order_ends_in_stamps() {
         status(&new, &["payments_waiting", "payments_reapplied", "sales_restored"]),
         json!([1, 2, 1])
     );
+    assert_eq!(finish_over_grpc(&new, false), "RECOVERY_OPEN");
+    assert_eq!(status(&new, &["open", "payments_waiting"]), json!([true, 1]));
     new.json(None, &["recover", "finish", "--no-payouts", "--refund-waiting"]);
+    assert_eq!(finish_over_grpc(&new, false), "replayed");
     assert_eq!(column(&new.json(None, &["refund", "list"]), "order_id"), json!([abandoned]));
     assert_sound(&new);
 }

@@ -1,0 +1,378 @@
+//! Recording of a payout file's rows, for `refund settle --file` and `recover finish`.
+//!
+//! Failures go first, so that a refund whose transfer came back is due again before its new
+//! transfer settles it. A row that the ledger refuses does not hold up the others. Plain successes
+//! and failures need only the admin port. Any other row is first compared with its payment.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashMap};
+
+use futures_util::{StreamExt as _, stream};
+use stampede_base::exit::{Code, Failure, has_reason, rupiah};
+use stampede_domain::FeatureLevel;
+use stampede_proto::admin::manual_entry::{Entry, Settlement};
+use stampede_proto::admin::{
+    FailTransferResponse, PayoutEffect, RecordLostPayoutRequest, RecordLostPayoutResponse,
+    SettleRefundRequest, SettleRefundResponse, TransferRequest,
+};
+use stampede_proto::v1::{GetPaymentRequest, Payment};
+
+use super::{Payout, Status, Step};
+
+/// The calls to a cluster that a [`Recorder`] needs.
+#[expect(async_fn_in_trait, reason = "a recorder runs in one task, so no future must be `Send`")]
+pub trait Ledger {
+    /// Rows that are sent at once.
+    const ROWS_IN_FLIGHT: usize;
+
+    async fn feature_level(&self) -> Result<FeatureLevel, Failure>;
+
+    async fn get_payment(&self, request: &GetPaymentRequest) -> Result<Payment, Failure>;
+
+    async fn settle_refund(
+        &self,
+        request: &SettleRefundRequest,
+    ) -> Result<SettleRefundResponse, Failure>;
+
+    async fn record_lost_payout(
+        &self,
+        request: &RecordLostPayoutRequest,
+    ) -> Result<RecordLostPayoutResponse, Failure>;
+
+    async fn fail_transfer(
+        &self,
+        request: &TransferRequest,
+    ) -> Result<FailTransferResponse, Failure>;
+
+    async fn approve(&self, gateway: &str, payment_id: &str, entry: Entry) -> Result<(), Failure>;
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mode {
+    Record,
+    /// Consents to each entry as the second clerk.
+    Approve,
+    DryRun,
+}
+
+/// The result of one row.
+#[derive(Debug)]
+pub enum Verdict {
+    Recorded {
+        effect: PayoutEffect,
+        loss_idr: i64,
+    },
+    AlreadyRecorded,
+    /// Its transfer was recorded as paid until now. It has the amount that fell due.
+    Bounced(i64),
+    AlreadyBounced,
+    /// It is a success that the ledger knows to have come back.
+    CameBack,
+    NotPaidOut,
+    Pending,
+    WouldRecord,
+    Approved,
+    PaymentUnknown(String),
+    Refused(String),
+}
+
+impl Verdict {
+    pub fn message(&self, payout: &Payout) -> Option<String> {
+        Some(match self {
+            Self::Bounced(0) => "it came back, and nothing is due for it".to_owned(),
+            Self::Bounced(due_idr) => format!("it came back, so {} is due again", rupiah(*due_idr)),
+            Self::CameBack => "the ledger has this transfer as failed or returned, so it settles \
+                               nothing. If the bank has sent it again under the same reference, \
+                               settle it under a new one"
+                .to_owned(),
+            Self::NotPaidOut if payout.status == Status::Paid => {
+                format!("it came back, as {} says", payout.counterpart?)
+            }
+            Self::PaymentUnknown(why) | Self::Refused(why) => why.clone(),
+            _ => return None,
+        })
+    }
+}
+
+/// Whether a failure concerns only the entry that was sent, so that others can follow.
+pub fn is_refusal(failure: &Failure) -> bool {
+    let reasons = ["APPROVAL_REQUIRED", "ATTEMPT_OPEN", "REFUND_CLAIMED", "PAYMENT_DISPUTED"];
+    matches!(failure.code, Code::Failed | Code::NotFound)
+        || reasons.iter().any(|reason| has_reason(failure, reason))
+}
+
+pub struct Recorder<L> {
+    ledger: L,
+    mode: Mode,
+    /// The payouts are those of a history that a restore lost.
+    are_lost: bool,
+    /// Why the client port did not answer. It is not tried again for each row.
+    unreadable: RefCell<Option<String>>,
+    /// Each payment's first entry that was approved or foreseen, which the ledger does not show.
+    proposed: RefCell<HashMap<String, Entry>>,
+}
+
+impl<L: Ledger> Recorder<L> {
+    pub fn new(ledger: L, mode: Mode, are_lost: bool) -> Self {
+        Self {
+            ledger,
+            mode,
+            are_lost,
+            unreadable: RefCell::default(),
+            proposed: RefCell::default(),
+        }
+    }
+
+    /// Returns the verdicts by the indexes of their rows. It stops if the cluster does not answer,
+    /// and then also returns that row's index and the cause.
+    pub async fn run(
+        &self,
+        payouts: &[Payout],
+        is_at_gateway: impl Fn(usize) -> bool,
+    ) -> (BTreeMap<usize, Verdict>, Option<(usize, Failure)>) {
+        let mut verdicts = BTreeMap::new();
+        let mut rounds = BTreeMap::<u32, Vec<usize>>::new();
+        payouts
+            .iter()
+            .enumerate()
+            .for_each(|(index, payout)| rounds.entry(payout.round).or_default().push(index));
+        for round in rounds.into_values() {
+            let attempt = async |index: usize| {
+                (index, self.verdict(&payouts[index], is_at_gateway(index)).await)
+            };
+            let mut results = stream::iter(round).map(&attempt).buffered(L::ROWS_IN_FLIGHT);
+            while let Some((index, result)) = results.next().await {
+                match result {
+                    Ok(verdict) => verdicts.insert(index, verdict),
+                    Err(failure) => return (verdicts, Some((index, failure))),
+                };
+            }
+        }
+        (verdicts, None)
+    }
+
+    async fn verdict(&self, payout: &Payout, is_at_gateway: bool) -> Result<Verdict, Failure> {
+        match self.record(payout, is_at_gateway).await {
+            Err(failure)
+                if has_reason(&failure, "PAYMENT_UNKNOWN") && payout.status == Status::Failed =>
+            {
+                Ok(Verdict::NotPaidOut)
+            }
+            Err(failure) if has_reason(&failure, "PAYMENT_UNKNOWN") => {
+                Ok(Verdict::PaymentUnknown(failure.message))
+            }
+            Err(failure) if has_reason(&failure, "TRANSFER_FAILED") => Ok(Verdict::CameBack),
+            Err(failure) if has_reason(&failure, "APPROVAL_REQUIRED") => Ok(Verdict::Refused(
+                format!("{}; have another clerk run this command with --approve", failure.message),
+            )),
+            Err(failure) if is_refusal(&failure) => Ok(Verdict::Refused(failure.message)),
+            other => other,
+        }
+    }
+
+    async fn record(&self, payout: &Payout, is_at_gateway: bool) -> Result<Verdict, Failure> {
+        match (payout.status, payout.counterpart) {
+            (Status::Pending, _) => return Ok(Verdict::Pending),
+            (Status::Paid, Some(_)) => return Ok(Verdict::NotPaidOut),
+            _ => {}
+        }
+        if payout.is_plain() && !is_at_gateway && self.mode == Mode::Record {
+            // A settlement needs the payment's own name, and the row may have another of its ids.
+            match self.pay(&request(payout, &payout.payment_id, &payout.reference)).await {
+                Err(failure) if has_reason(&failure, "REFUND_UNKNOWN") => {}
+                result => return result,
+            }
+        }
+        if payout.is_plain_failure() && !is_at_gateway {
+            if payout.reference.is_empty() {
+                return Ok(Verdict::NotPaidOut);
+            }
+            if self.mode == Mode::Record && self.has_failures().await? {
+                // The reference may be the key of an automatic attempt.
+                match self.fail(payout, payout.reference.clone()).await {
+                    Err(failure) if has_reason(&failure, "ATTEMPT_OPEN") => {}
+                    result => return result,
+                }
+            }
+        }
+        let payment = self.fetch(payout).await?;
+        let own_id = payment
+            .name
+            .as_ref()
+            .filter(|_| !self.are_lost)
+            .map_or(&payout.payment_id, |name| &name.payment_id);
+        Ok(match (payout.step(&payment, is_at_gateway), self.mode) {
+            (Step::Pay(reference), Mode::Record) => {
+                self.pay(&request(payout, own_id, &reference)).await?
+            }
+            (Step::Pay(reference), _) => {
+                self.foresee(&payment, &request(payout, own_id, &reference)).await?
+            }
+            (Step::Undo(reference), _) => self.undo(payout, &payment, reference).await?,
+            (Step::Remember(reference), Mode::Record) if self.has_failures().await? => {
+                self.fail(payout, reference).await?
+            }
+            (Step::Remember(_) | Step::Nothing, _) => Verdict::NotPaidOut,
+            (Step::Recorded, _) => Verdict::AlreadyRecorded,
+            (Step::CameBack, _) => Verdict::CameBack,
+            (Step::AlreadyUndone, _) => Verdict::AlreadyBounced,
+            (Step::Doubt(why), _) => Verdict::Refused(why),
+        })
+    }
+
+    /// If the client port does not answer, only the rows that need it are refused.
+    async fn fetch(&self, Payout { gateway, payment_id, .. }: &Payout) -> Result<Payment, Failure> {
+        let message = GetPaymentRequest {
+            gateway: gateway.clone(),
+            payment_id: payment_id.clone(),
+            ..Default::default()
+        };
+        if self.unreadable.borrow().is_none() {
+            match self.ledger.get_payment(&message).await {
+                Ok(payment) => return Ok(payment),
+                Err(failure) if is_refusal(&failure) => return Err(failure),
+                Err(failure) => *self.unreadable.borrow_mut() = Some(failure.message),
+            }
+        }
+        let why = self.unreadable.borrow().clone().unwrap_or_default();
+        Err(Failure::new(
+            Code::Failed,
+            format!("this row must be compared with its payment, so check --server: {why}"),
+            "",
+        ))
+    }
+
+    /// Whether the ledger can record that a transfer failed.
+    async fn has_failures(&self) -> Result<bool, Failure> {
+        Ok(self.ledger.feature_level().await? >= FeatureLevel::TWO)
+    }
+
+    async fn pay(&self, message: &SettleRefundRequest) -> Result<Verdict, Failure> {
+        let (receipt, effect, loss_idr) = if self.are_lost {
+            let SettleRefundRequest { gateway, payment_id, amount_idr, reference } =
+                message.clone();
+            let message = RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference };
+            let recorded = self.ledger.record_lost_payout(&message).await?;
+            (recorded.receipt, recorded.effect(), recorded.loss_idr)
+        } else {
+            (self.ledger.settle_refund(message).await?.receipt, PayoutEffect::Settled, 0)
+        };
+        Ok(if receipt.is_some_and(|receipt| receipt.replayed) {
+            Verdict::AlreadyRecorded
+        } else {
+            Verdict::Recorded { effect, loss_idr }
+        })
+    }
+
+    /// Says what [`Self::pay`] would do, and approves that if this is the second clerk.
+    async fn foresee(
+        &self,
+        payment: &Payment,
+        message: &SettleRefundRequest,
+    ) -> Result<Verdict, Failure> {
+        let refund = payment.refund.clone().unwrap_or_default();
+        let settled = refund.settled.map(|it| (it.reference, refund.amount_idr));
+        let parts = refund
+            .parts
+            .into_iter()
+            .filter_map(|part| Some((part.settlement?.reference, part.amount_idr)));
+        if parts
+            .chain(settled.clone())
+            .any(|(reference, idr)| reference == message.reference && idr == message.amount_idr)
+        {
+            return Ok(Verdict::AlreadyRecorded);
+        }
+        match settled.filter(|_| !self.proposed.borrow().contains_key(&name_of(payment))) {
+            Some((other, idr)) => Ok(Verdict::Refused(format!(
+                "its refund was settled by transfer {other} of {}",
+                rupiah(idr)
+            ))),
+            None => self.propose(payment, &message.payment_id, settlement_entry(message)).await,
+        }
+    }
+
+    /// Approves an entry, unless this is a dry run.
+    async fn propose(
+        &self,
+        payment: &Payment,
+        payment_id: &str,
+        entry: Entry,
+    ) -> Result<Verdict, Failure> {
+        let is_first =
+            *self.proposed.borrow_mut().entry(name_of(payment)).or_insert_with(|| entry.clone())
+                == entry;
+        if self.mode == Mode::DryRun {
+            return Ok(Verdict::WouldRecord);
+        }
+        if !is_first {
+            let why = "a payment has one approval at a time: approve the file again once its \
+                       other row is recorded";
+            return Ok(Verdict::Refused(why.to_owned()));
+        }
+        let gateway = payment.name.as_ref().map_or("", |name| &name.gateway);
+        self.ledger.approve(gateway, payment_id, entry).await.map(|()| Verdict::Approved)
+    }
+
+    async fn undo(
+        &self,
+        payout: &Payout,
+        payment: &Payment,
+        reference: String,
+    ) -> Result<Verdict, Failure> {
+        if !self.has_failures().await? {
+            return Ok(Verdict::Refused(
+                "it came back, but the ledger has it as paid, and needs feature level 2 to record \
+                 that: finish the upgrade, or undo a settlement with `stampede payment correct \
+                 --settlement`"
+                    .to_owned(),
+            ));
+        }
+        if self.mode == Mode::Record {
+            return self.fail(payout, reference).await;
+        }
+        self.propose(payment, &payout.payment_id, Entry::FailedTransfer(reference)).await
+    }
+
+    async fn fail(
+        &self,
+        Payout { gateway, payment_id, .. }: &Payout,
+        reference: String,
+    ) -> Result<Verdict, Failure> {
+        let message =
+            TransferRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), reference };
+        let response = self.ledger.fail_transfer(&message).await?;
+        let transfer = response.failed.and_then(|failed| failed.transfer).unwrap_or_default();
+        Ok(match response.receipt.is_some_and(|receipt| receipt.replayed) {
+            _ if transfer.amount_idr == 0 => Verdict::NotPaidOut,
+            true => Verdict::AlreadyBounced,
+            false => Verdict::Bounced(transfer.made_due_idr),
+        })
+    }
+}
+
+/// Returns what a second clerk approves for a settlement, or for a payout that a restore lost.
+pub fn settlement_entry(request: &SettleRefundRequest) -> Entry {
+    Entry::Settlement(Settlement {
+        amount_idr: request.amount_idr,
+        reference: request.reference.clone(),
+    })
+}
+
+fn name_of(payment: &Payment) -> String {
+    payment
+        .name
+        .as_ref()
+        .map(|name| format!("{}/{}", name.gateway, name.payment_id))
+        .unwrap_or_default()
+}
+
+fn request(payout: &Payout, payment_id: &str, reference: &str) -> SettleRefundRequest {
+    let gateway = payout.gateway.clone();
+    let amount_idr = payout.amount_idr.unwrap_or_default();
+    SettleRefundRequest {
+        gateway,
+        payment_id: payment_id.to_owned(),
+        amount_idr,
+        reference: reference.to_owned(),
+    }
+}
