@@ -186,12 +186,10 @@ impl Admin {
         about: (&'static str, String),
         within: Duration,
     ) -> Result<v1::Receipt, Failure> {
-        match self.handler.execute(command, within).await? {
-            (receipt, outcome) if outcome == *done => Ok(receipt),
-            (receipt, Outcome::Refused(refusal)) => {
-                Err(Failure::refused(refusal, Some(receipt)).about(about.0, about.1))
-            }
-            _ => Err(unexpected_reply()),
+        let (receipt, outcome) = self.handler.execute(command, within).await?;
+        if let Outcome::Refused(refusal) = outcome {
+            return Err(Failure::refused(refusal, Some(receipt)).about(about.0, about.1));
         }
+        if outcome == *done { Ok(receipt) } else { Err(unexpected_reply()) }
     }
 }

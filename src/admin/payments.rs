@@ -38,14 +38,12 @@ impl Payments {
     ) -> Result<Response<A>, Status> {
         let command = validate(request.get_ref()).map_err(Failure::from)?;
         let within = deadline::budget(request.metadata());
-        match self.handler.execute_with_state(command, &Rights::of(&request), within).await? {
-            (receipt, Outcome::Refused(refusal), _) => {
-                Err(Failure::refused(refusal, Some(receipt)).status())
-            }
-            (receipt, outcome, present) => Ok(Response::new(
-                respond(Some(receipt), outcome, present).ok_or_else(unexpected_reply)?,
-            )),
+        let (receipt, outcome, present) =
+            self.handler.execute_with_state(command, &Rights::of(&request), within).await?;
+        if let Outcome::Refused(refusal) = outcome {
+            return Err(Failure::refused(refusal, Some(receipt)).status());
         }
+        Ok(Response::new(respond(Some(receipt), outcome, present).ok_or_else(unexpected_reply)?))
     }
 }
 
@@ -55,13 +53,13 @@ impl PaymentService for Payments {
         &self,
         request: Request<admin::ReversePaymentRequest>,
     ) -> Result<Response<admin::ReversePaymentResponse>, Status> {
-        let respond = |receipt, outcome, present| match outcome {
-            Outcome::PaymentReversed(reversed) => Some(admin::ReversePaymentResponse {
+        let respond = |receipt, outcome, present| {
+            let Outcome::PaymentReversed(reversed) = outcome else { return None };
+            Some(admin::ReversePaymentResponse {
                 receipt,
                 present,
                 reversed: Some(wire::reversed_payment(&reversed)),
-            }),
-            _ => None,
+            })
         };
         self.calls
             .reverse_payment
@@ -73,13 +71,13 @@ impl PaymentService for Payments {
         &self,
         request: Request<admin::CorrectEntryRequest>,
     ) -> Result<Response<admin::CorrectEntryResponse>, Status> {
-        let respond = |receipt, outcome, present| match outcome {
-            Outcome::EntryCorrected(correction) => Some(admin::CorrectEntryResponse {
+        let respond = |receipt, outcome, present| {
+            let Outcome::EntryCorrected(correction) = outcome else { return None };
+            Some(admin::CorrectEntryResponse {
                 receipt,
                 present,
                 correction: Some(wire::correction(&correction)),
-            }),
-            _ => None,
+            })
         };
         self.calls
             .correct_entry
@@ -91,11 +89,9 @@ impl PaymentService for Payments {
         &self,
         request: Request<v1::VoidOrderRequest>,
     ) -> Result<Response<v1::VoidOrderResponse>, Status> {
-        let respond = |receipt, outcome, present| match outcome {
-            Outcome::OrderVoided { refund } => {
-                Some(v1::VoidOrderResponse { receipt, present, refund_idr: wire::idr(refund) })
-            }
-            _ => None,
+        let respond = |receipt, outcome, present| {
+            let Outcome::OrderVoided { refund } = outcome else { return None };
+            Some(v1::VoidOrderResponse { receipt, present, refund_idr: wire::idr(refund) })
         };
         self.calls
             .void_for_seller_fault

@@ -102,15 +102,15 @@ impl QuotaService for Quotas {
     ) -> Result<Response<admin::SetQuotaResponse>, Status> {
         let set = async {
             let command = Rights::of(&request).attribute(command(request.get_ref())?.into())?;
-            match self.handler.execute(command, deadline::budget(request.metadata())).await? {
-                (receipt, Outcome::PortalUpdated) => {
-                    Ok(Response::new(admin::SetQuotaResponse { receipt: Some(receipt) }))
-                }
-                (receipt, Outcome::Refused(refusal)) => {
-                    Err(Failure::refused(refusal, Some(receipt)).into())
-                }
-                _ => Err(unexpected_reply().into()),
+            let (receipt, outcome) =
+                self.handler.execute(command, deadline::budget(request.metadata())).await?;
+            if let Outcome::Refused(refusal) = outcome {
+                return Err(Failure::refused(refusal, Some(receipt)).into());
             }
+            if outcome != Outcome::PortalUpdated {
+                return Err(unexpected_reply().into());
+            }
+            Ok(Response::new(admin::SetQuotaResponse { receipt: Some(receipt) }))
         };
         self.calls.set_quota.count(set).await
     }

@@ -138,13 +138,13 @@ impl Admin {
     ) -> Result<(v1::Receipt, RefundOutcome, Option<v1::PresentState>), Failure> {
         let command = validate(request.get_ref())?;
         let within = deadline::budget(request.metadata());
-        match self.handler.execute_with_state(command, &Rights::of(request), within).await? {
-            (receipt, Outcome::Refund(outcome), present) => Ok((receipt, *outcome, present)),
-            (receipt, Outcome::Refused(refusal), _) => {
-                Err(Failure::refused(refusal, Some(receipt)))
-            }
-            _ => Err(unexpected_reply()),
+        let (receipt, outcome, present) =
+            self.handler.execute_with_state(command, &Rights::of(request), within).await?;
+        if let Outcome::Refused(refusal) = outcome {
+            return Err(Failure::refused(refusal, Some(receipt)));
         }
+        let Outcome::Refund(outcome) = outcome else { return Err(unexpected_reply()) };
+        Ok((receipt, *outcome, present))
     }
 
     async fn refund_step<Q: Sync>(

@@ -209,21 +209,14 @@ impl AdminService for Admin {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let command = validate::settle_refund(request.get_ref()).map_err(Failure::from)?;
-                match self
-                    .handler
-                    .execute_with_state(command, &Rights::of(&request), within)
-                    .await?
-                {
-                    (receipt, Outcome::Refused(refusal), _) => {
-                        Err(Failure::refused(refusal, Some(receipt))
-                            .about("payment", request.into_inner().payment_id)
-                            .status())
-                    }
-                    (receipt, _, present) => Ok(Response::new(admin::SettleRefundResponse {
-                        receipt: Some(receipt),
-                        present,
-                    })),
+                let (receipt, outcome, present) =
+                    self.handler.execute_with_state(command, &Rights::of(&request), within).await?;
+                if let Outcome::Refused(refusal) = outcome {
+                    return Err(Failure::refused(refusal, Some(receipt))
+                        .about("payment", request.into_inner().payment_id)
+                        .status());
                 }
+                Ok(Response::new(admin::SettleRefundResponse { receipt: Some(receipt), present }))
             })
             .await
     }

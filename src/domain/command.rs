@@ -13,9 +13,9 @@ use super::policy::PolicyTerms;
 use super::portal::PortalCommand;
 use super::recovery::RecoveryCommand;
 use super::series::{KeyCheck, SeriesTerms};
-use super::stamping::{DocumentCommand, DocumentRef, StampSource};
+use super::stamping::{DocumentCommand, DocumentRef, SealedFile, StampSource};
 use crate::refund::approval::ManualEntry;
-use crate::refund::command::{RefundCommand, RefundStep};
+use crate::refund::command::{PaidOut, RefundCommand, RefundStep};
 use crate::refund::payout::Channel;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -186,30 +186,212 @@ impl Command {
                 }
                 DocumentCommand::RecordSeal(_) => None,
             },
-            _ => None,
+            Self::OpenSeries(_)
+            | Self::PlaceOrder { .. }
+            | Self::RecordPayment { .. }
+            | Self::CancelOrder { .. }
+            | Self::VoidOrder { .. }
+            | Self::SettleRefund { .. }
+            | Self::SetPolicy(_)
+            | Self::ExpireOrders { .. }
+            | Self::RecordRestore { .. }
+            | Self::SkipSerials { .. }
+            | Self::RotateSerialKey { .. }
+            | Self::Attributed(_)
+            | Self::RecordDetailedPayment { .. }
+            | Self::ReversePayment { .. }
+            | Self::CorrectEntry { .. }
+            | Self::VoidForSellerFault { .. }
+            | Self::Drill(_)
+            | Self::Recovery(_)
+            | Self::Refund(_)
+            | Self::Portal(_) => None,
+        }
+    }
+
+    /// Returns the name, order, amount and details of the payment that it reports.
+    pub fn as_payment(&self) -> Option<(&PaymentName, OrderId, Rupiah, Option<&PaymentDetails>)> {
+        match self {
+            Self::RecordPayment { payment, order, amount } => {
+                Some((payment, *order, *amount, None))
+            }
+            Self::RecordDetailedPayment { payment, order, amount, details } => {
+                Some((payment, *order, *amount, Some(details)))
+            }
+            Self::OpenSeries(_)
+            | Self::PlaceOrder { .. }
+            | Self::CancelOrder { .. }
+            | Self::VoidOrder { .. }
+            | Self::StampDocument { .. }
+            | Self::SettleRefund { .. }
+            | Self::SetPolicy(_)
+            | Self::ExpireOrders { .. }
+            | Self::RecordRestore { .. }
+            | Self::SkipSerials { .. }
+            | Self::RotateSerialKey { .. }
+            | Self::Attributed(_)
+            | Self::ReversePayment { .. }
+            | Self::CorrectEntry { .. }
+            | Self::VoidForSellerFault { .. }
+            | Self::StampFromAccount { .. }
+            | Self::Drill(_)
+            | Self::Recovery(_)
+            | Self::Refund(_)
+            | Self::Document(_)
+            | Self::Portal(_) => None,
+        }
+    }
+
+    /// Returns the order that it asks to void.
+    pub const fn as_void(&self) -> Option<OrderId> {
+        match self {
+            Self::VoidOrder { order } | Self::VoidForSellerFault { order } => Some(*order),
+            Self::OpenSeries(_)
+            | Self::PlaceOrder { .. }
+            | Self::RecordPayment { .. }
+            | Self::CancelOrder { .. }
+            | Self::StampDocument { .. }
+            | Self::SettleRefund { .. }
+            | Self::SetPolicy(_)
+            | Self::ExpireOrders { .. }
+            | Self::RecordRestore { .. }
+            | Self::SkipSerials { .. }
+            | Self::RotateSerialKey { .. }
+            | Self::Attributed(_)
+            | Self::RecordDetailedPayment { .. }
+            | Self::ReversePayment { .. }
+            | Self::CorrectEntry { .. }
+            | Self::StampFromAccount { .. }
+            | Self::Drill(_)
+            | Self::Recovery(_)
+            | Self::Refund(_)
+            | Self::Document(_)
+            | Self::Portal(_) => None,
+        }
+    }
+
+    /// Returns the payment, amount and reference of the transfer to a buyer that it reports. A
+    /// refund through a gateway's API is a reversal instead.
+    pub fn as_settlement(&self) -> Option<(&PaymentName, Rupiah, &SettlementReference)> {
+        match self {
+            Self::SettleRefund { payment, amount, reference } => {
+                Some((payment, *amount, reference))
+            }
+            Self::Refund(command) => match &**command {
+                RefundCommand::Of(payment, step) => match step {
+                    RefundStep::RecordPayout { paid, reference, .. } => match paid {
+                        PaidOut::Link(_, amount) => Some((payment, *amount, reference)),
+                        PaidOut::Refund(_) => None,
+                    },
+                    RefundStep::Approve(_)
+                    | RefundStep::Claim { .. }
+                    | RefundStep::Unclaim { .. }
+                    | RefundStep::Retry
+                    | RefundStep::Abandon { .. }
+                    | RefundStep::OpenDispute { .. }
+                    | RefundStep::FailTransfer { .. }
+                    | RefundStep::Defer { .. }
+                    | RefundStep::Start { .. }
+                    | RefundStep::Resend { .. }
+                    | RefundStep::Accept { .. }
+                    | RefundStep::Fail { .. } => None,
+                },
+                RefundCommand::SetPolicy(_) => None,
+            },
+            Self::Recovery(command) => match &**command {
+                RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
+                    Some((payment, *amount, reference))
+                }
+                RecoveryCommand::Begin(_)
+                | RecoveryCommand::Resume
+                | RecoveryCommand::Finish
+                | RecoveryCommand::RestoreSale(_)
+                | RecoveryCommand::RestoreStamping(_)
+                | RecoveryCommand::RestoreSeal(_)
+                | RecoveryCommand::ReapplyPayment { .. }
+                | RecoveryCommand::SetLeases(_) => None,
+            },
+            Self::OpenSeries(_)
+            | Self::PlaceOrder { .. }
+            | Self::RecordPayment { .. }
+            | Self::CancelOrder { .. }
+            | Self::VoidOrder { .. }
+            | Self::StampDocument { .. }
+            | Self::SetPolicy(_)
+            | Self::ExpireOrders { .. }
+            | Self::RecordRestore { .. }
+            | Self::SkipSerials { .. }
+            | Self::RotateSerialKey { .. }
+            | Self::Attributed(_)
+            | Self::RecordDetailedPayment { .. }
+            | Self::ReversePayment { .. }
+            | Self::CorrectEntry { .. }
+            | Self::VoidForSellerFault { .. }
+            | Self::StampFromAccount { .. }
+            | Self::Drill(_)
+            | Self::Document(_)
+            | Self::Portal(_) => None,
+        }
+    }
+
+    /// Returns the sealed file that it records, or puts back after a restore.
+    pub fn as_seal(&self) -> Option<&SealedFile> {
+        match self {
+            Self::Document(command) => match &**command {
+                DocumentCommand::RecordSeal(seal) => Some(seal),
+                DocumentCommand::Stamp { .. } => None,
+            },
+            Self::Recovery(command) => match &**command {
+                RecoveryCommand::RestoreSeal(seal) => Some(seal),
+                RecoveryCommand::Begin(_)
+                | RecoveryCommand::Resume
+                | RecoveryCommand::Finish
+                | RecoveryCommand::RestoreSale(_)
+                | RecoveryCommand::RestoreStamping(_)
+                | RecoveryCommand::ReapplyPayment { .. }
+                | RecoveryCommand::RecordLostPayout { .. }
+                | RecoveryCommand::SetLeases(_) => None,
+            },
+            Self::OpenSeries(_)
+            | Self::PlaceOrder { .. }
+            | Self::RecordPayment { .. }
+            | Self::CancelOrder { .. }
+            | Self::VoidOrder { .. }
+            | Self::StampDocument { .. }
+            | Self::SettleRefund { .. }
+            | Self::SetPolicy(_)
+            | Self::ExpireOrders { .. }
+            | Self::RecordRestore { .. }
+            | Self::SkipSerials { .. }
+            | Self::RotateSerialKey { .. }
+            | Self::Attributed(_)
+            | Self::RecordDetailedPayment { .. }
+            | Self::ReversePayment { .. }
+            | Self::CorrectEntry { .. }
+            | Self::VoidForSellerFault { .. }
+            | Self::StampFromAccount { .. }
+            | Self::Drill(_)
+            | Self::Refund(_)
+            | Self::Portal(_) => None,
         }
     }
 
     /// Directs the command to a drill's ledger, or leaves it for the real one.
     #[must_use]
     pub fn in_drill(self, drill: Option<DrillId>) -> Self {
-        match (self, drill) {
-            (command, None) => command,
-            (Self::Attributed(attributed), _) => {
-                attributed.1.in_drill(drill).given_by(attributed.0)
-            }
-            (command, Some(drill)) => Self::Drill(Box::new((drill, command))),
+        let Some(drill) = drill else { return self };
+        if let Self::Attributed(attributed) = self {
+            return attributed.1.in_drill(Some(drill)).given_by(attributed.0);
         }
+        Self::Drill(Box::new((drill, self)))
     }
 
     /// The drill whose ledger the command is for, if any, and the command without that or its
     /// caller.
     #[must_use]
     pub fn in_ledger(&self) -> (Option<DrillId>, &Self) {
-        match self.action() {
-            Self::Drill(drill) => (Some(drill.0), &drill.1),
-            action => (None, action),
-        }
+        let action = self.action();
+        if let Self::Drill(drill) = action { (Some(drill.0), &drill.1) } else { (None, action) }
     }
 
     /// Names the caller of the command.
@@ -298,18 +480,53 @@ impl Command {
                 RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
                     (payment, settlement(amount, reference))
                 }
-                _ => return None,
+                RecoveryCommand::Begin(_)
+                | RecoveryCommand::Resume
+                | RecoveryCommand::Finish
+                | RecoveryCommand::RestoreSale(_)
+                | RecoveryCommand::RestoreStamping(_)
+                | RecoveryCommand::RestoreSeal(_)
+                | RecoveryCommand::ReapplyPayment { .. }
+                | RecoveryCommand::SetLeases(_) => return None,
             },
             Self::Refund(command) => match &**command {
-                RefundCommand::Of(payment, RefundStep::FailTransfer { reference }) => {
-                    (payment, ManualEntry::FailedTransfer { reference: reference.clone() })
-                }
-                RefundCommand::Of(payment, RefundStep::Abandon { number }) => {
-                    (payment, ManualEntry::AbandonedAttempt { number: *number })
-                }
-                _ => return None,
+                RefundCommand::Of(payment, step) => match step {
+                    RefundStep::FailTransfer { reference } => {
+                        (payment, ManualEntry::FailedTransfer { reference: reference.clone() })
+                    }
+                    RefundStep::Abandon { number } => {
+                        (payment, ManualEntry::AbandonedAttempt { number: *number })
+                    }
+                    RefundStep::Approve(_)
+                    | RefundStep::Claim { .. }
+                    | RefundStep::Unclaim { .. }
+                    | RefundStep::Retry
+                    | RefundStep::OpenDispute { .. }
+                    | RefundStep::Defer { .. }
+                    | RefundStep::Start { .. }
+                    | RefundStep::Resend { .. }
+                    | RefundStep::Accept { .. }
+                    | RefundStep::Fail { .. }
+                    | RefundStep::RecordPayout { .. } => return None,
+                },
+                RefundCommand::SetPolicy(_) => return None,
             },
-            _ => return None,
+            Self::OpenSeries(_)
+            | Self::PlaceOrder { .. }
+            | Self::CancelOrder { .. }
+            | Self::VoidOrder { .. }
+            | Self::StampDocument { .. }
+            | Self::SetPolicy(_)
+            | Self::ExpireOrders { .. }
+            | Self::RecordRestore { .. }
+            | Self::SkipSerials { .. }
+            | Self::RotateSerialKey { .. }
+            | Self::Attributed(_)
+            | Self::VoidForSellerFault { .. }
+            | Self::StampFromAccount { .. }
+            | Self::Drill(_)
+            | Self::Document(_)
+            | Self::Portal(_) => return None,
         })
     }
 
@@ -319,17 +536,35 @@ impl Command {
         match self {
             Self::Attributed(attributed) => attributed.1.is_confirmation(),
             Self::Drill(drill) => drill.1.is_confirmation(),
-            Self::Recovery(command) => !matches!(
-                **command,
+            Self::Recovery(command) => match **command {
                 RecoveryCommand::RestoreSale(_)
-                    | RecoveryCommand::RestoreStamping(_)
-                    | RecoveryCommand::RestoreSeal(_)
-            ),
+                | RecoveryCommand::RestoreStamping(_)
+                | RecoveryCommand::RestoreSeal(_) => false,
+                RecoveryCommand::Begin(_)
+                | RecoveryCommand::Resume
+                | RecoveryCommand::Finish
+                | RecoveryCommand::ReapplyPayment { .. }
+                | RecoveryCommand::RecordLostPayout { .. }
+                | RecoveryCommand::SetLeases(_) => true,
+            },
             // A new attempt can wait until the overload is over.
-            Self::Refund(command) => !matches!(
-                **command,
-                RefundCommand::Of(_, RefundStep::Start { .. } | RefundStep::Defer { .. })
-            ),
+            Self::Refund(command) => match &**command {
+                RefundCommand::Of(_, step) => match step {
+                    RefundStep::Start { .. } | RefundStep::Defer { .. } => false,
+                    RefundStep::Approve(_)
+                    | RefundStep::Claim { .. }
+                    | RefundStep::Unclaim { .. }
+                    | RefundStep::Retry
+                    | RefundStep::Abandon { .. }
+                    | RefundStep::OpenDispute { .. }
+                    | RefundStep::FailTransfer { .. }
+                    | RefundStep::Resend { .. }
+                    | RefundStep::Accept { .. }
+                    | RefundStep::Fail { .. }
+                    | RefundStep::RecordPayout { .. } => true,
+                },
+                RefundCommand::SetPolicy(_) => true,
+            },
             Self::RecordPayment { .. }
             | Self::RecordDetailedPayment { .. }
             | Self::ReversePayment { .. }
@@ -358,73 +593,72 @@ impl Caller {
     /// checks the account of an existing order.
     #[must_use]
     pub fn may_give(&self, command: &Command) -> bool {
-        match (self.role, command) {
-            (_, Command::Attributed(_)) => false,
-            (_, Command::Refund(command)) => self.may_take(command),
-            (role, Command::Portal(command)) => match **command {
-                PortalCommand::SetQuota { .. } => matches!(role, Role::Operator | Role::Admin),
-                PortalCommand::ChangeEndpoint { .. } => role == Role::Admin,
+        let role = self.role;
+        let is_admin = role == Role::Admin;
+        match command {
+            Command::Attributed(_) => false,
+            Command::PlaceOrder { account, .. } | Command::StampFromAccount { account, .. } => {
+                is_admin || (role == Role::Portal && self.sees_account(account))
+            }
+            Command::RecordPayment { payment, .. }
+            | Command::RecordDetailedPayment { payment, .. }
+            | Command::ReversePayment { payment, .. } => {
+                let is_its_gateway =
+                    role == Role::Gateway && payment.gateway.as_str() == self.name();
+                is_admin || role == Role::Clerk || is_its_gateway
+            }
+            Command::CancelOrder { .. } | Command::VoidOrder { .. } => {
+                is_admin || matches!(role, Role::Portal | Role::Clerk)
+            }
+            Command::StampDocument { .. } => is_admin || role == Role::Portal,
+            Command::SettleRefund { .. }
+            | Command::CorrectEntry { .. }
+            | Command::VoidForSellerFault { .. } => is_admin || role == Role::Clerk,
+            Command::OpenSeries(_) => is_admin || role == Role::Operator,
+            Command::Drill(_) => is_admin || role == Role::Drill,
+            Command::Refund(command) => self.may_take(command),
+            Command::Portal(command) => match **command {
+                PortalCommand::SetQuota { .. } => is_admin || role == Role::Operator,
+                PortalCommand::ChangeEndpoint { .. } => is_admin,
                 PortalCommand::RecordDeliveries { .. } => false,
             },
-            (
-                Role::Portal,
-                Command::PlaceOrder { account, .. } | Command::StampFromAccount { account, .. },
-            ) => self.sees_account(account),
-            (Role::Portal | Role::Sealer, Command::Document(command)) => match &**command {
+            Command::Document(_) | Command::Recovery(_) if is_admin => true,
+            Command::Document(command) => match &**command {
                 DocumentCommand::Stamp { source: StampSource::Account(account), .. } => {
-                    self.sees_account(account)
+                    matches!(role, Role::Portal | Role::Sealer) && self.sees_account(account)
                 }
                 DocumentCommand::Stamp { source: StampSource::Order(_), .. } => {
-                    self.role == Role::Portal
+                    role == Role::Portal
                 }
-                DocumentCommand::RecordSeal(_) => self.role == Role::Sealer,
+                DocumentCommand::RecordSeal(_) => role == Role::Sealer,
             },
-            (Role::Portal | Role::Clerk | Role::Operator, Command::Recovery(command)) => {
-                match &**command {
-                    RecoveryCommand::RestoreSale(sale) if self.role == Role::Portal => {
-                        sale.account.as_ref().is_none_or(|account| self.sees_account(account))
-                    }
-                    RecoveryCommand::RestoreSale(_)
-                    | RecoveryCommand::RestoreStamping(_)
-                    | RecoveryCommand::RestoreSeal(_) => self.role != Role::Operator,
-                    RecoveryCommand::Finish | RecoveryCommand::RecordLostPayout { .. } => {
-                        self.role == Role::Clerk
-                    }
-                    RecoveryCommand::Resume | RecoveryCommand::SetLeases(_) => {
-                        self.role == Role::Operator
-                    }
-                    RecoveryCommand::Begin(_) | RecoveryCommand::ReapplyPayment { .. } => false,
+            Command::Recovery(command) => match &**command {
+                RecoveryCommand::RestoreSale(sale) if role == Role::Portal => {
+                    sale.account.as_ref().is_none_or(|account| self.sees_account(account))
                 }
-            }
-            (
-                Role::Gateway,
-                Command::RecordPayment { payment, .. }
-                | Command::RecordDetailedPayment { payment, .. }
-                | Command::ReversePayment { payment, .. },
-            ) => payment.gateway.as_str() == self.name(),
-            (
-                Role::Portal,
-                Command::CancelOrder { .. }
-                | Command::VoidOrder { .. }
-                | Command::StampDocument { .. },
-            )
-            | (Role::Clerk, Command::CancelOrder { .. } | Command::VoidOrder { .. })
-            | (Role::Clerk, Command::RecordPayment { .. } | Command::SettleRefund { .. })
-            | (
-                Role::Clerk,
-                Command::RecordDetailedPayment { .. } | Command::ReversePayment { .. },
-            )
-            | (Role::Clerk, Command::CorrectEntry { .. } | Command::VoidForSellerFault { .. })
-            | (Role::Operator, Command::OpenSeries(_))
-            | (Role::Drill, Command::Drill(_))
-            | (Role::Admin, _) => true,
-            _ => false,
+                RecoveryCommand::RestoreSale(_)
+                | RecoveryCommand::RestoreStamping(_)
+                | RecoveryCommand::RestoreSeal(_) => matches!(role, Role::Portal | Role::Clerk),
+                RecoveryCommand::Finish | RecoveryCommand::RecordLostPayout { .. } => {
+                    role == Role::Clerk
+                }
+                RecoveryCommand::Resume | RecoveryCommand::SetLeases(_) => role == Role::Operator,
+                RecoveryCommand::Begin(_) | RecoveryCommand::ReapplyPayment { .. } => false,
+            },
+            Command::SetPolicy(_)
+            | Command::ExpireOrders { .. }
+            | Command::RecordRestore { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. } => is_admin,
         }
     }
 
     /// What a gateway's books show is recorded by a node alone, without a caller.
     fn may_take(&self, command: &RefundCommand) -> bool {
-        let RefundCommand::Of(payment, step) = command else { return self.role == Role::Admin };
+        let (payment, step) = match command {
+            RefundCommand::Of(payment, step) => (payment, step),
+            RefundCommand::SetPolicy(_) => return self.role == Role::Admin,
+        };
         let is_clerk = matches!(self.role, Role::Clerk | Role::Admin);
         match step {
             RefundStep::Approve(_)

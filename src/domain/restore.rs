@@ -10,8 +10,8 @@ use super::command::Command;
 use super::decision::Outcome;
 use super::names::{LedgerTime, SeriesCode, StampNumber};
 use super::payment::PaymentOutcome;
-use super::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
-use super::series::{KeyCheck, SerialGap, Series, SeriesTerms};
+use super::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome};
+use super::series::{KeyCheck, SerialGap, SerialRange, Series, SeriesTerms};
 use super::stamping::StampSource;
 use super::totals::Totals;
 
@@ -34,43 +34,57 @@ impl Discarded {
             return;
         }
         self.payments += u64::from(matches!(outcome, Outcome::PaymentRecorded(_)));
-        let (series, next) = match (command.action(), outcome) {
-            (Command::OpenSeries(terms), Outcome::SeriesOpened) => {
+        let command = command.action();
+        let end_of = |range: SerialRange| {
+            (range.series, range.first.get() + u64::from(range.quantity.get()))
+        };
+        let (series, next) = match outcome {
+            Outcome::SeriesOpened => {
+                let Command::OpenSeries(terms) = command else { return };
                 self.opened.insert(terms.code(), terms.clone());
                 self.keys.push(terms.key_check());
                 (terms.code(), terms.floor().unwrap_or(terms.first_number().get()))
             }
-            (Command::SkipSerials { series, .. }, Outcome::SerialsSkipped(gap)) => {
+            Outcome::SerialsSkipped(gap) => {
+                let Command::SkipSerials { series, .. } = command else { return };
                 (*series, gap.end)
             }
-            (_, Outcome::PaymentRecorded(PaymentOutcome::Applied(range))) => {
-                (range.series, range.first.get() + u64::from(range.quantity.get()))
+            Outcome::PaymentRecorded(outcome) => {
+                let Some(range) = outcome.serials() else { return };
+                end_of(range)
             }
             // A stamping may have taken a replacement serial.
-            (
-                _,
-                Outcome::DocumentStamped { series, number }
-                | Outcome::StampedFromAccount { series, number, .. },
-            ) => (*series, number.get() + 1),
-            (Command::Recovery(command), Outcome::Recovery(outcome)) => {
-                match (&**command, &**outcome) {
-                    (
-                        _,
-                        RecoveryOutcome::Sold(SaleEffects {
-                            recorded: Some((.., PaymentOutcome::Applied(range))),
-                            ..
-                        }),
-                    ) => (range.series, range.first.get() + u64::from(range.quantity.get())),
-                    (RecoveryCommand::RestoreStamping(stamping), _) => {
-                        (stamping.series, stamping.number.get() + 1)
-                    }
-                    _ => return,
+            Outcome::DocumentStamped { series, number }
+            | Outcome::StampedFromAccount { series, number, .. } => (*series, number.get() + 1),
+            Outcome::Recovery(outcome) => match &**outcome {
+                RecoveryOutcome::Sold(sale) => {
+                    let Some((.., PaymentOutcome::Applied(range))) = sale.recorded else { return };
+                    end_of(range)
                 }
-            }
-            (Command::RotateSerialKey { to, .. }, Outcome::SerialKeyRotated) => {
+                RecoveryOutcome::Done => {
+                    let Command::Recovery(command) = command else { return };
+                    let RecoveryCommand::RestoreStamping(stamping) = &**command else { return };
+                    (stamping.series, stamping.number.get() + 1)
+                }
+                RecoveryOutcome::VoidedAndSettled { .. } => return,
+            },
+            Outcome::SerialKeyRotated => {
+                let Command::RotateSerialKey { to, .. } = command else { return };
                 return self.keys.push(*to);
             }
-            _ => return,
+            Outcome::OrderPlaced { .. }
+            | Outcome::OrderCancelled
+            | Outcome::OrderVoided { .. }
+            | Outcome::RefundSettled
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::Refused(_)
+            | Outcome::PaymentReversed(_)
+            | Outcome::EntryCorrected(_)
+            | Outcome::Refund(_)
+            | Outcome::SealRecorded { .. }
+            | Outcome::PortalUpdated => return,
         };
         let highest = self.next_numbers.entry(series).or_default();
         *highest = next.max(*highest);
@@ -100,12 +114,17 @@ impl LostStamping {
     /// outcome.
     pub fn made_by(command: &Command, outcome: &Outcome, at: LedgerTime) -> Option<Self> {
         let (source, document, reference) = command.as_stamp()?;
-        match (source, outcome) {
-            (StampSource::Order(order), &Outcome::DocumentStamped { series, number })
-            | (StampSource::Account(_), &Outcome::StampedFromAccount { order, series, number }) => {
+        match source {
+            StampSource::Order(order) => {
+                let Outcome::DocumentStamped { series, number } = *outcome else { return None };
                 Some(Self { order, document, series, number, at, reference })
             }
-            _ => None,
+            StampSource::Account(_) => {
+                let Outcome::StampedFromAccount { order, series, number } = *outcome else {
+                    return None;
+                };
+                Some(Self { order, document, series, number, at, reference })
+            }
         }
     }
 }
@@ -201,7 +220,27 @@ pub fn commands(kept_keys: &[KeyCheck], discarded: &Discarded, gaps: &[SeriesGap
     commands.sort_by_key(|command| match command {
         Command::RotateSerialKey { to, .. } => position(*to),
         Command::OpenSeries(terms) => position(terms.key_check()),
-        _ => 0,
+        Command::PlaceOrder { .. }
+        | Command::RecordPayment { .. }
+        | Command::CancelOrder { .. }
+        | Command::VoidOrder { .. }
+        | Command::StampDocument { .. }
+        | Command::SettleRefund { .. }
+        | Command::SetPolicy(_)
+        | Command::ExpireOrders { .. }
+        | Command::RecordRestore { .. }
+        | Command::SkipSerials { .. }
+        | Command::Attributed(_)
+        | Command::RecordDetailedPayment { .. }
+        | Command::ReversePayment { .. }
+        | Command::CorrectEntry { .. }
+        | Command::VoidForSellerFault { .. }
+        | Command::StampFromAccount { .. }
+        | Command::Drill(_)
+        | Command::Recovery(_)
+        | Command::Refund(_)
+        | Command::Document(_)
+        | Command::Portal(_) => 0,
     });
     commands
 }

@@ -28,7 +28,25 @@ fn payment_of(command: &Command) -> Option<&PaymentName> {
             RefundCommand::Of(payment, _) => Some(payment),
             RefundCommand::SetPolicy(_) => None,
         },
-        _ => None,
+        Command::OpenSeries(_)
+        | Command::PlaceOrder { .. }
+        | Command::CancelOrder { .. }
+        | Command::VoidOrder { .. }
+        | Command::StampDocument { .. }
+        | Command::SettleRefund { .. }
+        | Command::SetPolicy(_)
+        | Command::ExpireOrders { .. }
+        | Command::RecordRestore { .. }
+        | Command::SkipSerials { .. }
+        | Command::RotateSerialKey { .. }
+        | Command::Attributed(_)
+        | Command::CorrectEntry { .. }
+        | Command::VoidForSellerFault { .. }
+        | Command::StampFromAccount { .. }
+        | Command::Drill(_)
+        | Command::Recovery(_)
+        | Command::Document(_)
+        | Command::Portal(_) => None,
     }
 }
 
@@ -152,6 +170,21 @@ fn respond(reply: &Reply, term: u64) -> Option<WebhookResponse> {
             let outcome = if is_not_now { Outcome::Unavailable } else { Outcome::Conflict };
             WebhookResponse::from_failure(outcome, Failure::refused(*refusal, Some(receipt)))
         }
-        _ => return None,
+        domain::Outcome::SeriesOpened
+        | domain::Outcome::OrderPlaced { .. }
+        | domain::Outcome::OrderCancelled
+        | domain::Outcome::OrderVoided { .. }
+        | domain::Outcome::DocumentStamped { .. }
+        | domain::Outcome::RefundSettled
+        | domain::Outcome::PolicySet
+        | domain::Outcome::OrdersExpired { .. }
+        | domain::Outcome::RestoreRecorded
+        | domain::Outcome::SerialsSkipped(_)
+        | domain::Outcome::SerialKeyRotated
+        | domain::Outcome::EntryCorrected(_)
+        | domain::Outcome::StampedFromAccount { .. }
+        | domain::Outcome::Recovery(_)
+        | domain::Outcome::SealRecorded { .. }
+        | domain::Outcome::PortalUpdated => return None,
     })
 }

@@ -37,10 +37,12 @@ impl WebhookResponse {
 
     /// Builds the response for a payment that is in the ledger.
     pub(super) fn from_payment(payment: &PaymentOutcome, reply: &Reply, term: u64) -> Self {
-        let outcome = match payment {
-            _ if reply.replayed => Outcome::Replayed,
-            PaymentOutcome::Applied(_) => Outcome::Recorded,
-            _ => Outcome::RefundDue,
+        let outcome = if reply.replayed {
+            Outcome::Replayed
+        } else if payment.serials().is_some() {
+            Outcome::Recorded
+        } else {
+            Outcome::RefundDue
         };
         let details = json!({
             "outcome": wire::payment_outcome(payment).as_str_name(),

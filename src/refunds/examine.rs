@@ -131,12 +131,24 @@ impl<N: LedgerNode> Refunder<N> {
         } else {
             records.plan(statement, is_overdue)
         };
-        match (step, found) {
-            (Some(step @ (RefundStep::Start { .. } | RefundStep::Resend { .. })), Some(found)) => {
-                self.send(records, step, &found, progress).await
-            }
-            (Some(step), _) => self.record(records, step, progress).await,
-            (None, _) => Ok(Next::Later),
+        let Some(step) = step else { return Ok(Next::Later) };
+        let sends_money = match step {
+            RefundStep::Start { .. } | RefundStep::Resend { .. } => true,
+            RefundStep::Approve(_)
+            | RefundStep::Claim { .. }
+            | RefundStep::Unclaim { .. }
+            | RefundStep::Retry
+            | RefundStep::Abandon { .. }
+            | RefundStep::OpenDispute { .. }
+            | RefundStep::FailTransfer { .. }
+            | RefundStep::Defer { .. }
+            | RefundStep::Accept { .. }
+            | RefundStep::Fail { .. }
+            | RefundStep::RecordPayout { .. } => false,
+        };
+        match found {
+            Some(found) if sends_money => self.send(records, step, &found, progress).await,
+            _ => self.record(records, step, progress).await,
         }
     }
 
@@ -148,10 +160,11 @@ impl<N: LedgerNode> Refunder<N> {
         found: &Found,
         progress: &mut Progress,
     ) -> Result<Next, Failure> {
-        let (number, sends, amount) = match (&step, records.open()) {
-            (&RefundStep::Start { number, amount, .. }, _) => (number, 1, amount),
-            (_, Some(attempt)) => (attempt.number, attempt.sends + 1, attempt.amount),
-            _ => return Ok(Next::Later),
+        let (number, sends, amount) = if let RefundStep::Start { number, amount, .. } = step {
+            (number, 1, amount)
+        } else {
+            let Some(attempt) = records.open() else { return Ok(Next::Later) };
+            (attempt.number, attempt.sends + 1, attempt.amount)
         };
         if records.open().is_none()
             && let Some(step) = self.check_earlier_links(records).await?

@@ -252,11 +252,15 @@ impl<N: LedgerNode> Refunder<N> {
     ) -> Result<Link, Failure> {
         let step = self.link_step(records).await?;
         let payment = &records.payment.name;
-        let (number, channel, amount, is_first) = match (&step, records.open()) {
-            (&RefundStep::Start { number, channel, amount }, _) => (number, channel, amount, true),
-            (_, Some(attempt)) => (attempt.number, attempt.channel, attempt.amount, false),
-            _ => return Err(refused(Refusal::AttemptStale)),
-        };
+        let (number, channel, amount, is_first) =
+            if let RefundStep::Start { number, channel, amount } = step {
+                (number, channel, amount, true)
+            } else {
+                let Some(attempt) = records.open() else {
+                    return Err(refused(Refusal::AttemptStale));
+                };
+                (attempt.number, attempt.channel, attempt.amount, false)
+            };
         let Permit { deadline } = self
             .permit(records, rights.attribute(step.of(payment.clone()))?)
             .await?
@@ -349,10 +353,21 @@ impl<N: LedgerNode> Refunder<N> {
             };
             let link = self.refreshed(link, &records, deadline).await?;
             let Some(step) = records.adopt_link(&link) else { return Ok(LinkNotice::Replayed) };
-            let differs = matches!(
-                step,
-                RefundStep::Defer { .. } | RefundStep::Fail { obstacle: Obstacle::BooksDiffer, .. }
-            );
+            let differs = match &step {
+                RefundStep::Defer { .. } => true,
+                RefundStep::Fail { obstacle, .. } => *obstacle == Obstacle::BooksDiffer,
+                RefundStep::Approve(_)
+                | RefundStep::Claim { .. }
+                | RefundStep::Unclaim { .. }
+                | RefundStep::Retry
+                | RefundStep::Abandon { .. }
+                | RefundStep::OpenDispute { .. }
+                | RefundStep::FailTransfer { .. }
+                | RefundStep::Start { .. }
+                | RefundStep::Resend { .. }
+                | RefundStep::Accept { .. }
+                | RefundStep::RecordPayout { .. } => false,
+            };
             match self.take(&records, step).await? {
                 _ if differs => unknown(
                     "Xendit reports a payout link as paid or open that the ledger has as undone",

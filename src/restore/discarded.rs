@@ -12,11 +12,9 @@ use stampede_audit::render_line;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::payment::{PaymentDetails, Undone};
-use stampede_domain::recovery::{
-    LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects,
-};
+use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryOutcome};
 use stampede_domain::serial_keys::KeyRing;
-use stampede_domain::stamping::{DocumentCommand, SealedFile};
+use stampede_domain::stamping::SealedFile;
 use stampede_domain::{
     AccountId, Command, DocumentDigest, LedgerTime, LedgerView, OrderId, Outcome, PaymentName,
     PaymentOutcome, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
@@ -157,62 +155,69 @@ impl DiscardedWrites {
     }
 
     fn add_receipt(&mut self, command: &Command, outcome: &Outcome, at: LedgerTime) {
-        match (command, outcome) {
-            (Command::PlaceOrder { order, account, .. }, _) => {
-                _ = self.accounts.insert(*order, account.clone())
+        match command {
+            Command::PlaceOrder { order, account, .. } => {
+                self.accounts.insert(*order, account.clone());
             }
-            (
-                Command::RecordPayment { payment, order, amount },
-                Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)),
-            ) => {
-                self.add_paid(*order, *serials, payment, *amount, PaymentDetails::default());
+            Command::RecordPayment { .. } | Command::RecordDetailedPayment { .. } => {
+                if let Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) = outcome
+                    && let Some((payment, order, amount, details)) = command.as_payment()
+                {
+                    let details = details.cloned().unwrap_or_default();
+                    self.add_paid(order, *serials, payment, amount, details);
+                }
             }
-            (
-                Command::RecordDetailedPayment { payment, order, amount, details },
-                Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)),
-            ) => self.add_paid(*order, *serials, payment, *amount, PaymentDetails::clone(details)),
-            (_, Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }) => {
+            Command::StampDocument { .. }
+            | Command::StampFromAccount { .. }
+            | Command::Document(_) => {
                 if let Some(stamping) = LostStamping::made_by(command, outcome, at) {
                     self.add_stamping(stamping);
+                } else if let Some(seal) = command.as_seal() {
+                    self.add_seal(*seal);
                 }
             }
-            (Command::Document(command), Outcome::SealRecorded { .. }) => {
-                if let DocumentCommand::RecordSeal(seal) = **command {
-                    self.add_seal(seal);
+            Command::Recovery(command) => match &**command {
+                RecoveryCommand::RestoreSale(sale) => self.add_sale(sale.clone()),
+                RecoveryCommand::RestoreStamping(stamping) => self.add_stamping(*stamping),
+                RecoveryCommand::RestoreSeal(seal) => self.add_seal(*seal),
+                RecoveryCommand::ReapplyPayment { .. } => {
+                    if let Outcome::Recovery(outcome) = outcome
+                        && let RecoveryOutcome::Sold(sale) = &**outcome
+                        && let Some((payment, amount, fee, recorded)) = &sale.recorded
+                        && let Some(serials) = recorded.serials()
+                    {
+                        let details = PaymentDetails { fee: *fee, ..Default::default() };
+                        self.add_paid(sale.order, serials, payment, *amount, details);
+                    }
                 }
-            }
-            (Command::Recovery(command), Outcome::SealRecorded { .. }) => {
-                if let RecoveryCommand::RestoreSeal(seal) = **command {
-                    self.add_seal(seal);
-                }
-            }
-            (Command::Recovery(command), Outcome::Recovery(outcome)) => {
-                match (&**command, &**outcome) {
-                    (RecoveryCommand::RestoreSale(sale), _) => self.add_sale(sale.clone()),
-                    (RecoveryCommand::RestoreStamping(stamping), _) => self.add_stamping(*stamping),
-                    (
-                        _,
-                        RecoveryOutcome::Sold(SaleEffects {
-                            order,
-                            recorded: Some((payment, amount, fee, PaymentOutcome::Applied(serials))),
-                            ..
-                        }),
-                    ) => self.add_paid(
-                        *order,
-                        *serials,
-                        payment,
-                        *amount,
-                        PaymentDetails { fee: *fee, ..Default::default() },
-                    ),
-                    _ => {}
-                }
-            }
-            (_, Outcome::EntryCorrected(correction)) => {
-                if matches!(correction.undone, Undone::Payment(PaymentOutcome::Applied(_))) {
+                RecoveryCommand::Begin(_)
+                | RecoveryCommand::Resume
+                | RecoveryCommand::Finish
+                | RecoveryCommand::RecordLostPayout { .. }
+                | RecoveryCommand::SetLeases(_) => {}
+            },
+            Command::CorrectEntry { .. } => {
+                if let Outcome::EntryCorrected(correction) = outcome
+                    && let Undone::Payment(PaymentOutcome::Applied(_)) = correction.undone
+                {
                     self.corrected_sales.extend(self.latest_sales.get(&correction.order));
                 }
             }
-            _ => {}
+            Command::OpenSeries(_)
+            | Command::CancelOrder { .. }
+            | Command::VoidOrder { .. }
+            | Command::SettleRefund { .. }
+            | Command::SetPolicy(_)
+            | Command::ExpireOrders { .. }
+            | Command::RecordRestore { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. }
+            | Command::Attributed(_)
+            | Command::ReversePayment { .. }
+            | Command::VoidForSellerFault { .. }
+            | Command::Drill(_)
+            | Command::Refund(_)
+            | Command::Portal(_) => {}
         }
     }
 

@@ -4,11 +4,11 @@
 use std::ops::Range;
 
 use stampede_domain::recovery::LostStamping;
-use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
-use stampede_domain::stamping::{DocumentCommand, DocumentRef, SealedFile};
+use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::stamping::{DocumentRef, SealedFile};
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, LedgerTime, OrderId, Outcome, PaymentName, PaymentOutcome,
-    Rupiah, SerialRange, SeriesCode, StampNumber,
+    AccountId, Command, DocumentDigest, LedgerTime, OrderId, Outcome, PaymentName, Rupiah,
+    SerialRange, SeriesCode, StampNumber,
 };
 use stampede_storage::StorageError;
 use stampede_storage::audit::AuditedCommand;
@@ -63,33 +63,27 @@ impl Event {
                 amount: Some(*amount),
                 ..Self::default()
             };
-        Some(match (command, &audited.reply.outcome) {
+        let outcome = &audited.reply.outcome;
+        Some(match outcome {
             _ if audited.reply.replayed => return None,
-            (Command::PlaceOrder { order, .. }, Outcome::OrderPlaced { amount, .. }) => {
+            Outcome::OrderPlaced { amount, .. } => {
+                let Command::PlaceOrder { order, .. } = command else { return None };
                 Self { amount: Some(*amount), ..of_order("order_placed", order) }
             }
-            (
-                Command::RecordPayment { payment, order, amount }
-                | Command::RecordDetailedPayment { payment, order, amount, .. },
-                Outcome::PaymentRecorded(outcome),
-            ) => match outcome {
-                PaymentOutcome::Applied(range) => Self {
-                    serials: Some(Serials::of(*range)),
-                    ..of_money(ORDER_PAID, Some(order), payment, amount)
-                },
-                _ => of_money("refund_due", Some(order), payment, amount),
-            },
-            (Command::CancelOrder { order }, Outcome::OrderCancelled) => {
+            Outcome::PaymentRecorded(outcome) => {
+                let (payment, order, amount, _) = command.as_payment()?;
+                let serials = outcome.serials().map(Serials::of);
+                let name = if serials.is_some() { ORDER_PAID } else { "refund_due" };
+                Self { serials, ..of_money(name, Some(&order), payment, &amount) }
+            }
+            Outcome::OrderCancelled => {
+                let Command::CancelOrder { order } = command else { return None };
                 of_order("order_cancelled", order)
             }
-            (
-                Command::VoidOrder { order } | Command::VoidForSellerFault { order },
-                Outcome::OrderVoided { refund },
-            ) => Self { amount: Some(*refund), ..of_order(ORDER_VOIDED, order) },
-            (
-                _,
-                outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }),
-            ) => {
+            Outcome::OrderVoided { refund } => {
+                Self { amount: Some(*refund), ..of_order(ORDER_VOIDED, &command.as_void()?) }
+            }
+            Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => {
                 let made = LostStamping::made_by(command, outcome, LedgerTime::default())?;
                 Self {
                     serials: Some(Serials::one(made.series, made.number)),
@@ -98,8 +92,13 @@ impl Event {
                     ..of_order("document_stamped", &made.order)
                 }
             }
-            (Command::Document(command), Outcome::SealRecorded { .. }) => {
-                let DocumentCommand::RecordSeal(seal) = **command else { return None };
+            Outcome::SealRecorded { .. } | Outcome::RefundSettled
+                if matches!(command, Command::Recovery(_)) =>
+            {
+                return None;
+            }
+            Outcome::SealRecorded { .. } => {
+                let seal = *command.as_seal()?;
                 let serials = Some(Serials::one(seal.series, seal.number));
                 let document = Some(seal.document);
                 Self {
@@ -110,34 +109,36 @@ impl Event {
                     ..Self::default()
                 }
             }
-            (Command::SettleRefund { payment, amount, .. }, Outcome::RefundSettled) => {
-                of_money("refund_settled", None, payment, amount)
+            Outcome::RefundSettled => {
+                let (payment, amount, _) = command.as_settlement()?;
+                of_money("refund_settled", None, payment, &amount)
             }
-            (_, Outcome::PaymentReversed(it)) => {
+            Outcome::PaymentReversed(it) => {
                 of_money("payment_reversed", Some(&it.order), &it.payment, &it.reversal.amount)
             }
-            (_, Outcome::EntryCorrected(it)) => {
+            Outcome::EntryCorrected(it) => {
                 of_money("entry_corrected", Some(&it.order), &it.payment, &it.amount)
             }
-            (Command::Refund(command), outcome) => match (&**command, outcome) {
-                (
-                    RefundCommand::Of(
-                        payment,
-                        RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), .. },
-                    ),
-                    Outcome::RefundSettled,
-                ) => of_money("refund_settled", None, payment, amount),
-                (
-                    RefundCommand::Of(payment, RefundStep::Start { amount, .. }),
-                    Outcome::Refund(_),
-                ) => of_money("refund_started", None, payment, amount),
-                (_, Outcome::Refund(outcome)) => {
-                    let RefundOutcome::TransferFailed(it) = &**outcome else { return None };
+            Outcome::Refund(outcome) => match &**outcome {
+                RefundOutcome::TransferFailed(it) => {
                     of_money("transfer_failed", Some(&it.order), &it.payment, &it.failure.amount)
                 }
-                _ => return None,
+                RefundOutcome::Done => {
+                    let Command::Refund(command) = command else { return None };
+                    let RefundCommand::Of(payment, step) = &**command else { return None };
+                    let RefundStep::Start { amount, .. } = step else { return None };
+                    of_money("refund_started", None, payment, amount)
+                }
             },
-            _ => return None,
+            Outcome::SeriesOpened
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialsSkipped(_)
+            | Outcome::SerialKeyRotated
+            | Outcome::Refused(_)
+            | Outcome::Recovery(_)
+            | Outcome::PortalUpdated => return None,
         })
     }
 

@@ -10,7 +10,7 @@ use stampede_domain::payment::Undone;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
 use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::restore::Discarded;
-use stampede_domain::{Command, Outcome, PaymentName, PaymentOutcome, Rupiah, SettlementReference};
+use stampede_domain::{Command, Outcome, PaymentName, Rupiah, SettlementReference};
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand, Chain};
 use stampede_storage::cluster::ClusterOutcome;
 use stampede_storage::{ClusterCommand, StorageError};
@@ -179,10 +179,12 @@ impl Evidence {
             AuditBody::Membership(membership) => {
                 self.members.extend(OldMember::all(origin.cluster_id, &membership.nodes))
             }
-            AuditBody::Commands { batch, cluster: Some(ClusterOutcome::Done), .. } => {
-                self.revocations.extend(batch.cluster.filter(is_revocation));
+            AuditBody::Commands { batch, cluster, .. } => {
+                if *cluster == Some(ClusterOutcome::Done) {
+                    self.revocations.extend(batch.cluster.filter(is_revocation));
+                }
             }
-            AuditBody::Commands { .. } | AuditBody::Blank => {}
+            AuditBody::Blank => {}
         }
         if let Some(writes) = &mut self.writes {
             writes.add(record, bytes, is_committed);
@@ -193,16 +195,29 @@ impl Evidence {
         let command = &audited.command;
         let outcome = &audited.reply.outcome;
         self.discarded.note(command, outcome);
-        if !matches!(outcome, Outcome::SeriesOpened | Outcome::SerialsSkipped(_)) {
-            self.issued.note(command, outcome);
-        }
-        self.has_issued_since_restore |= command.in_ledger().0.is_none()
-            && matches!(
-                outcome,
-                Outcome::PaymentRecorded(PaymentOutcome::Applied(_))
-                    | Outcome::DocumentStamped { .. }
-                    | Outcome::StampedFromAccount { .. }
-            );
+        let has_issued = match outcome {
+            // These raise the next serial number without issuing a stamp.
+            Outcome::SeriesOpened | Outcome::SerialsSkipped(_) => return,
+            Outcome::PaymentRecorded(outcome) => outcome.serials().is_some(),
+            Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => true,
+            Outcome::OrderPlaced { .. }
+            | Outcome::OrderCancelled
+            | Outcome::OrderVoided { .. }
+            | Outcome::RefundSettled
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialKeyRotated
+            | Outcome::Refused(_)
+            | Outcome::PaymentReversed(_)
+            | Outcome::EntryCorrected(_)
+            | Outcome::Recovery(_)
+            | Outcome::Refund(_)
+            | Outcome::SealRecorded { .. }
+            | Outcome::PortalUpdated => false,
+        };
+        self.issued.note(command, outcome);
+        self.has_issued_since_restore |= has_issued && command.in_ledger().0.is_none();
         match command.action() {
             Command::RecordRestore { .. } => {
                 self.has_issued_since_restore = false;
@@ -215,7 +230,27 @@ impl Evidence {
                     self.restores.push(terms);
                 }
             }
-            _ => {}
+            Command::OpenSeries(_)
+            | Command::PlaceOrder { .. }
+            | Command::RecordPayment { .. }
+            | Command::CancelOrder { .. }
+            | Command::VoidOrder { .. }
+            | Command::StampDocument { .. }
+            | Command::SettleRefund { .. }
+            | Command::SetPolicy(_)
+            | Command::ExpireOrders { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. }
+            | Command::Attributed(_)
+            | Command::RecordDetailedPayment { .. }
+            | Command::ReversePayment { .. }
+            | Command::CorrectEntry { .. }
+            | Command::VoidForSellerFault { .. }
+            | Command::StampFromAccount { .. }
+            | Command::Drill(_)
+            | Command::Refund(_)
+            | Command::Document(_)
+            | Command::Portal(_) => {}
         }
     }
 
@@ -227,11 +262,24 @@ impl Evidence {
             amount,
             command: command.clone(),
         };
-        match (command, &audited.reply.outcome) {
-            (Command::ReversePayment { reference, .. }, Outcome::PaymentReversed(reversed)) => {
-                self.reversals.push(returned(&reversed.payment, reference, None));
+        let outcome = &audited.reply.outcome;
+        if let Outcome::Refund(outcome) = outcome
+            && let RefundOutcome::TransferFailed(failed) = &**outcome
+        {
+            let stands = |it: &Returned| {
+                it.payment != failed.payment || it.reference != failed.failure.reference
+            };
+            self.reversals.retain(stands);
+            self.payouts.retain(stands);
+            self.failures.push(returned(&failed.payment, &failed.failure.reference, None));
+        }
+        match command {
+            Command::ReversePayment { reference, .. } => {
+                if let Outcome::PaymentReversed(reversed) = outcome {
+                    self.reversals.push(returned(&reversed.payment, reference, None));
+                }
             }
-            (Command::SettleRefund { payment, amount, reference }, _) => {
+            Command::SettleRefund { payment, amount, reference } => {
                 let payout = RecoveryCommand::RecordLostPayout {
                     payment: payment.clone(),
                     amount: *amount,
@@ -242,33 +290,64 @@ impl Evidence {
                     ..returned(payment, reference, Some(*amount))
                 });
             }
-            (Command::Recovery(recovery), _) => {
-                if let RecoveryCommand::RecordLostPayout { payment, amount, reference } =
-                    &**recovery
-                {
+            Command::Recovery(recovery) => match &**recovery {
+                RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
                     self.payouts.push(returned(payment, reference, Some(*amount)));
                 }
-            }
-            (Command::Refund(refund), outcome) => {
-                if let RefundCommand::Of(payment, RefundStep::RecordPayout { reference, .. }) =
-                    &**refund
+                RecoveryCommand::Begin(_)
+                | RecoveryCommand::Resume
+                | RecoveryCommand::Finish
+                | RecoveryCommand::RestoreSale(_)
+                | RecoveryCommand::RestoreStamping(_)
+                | RecoveryCommand::RestoreSeal(_)
+                | RecoveryCommand::ReapplyPayment { .. }
+                | RecoveryCommand::SetLeases(_) => {}
+            },
+            Command::Refund(refund) => match &**refund {
+                RefundCommand::Of(payment, step) => match step {
+                    RefundStep::RecordPayout { reference, .. } => {
+                        self.payouts.push(returned(payment, reference, None));
+                    }
+                    RefundStep::Approve(_)
+                    | RefundStep::Claim { .. }
+                    | RefundStep::Unclaim { .. }
+                    | RefundStep::Retry
+                    | RefundStep::Abandon { .. }
+                    | RefundStep::OpenDispute { .. }
+                    | RefundStep::FailTransfer { .. }
+                    | RefundStep::Defer { .. }
+                    | RefundStep::Start { .. }
+                    | RefundStep::Resend { .. }
+                    | RefundStep::Accept { .. }
+                    | RefundStep::Fail { .. } => {}
+                },
+                RefundCommand::SetPolicy(_) => {}
+            },
+            Command::CorrectEntry { .. } => {
+                if let Outcome::EntryCorrected(correction) = outcome
+                    && correction.undone == Undone::Settlement
                 {
-                    self.payouts.push(returned(payment, reference, None));
-                } else if let Outcome::Refund(outcome) = outcome
-                    && let RefundOutcome::TransferFailed(failed) = &**outcome
-                {
-                    let stands = |it: &Returned| {
-                        it.payment != failed.payment || it.reference != failed.failure.reference
-                    };
-                    self.reversals.retain(stands);
-                    self.payouts.retain(stands);
-                    self.failures.push(returned(&failed.payment, &failed.failure.reference, None));
+                    self.payouts.retain(|payout| payout.payment != correction.payment);
                 }
             }
-            (_, Outcome::EntryCorrected(correction)) if correction.undone == Undone::Settlement => {
-                self.payouts.retain(|payout| payout.payment != correction.payment);
-            }
-            _ => {}
+            Command::OpenSeries(_)
+            | Command::PlaceOrder { .. }
+            | Command::RecordPayment { .. }
+            | Command::CancelOrder { .. }
+            | Command::VoidOrder { .. }
+            | Command::StampDocument { .. }
+            | Command::SetPolicy(_)
+            | Command::ExpireOrders { .. }
+            | Command::RecordRestore { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. }
+            | Command::Attributed(_)
+            | Command::RecordDetailedPayment { .. }
+            | Command::VoidForSellerFault { .. }
+            | Command::StampFromAccount { .. }
+            | Command::Drill(_)
+            | Command::Document(_)
+            | Command::Portal(_) => {}
         }
     }
 
@@ -317,7 +396,13 @@ pub(super) fn is_executed(audited: &AuditedCommand) -> bool {
 }
 
 const fn is_revocation(command: &ClusterCommand) -> bool {
-    matches!(command, ClusterCommand::ChangeAccess { change, .. } if change.is_revocation())
+    match command {
+        ClusterCommand::ChangeAccess { change, .. } => change.is_revocation(),
+        ClusterCommand::IssueToken { .. }
+        | ClusterCommand::AdmitNode { .. }
+        | ClusterCommand::RaiseLevel { .. }
+        | ClusterCommand::RecordRequest { .. } => false,
+    }
 }
 
 #[cfg(test)]

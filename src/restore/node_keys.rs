@@ -27,23 +27,19 @@ impl DiscardedKeyHistory {
     pub(super) fn note(&mut self, cluster_id: &str, index: u64, body: &AuditBody) {
         let step = match body {
             AuditBody::Membership(membership) => Step::Members(membership.nodes.clone()),
-            AuditBody::Commands { batch, commands, .. } => match batch.cluster {
-                Some(ClusterCommand::ChangeAccess {
-                    change: AccessChange::NodeKey(change),
-                    ..
-                }) => {
+            AuditBody::Commands { batch, commands, .. } => {
+                if let Some(ClusterCommand::ChangeAccess { change, .. }) = batch.cluster
+                    && let AccessChange::NodeKey(change) = change
+                {
                     // A revocation is repeated like any other.
                     let Some(_) = change.presented_by else { return };
                     Step::Presented(change)
-                }
-                _ if commands
-                    .iter()
-                    .any(|audited| audited.reply.outcome == Outcome::RestoreRecorded) =>
-                {
+                } else if commands.iter().any(|it| it.reply.outcome == Outcome::RestoreRecorded) {
                     Step::Restored
+                } else {
+                    return;
                 }
-                _ => return,
-            },
+            }
             AuditBody::Blank => return,
         };
         self.0.entry(cluster_id.to_owned()).or_default().insert(index, step);

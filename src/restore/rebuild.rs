@@ -342,15 +342,13 @@ impl<'a> Rebuild<'a> {
         {
             Some(refused) => format!("{:?}", refused.outcome),
             // A cluster command has no reply.
-            None => match decode_audit_record(&self.trail().page(position.index)?[0])
-                .map_err(failure)?
-                .body
-            {
-                AuditBody::Commands { cluster: Some(ClusterOutcome::Refused(refusal)), .. } => {
-                    refusal.to_string()
-                }
-                _ => return Ok(()),
-            },
+            None => {
+                let record =
+                    decode_audit_record(&self.trail().page(position.index)?[0]).map_err(failure)?;
+                let AuditBody::Commands { cluster, .. } = record.body else { return Ok(()) };
+                let Some(ClusterOutcome::Refused(refusal)) = cluster else { return Ok(()) };
+                refusal.to_string()
+            }
         };
         Err(Failure::new(
             Code::Failed,

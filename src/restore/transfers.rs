@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use stampede_domain::recovery::RecoveryCommand;
-use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::{
     Command, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference, Undone,
 };
@@ -16,43 +15,49 @@ pub(super) struct Transfers(BTreeMap<PaymentName, Vec<(Rupiah, SettlementReferen
 impl Transfers {
     /// Takes a command that was executed.
     pub(super) fn add(&mut self, command: &Command, outcome: &Outcome) {
-        match (command, outcome) {
-            (Command::SettleRefund { payment, amount, reference }, _) => {
-                self.paid(payment, *amount, reference)
-            }
-            (Command::Recovery(command), _) => {
-                if let RecoveryCommand::RecordLostPayout { payment, amount, reference } = &**command
-                {
-                    self.paid(payment, *amount, reference);
-                }
-            }
+        let is_automatic = matches!(command, Command::Refund(_));
+        if let Some((payment, amount, reference)) = command.as_settlement()
+            && (!is_automatic || *outcome == Outcome::RefundSettled)
+        {
+            return self.paid(payment, amount, reference);
+        }
+        match outcome {
             // The gateway's notification may record an automatic refund before the leader does.
-            (_, Outcome::PaymentReversed(it))
+            Outcome::PaymentReversed(it)
                 if it.reversal.kind == ReversalKind::Refund
-                    && (it.reversal.settles_refund || matches!(command, Command::Refund(_))) =>
+                    && (it.reversal.settles_refund || is_automatic) =>
             {
                 self.paid(&it.payment, it.reversal.amount, &it.reversal.reference);
             }
-            (Command::Refund(command), Outcome::RefundSettled) => {
-                if let RefundCommand::Of(
-                    payment,
-                    RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. },
-                ) = &**command
-                {
-                    self.paid(payment, *amount, reference);
-                }
-            }
-            (_, Outcome::Refund(outcome)) => {
+            Outcome::Refund(outcome) => {
                 if let RefundOutcome::TransferFailed(failed) = &**outcome
                     && let Some(transfers) = self.0.get_mut(&failed.payment)
                 {
                     transfers.retain(|(_, reference)| *reference != failed.failure.reference);
                 }
             }
-            (_, Outcome::EntryCorrected(correction)) if correction.undone == Undone::Settlement => {
+            Outcome::EntryCorrected(correction) if correction.undone == Undone::Settlement => {
                 self.0.get_mut(&correction.payment).and_then(Vec::pop);
             }
-            _ => {}
+            Outcome::SeriesOpened
+            | Outcome::OrderPlaced { .. }
+            | Outcome::PaymentRecorded(_)
+            | Outcome::OrderCancelled
+            | Outcome::OrderVoided { .. }
+            | Outcome::DocumentStamped { .. }
+            | Outcome::RefundSettled
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialsSkipped(_)
+            | Outcome::SerialKeyRotated
+            | Outcome::Refused(_)
+            | Outcome::PaymentReversed(_)
+            | Outcome::EntryCorrected(_)
+            | Outcome::StampedFromAccount { .. }
+            | Outcome::Recovery(_)
+            | Outcome::SealRecorded { .. }
+            | Outcome::PortalUpdated => {}
         }
     }
 
@@ -75,6 +80,7 @@ impl Transfers {
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::refund::command::{PaidOut, RefundStep};
     use stampede_domain::refund::failure::{FailedTransfer, FailedTransferOf};
     use stampede_domain::{
         Gateway, LedgerTime, OrderId, PaymentId, Place, Reversal, ReversedAmount, ReversedPayment,

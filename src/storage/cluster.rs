@@ -63,14 +63,13 @@ impl ClusterCommand {
 
     /// Whether the command only records a fact, so that any node may give it.
     pub const fn is_record(&self) -> bool {
-        matches!(
-            self,
-            Self::RecordRequest { .. }
-                | Self::ChangeAccess {
-                    change: AccessChange::LifeCycle(LifeCycleChange::RecordKeyUse { .. }),
-                    ..
-                }
-        )
+        match self {
+            Self::RecordRequest { .. } => true,
+            Self::ChangeAccess { change, .. } => {
+                matches!(change, AccessChange::LifeCycle(LifeCycleChange::RecordKeyUse { .. }))
+            }
+            Self::IssueToken { .. } | Self::AdmitNode { .. } | Self::RaiseLevel { .. } => false,
+        }
     }
 }
 

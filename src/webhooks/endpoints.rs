@@ -311,13 +311,11 @@ impl Endpoints {
             .expect("a hash has 32 bytes");
         let command = rights
             .attribute(PortalCommand::ChangeEndpoint { portal, version, request, change }.into())?;
-        match self.handler.execute(command, left(deadline)).await? {
-            (receipt, Outcome::PortalUpdated) => Ok(receipt),
-            (receipt, Outcome::Refused(refusal)) => {
-                Err(Failure::refused(refusal, Some(receipt)).about("portal", &asked.portal))
-            }
-            _ => Err(unexpected_reply()),
+        let (receipt, outcome) = self.handler.execute(command, left(deadline)).await?;
+        if let Outcome::Refused(refusal) = outcome {
+            return Err(Failure::refused(refusal, Some(receipt)).about("portal", &asked.portal));
         }
+        if outcome == Outcome::PortalUpdated { Ok(receipt) } else { Err(unexpected_reply()) }
     }
 }
 

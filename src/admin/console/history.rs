@@ -6,8 +6,8 @@
 
 use stampede_domain::refund::failure::FailedTransferOf;
 use stampede_domain::{
-    Correction, LedgerTime, LedgerView as _, Order, OrderId, OrderState, Payment, PaymentOutcome,
-    Place, Refund, RefundReason, ReversalKind, ReversedPayment, Rupiah, Stamping,
+    Correction, LedgerTime, LedgerView as _, Order, OrderId, OrderState, Payment, Place, Refund,
+    RefundReason, ReversalKind, ReversedPayment, Rupiah, Stamping,
 };
 use stampede_proto::admin::order_event::Event;
 use stampede_proto::admin::{self, OrderChange, OrderEvent};
@@ -178,12 +178,12 @@ fn of_payment(payment: &Payment) -> Vec<Timed> {
 
 fn of_refund(refund: &Refund, payment: &Payment, order: Option<&Order>) -> Vec<Timed> {
     // Undoing a settlement moves `refund.due`, so the first position comes from its cause.
-    let cause = match (refund.reason, &payment.outcome) {
+    let cause = match (refund.reason, payment.outcome.serials()) {
         (RefundReason::ReversalUndone, _) => {
             payment.failures.iter().find(|it| it.made_due > Rupiah::ZERO).map(|it| it.place)
         }
-        (_, PaymentOutcome::Applied(_)) => order.and_then(Order::settled).map(|(voided, _)| voided),
-        _ => Some(payment.recorded),
+        (_, Some(_)) => order.and_then(Order::settled).map(|(voided, _)| voided),
+        (_, None) => Some(payment.recorded),
     };
     let whole = wire::refund(refund);
     let bare = v1::Refund {

@@ -10,12 +10,11 @@ pub(crate) fn local_refunds<V: LedgerView>(
     commands: &[Command],
 ) -> Vec<Option<PaymentOutcome>> {
     let place = Place { log_index: 0, offset: 0 };
-    let refund =
-        |command: &Command| match apply(view, place, LedgerTime(0), command).ok()?.reply.outcome {
-            Outcome::PaymentRecorded(PaymentOutcome::Applied(_)) => None,
-            Outcome::PaymentRecorded(refund) => Some(refund),
-            _ => None,
-        };
+    let refund = |command: &Command| {
+        let reply = apply(view, place, LedgerTime(0), command).ok()?.reply;
+        let Outcome::PaymentRecorded(outcome) = reply.outcome else { return None };
+        outcome.serials().is_none().then_some(outcome)
+    };
     commands.iter().map(refund).collect()
 }
 

@@ -84,7 +84,10 @@ impl Batch {
     pub(crate) fn raised_level(&self) -> Option<FeatureLevel> {
         match self.0.decoded.lock().as_ref()?.cluster? {
             ClusterCommand::RaiseLevel { level } => Some(level),
-            _ => None,
+            ClusterCommand::IssueToken { .. }
+            | ClusterCommand::AdmitNode { .. }
+            | ClusterCommand::ChangeAccess { .. }
+            | ClusterCommand::RecordRequest { .. } => None,
         }
     }
 

@@ -24,7 +24,8 @@ pub(super) fn refusal<V: LedgerView>(
         | Command::StampDocument { order, .. } => *order,
         Command::Document(command) => match &**command {
             DocumentCommand::Stamp { source: StampSource::Order(order), .. } => *order,
-            _ => return Ok(None),
+            DocumentCommand::Stamp { source: StampSource::Account(_), .. }
+            | DocumentCommand::RecordSeal(_) => return Ok(None),
         },
         Command::Recovery(command) => match &**command {
             RecoveryCommand::RestoreSale(sale) => sale.order,
@@ -35,7 +36,12 @@ pub(super) fn refusal<V: LedgerView>(
                     None => return Ok(None),
                 }
             }
-            _ => return Ok(None),
+            RecoveryCommand::Begin(_)
+            | RecoveryCommand::Resume
+            | RecoveryCommand::Finish
+            | RecoveryCommand::ReapplyPayment { .. }
+            | RecoveryCommand::RecordLostPayout { .. }
+            | RecoveryCommand::SetLeases(_) => return Ok(None),
         },
         Command::Refund(command) => {
             let RefundCommand::Of(name, _) = &**command else { return Ok(None) };
@@ -46,7 +52,23 @@ pub(super) fn refusal<V: LedgerView>(
             let is_own = order.is_some_and(|order| caller.sees_account(&order.account));
             return Ok((!is_own).then_some(Refusal::PaymentUnknown));
         }
-        _ => return Ok(None),
+        Command::OpenSeries(_)
+        | Command::PlaceOrder { .. }
+        | Command::RecordPayment { .. }
+        | Command::SettleRefund { .. }
+        | Command::SetPolicy(_)
+        | Command::ExpireOrders { .. }
+        | Command::RecordRestore { .. }
+        | Command::SkipSerials { .. }
+        | Command::RotateSerialKey { .. }
+        | Command::Attributed(_)
+        | Command::RecordDetailedPayment { .. }
+        | Command::ReversePayment { .. }
+        | Command::CorrectEntry { .. }
+        | Command::VoidForSellerFault { .. }
+        | Command::StampFromAccount { .. }
+        | Command::Drill(_)
+        | Command::Portal(_) => return Ok(None),
     };
     // To a portal, the order of another one does not exist.
     Ok(view

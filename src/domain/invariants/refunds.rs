@@ -8,7 +8,7 @@ use super::{Violation, found_by};
 use crate::ledger::MemoryLedger;
 use crate::names::Place;
 use crate::order::{Order, OrderState};
-use crate::payment::{Payment, PaymentOutcome};
+use crate::payment::Payment;
 use crate::policy::{Policy, PolicyTerms};
 use crate::refund::{Refund, RefundReason};
 
@@ -46,34 +46,31 @@ fn conflict(
         _ => None,
     });
     let is_undone = payment.undone_reversals().next().is_some();
-    match (&payment.outcome, refund, voided) {
+    let is_applied = payment.outcome.serials().is_some();
+    match (is_applied, refund, voided) {
         (_, Some(refund), _) if refund.order != payment.order => {
             Some("has a refund for another order")
         }
-        (PaymentOutcome::Applied(_), _, _) if is_undone => {
-            undone_conflict(policies, payment, refund, order?, voided)
-        }
-        (PaymentOutcome::Applied(_), None, None) => None,
-        (PaymentOutcome::Applied(_), None, Some(void)) => {
+        (true, _, _) if is_undone => undone_conflict(policies, payment, refund, order?, voided),
+        (true, None, None) => None,
+        (true, None, Some(void)) => {
             let is_by_reversal = payment.reversals.iter().any(|reversal| reversal.place == void);
             let is_owed =
                 !is_by_reversal && owed_by_void(policies, payment, RefundReason::Void, void) > 0;
             is_owed.then_some("was applied and its order is voided, but it has no refund")
         }
-        (PaymentOutcome::Applied(_), Some(refund), _)
+        (true, Some(refund), _)
             if !matches!(refund.reason, RefundReason::Void | RefundReason::SellerFault) =>
         {
             Some("was applied, but has a refund that is not from a void")
         }
-        (PaymentOutcome::Applied(_), Some(_), None) => Some("has both issued stamps and a refund"),
-        (PaymentOutcome::Applied(_), Some(refund), Some(void)) => {
-            void_conflict(policies, payment, refund, void)
-        }
-        (_, None, _) => Some("issued nothing, but has no refund"),
-        (outcome, Some(refund), _) if RefundReason::of(outcome) != Some(refund.reason) => {
+        (true, Some(_), None) => Some("has both issued stamps and a refund"),
+        (true, Some(refund), Some(void)) => void_conflict(policies, payment, refund, void),
+        (false, None, _) => Some("issued nothing, but has no refund"),
+        (false, Some(refund), _) if RefundReason::of(&payment.outcome) != Some(refund.reason) => {
             Some("has a refund with the wrong reason")
         }
-        (_, Some(refund), _) => (refund.total() != payment.amount)
+        (false, Some(refund), _) => (refund.total() != payment.amount)
             .then_some("issued nothing, but its refund is not the full amount"),
     }
 }

@@ -143,3 +143,19 @@ pub enum PaymentOutcome {
     /// The order had expired, and its series has too few free stamps left.
     NoStock,
 }
+
+impl PaymentOutcome {
+    /// Returns the stamps that the payment issued, or `None` if it became a refund due.
+    #[must_use]
+    pub const fn serials(&self) -> Option<SerialRange> {
+        match self {
+            Self::Applied(serials) => Some(*serials),
+            Self::OrderUnknown
+            | Self::OrderCancelled
+            | Self::OrderVoided
+            | Self::AlreadyPaid
+            | Self::WrongAmount
+            | Self::NoStock => None,
+        }
+    }
+}

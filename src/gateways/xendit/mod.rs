@@ -195,23 +195,19 @@ fn read_payment(body: &[u8], json: &Value, foreign: &ForeignIds) -> Result<Recei
         ),
         Stage::Other(reported) => reported,
     };
-    let (details, reversal) = match &reported {
-        ReportedStatus::Paid(Command::RecordPayment { payment, amount, .. }) => {
-            let method =
-                details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
-            (
-                PaymentDetails {
-                    method,
-                    ..details::of_payment(fields, payment, *amount, order, foreign)
-                },
-                None,
-            )
-        }
-        ReportedStatus::Reversed(_) => (
-            PaymentDetails::default(),
-            event.and_then(|event| details::reversal(event, fields, order, foreign)),
-        ),
-        _ => (PaymentDetails::default(), None),
+    let details = if let ReportedStatus::Paid(Command::RecordPayment { payment, amount, .. }) =
+        &reported
+    {
+        let method =
+            details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
+        PaymentDetails { method, ..details::of_payment(fields, payment, *amount, order, foreign) }
+    } else {
+        PaymentDetails::default()
+    };
+    let reversal = if let ReportedStatus::Reversed(_) = reported {
+        event.and_then(|event| details::reversal(event, fields, order, foreign))
+    } else {
+        None
     };
     // A session appends an underscore and letters to the reference of each of its payments.
     let is_of_session = fields.payment_session_id.is_some()

@@ -57,7 +57,11 @@ impl AccessChange {
     pub const fn is_revocation(&self) -> bool {
         match self {
             Self::RevokeKey { .. } | Self::RevokeCertificate { .. } => true,
-            Self::LifeCycle(change) => matches!(change, LifeCycleChange::RevokeName(_)),
+            Self::LifeCycle(change) => match change {
+                LifeCycleChange::RevokeName(_) => true,
+                LifeCycleChange::CreateExpiringKey { .. }
+                | LifeCycleChange::RecordKeyUse { .. } => false,
+            },
             Self::NodeKey(change) => change.presented_by.is_none(),
             Self::CreateKey { .. } => false,
         }
@@ -149,7 +153,12 @@ impl AccessState {
                 self.name_revoked_until(&revoked.holder).is_some()
             }
             // Repeating it now would succeed and change nothing.
-            _ => {
+            AccessChange::CreateKey { .. }
+            | AccessChange::RevokeKey { .. }
+            | AccessChange::RevokeCertificate { .. }
+            | AccessChange::LifeCycle(
+                LifeCycleChange::CreateExpiringKey { .. } | LifeCycleChange::RecordKeyUse { .. },
+            ) => {
                 let mut repeated = self.clone();
                 repeated.apply(change, LedgerTime(0))?;
                 repeated == *self

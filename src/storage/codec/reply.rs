@@ -96,7 +96,24 @@ pub(super) fn write_reply(parent: &mut Fields<'_>, field: u8, reply: &Reply) {
             head(fields);
             fields.nested(5, |recorded| write_payment_outcome(recorded, 1, outcome));
         }),
-        _ => parent.message(field, &reply_to_proto(reply)),
+        Outcome::SeriesOpened
+        | Outcome::OrderCancelled
+        | Outcome::OrderVoided { .. }
+        | Outcome::DocumentStamped { .. }
+        | Outcome::RefundSettled
+        | Outcome::PolicySet
+        | Outcome::OrdersExpired { .. }
+        | Outcome::RestoreRecorded
+        | Outcome::SerialsSkipped(_)
+        | Outcome::SerialKeyRotated
+        | Outcome::Refused(_)
+        | Outcome::PaymentReversed(_)
+        | Outcome::EntryCorrected(_)
+        | Outcome::StampedFromAccount { .. }
+        | Outcome::Recovery(_)
+        | Outcome::Refund(_)
+        | Outcome::SealRecorded { .. }
+        | Outcome::PortalUpdated => parent.message(field, &reply_to_proto(reply)),
     }
 }
 

@@ -35,22 +35,23 @@ pub(super) fn prefetch(
     let mut paid = Vec::new();
     for (drill, command) in commands {
         let mut want = |key| wanted.push(keys::in_ledger(drill, key));
-        match (command.action(), command.action().as_stamp()) {
-            (Command::PlaceOrder { order, account, .. }, _) => {
+        match command.action() {
+            Command::PlaceOrder { order, account, .. } => {
                 want(keys::order(*order));
                 want(quota_of(account.clone()));
             }
-            (
-                Command::RecordPayment { payment, order, .. }
-                | Command::RecordDetailedPayment { payment, order, .. },
-                _,
-            ) => {
+            Command::RecordPayment { payment, order, .. }
+            | Command::RecordDetailedPayment { payment, order, .. } => {
                 [keys::payment(payment), keys::alias(payment), keys::order(*order)]
                     .into_iter()
                     .for_each(want);
                 paid.push((drill, *order));
             }
-            (_, Some((StampSource::Account(account), document, reference))) => {
+            Command::StampFromAccount { .. } | Command::Document(_) => {
+                let stamp = command.action().as_stamp();
+                let Some((StampSource::Account(account), document, reference)) = stamp else {
+                    continue;
+                };
                 want(keys::unused_order(&account, None));
                 want(keys::account_stamping(
                     &account,
@@ -58,7 +59,24 @@ pub(super) fn prefetch(
                     None,
                 ));
             }
-            _ => {}
+            Command::OpenSeries(_)
+            | Command::CancelOrder { .. }
+            | Command::VoidOrder { .. }
+            | Command::StampDocument { .. }
+            | Command::SettleRefund { .. }
+            | Command::SetPolicy(_)
+            | Command::ExpireOrders { .. }
+            | Command::RecordRestore { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. }
+            | Command::Attributed(_)
+            | Command::ReversePayment { .. }
+            | Command::CorrectEntry { .. }
+            | Command::VoidForSellerFault { .. }
+            | Command::Drill(_)
+            | Command::Recovery(_)
+            | Command::Refund(_)
+            | Command::Portal(_) => {}
         }
     }
     store.read_into_cache(std::mem::take(&mut wanted))?;

@@ -67,13 +67,30 @@ impl SharedWorker {
             return None;
         };
         // These commands read no ranges, and change nothing that must be flushed.
-        let is_sale = |command: &Command| {
-            matches!(
-                command.in_ledger().1,
-                Command::PlaceOrder { .. }
-                    | Command::RecordPayment { .. }
-                    | Command::RecordDetailedPayment { .. }
-            )
+        let is_sale = |command: &Command| match command.in_ledger().1 {
+            Command::PlaceOrder { .. }
+            | Command::RecordPayment { .. }
+            | Command::RecordDetailedPayment { .. } => true,
+            Command::OpenSeries(_)
+            | Command::CancelOrder { .. }
+            | Command::VoidOrder { .. }
+            | Command::StampDocument { .. }
+            | Command::SettleRefund { .. }
+            | Command::SetPolicy(_)
+            | Command::ExpireOrders { .. }
+            | Command::RecordRestore { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. }
+            | Command::Attributed(_)
+            | Command::ReversePayment { .. }
+            | Command::CorrectEntry { .. }
+            | Command::VoidForSellerFault { .. }
+            | Command::StampFromAccount { .. }
+            | Command::Drill(_)
+            | Command::Recovery(_)
+            | Command::Refund(_)
+            | Command::Document(_)
+            | Command::Portal(_) => false,
         };
         let is_short = (1..=limits::INLINE_APPLY_COMMANDS_MAX).contains(&batch.commands.len())
             && batch.commands.iter().all(is_sale);

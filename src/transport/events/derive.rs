@@ -9,7 +9,7 @@ use std::iter::once;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::payment::{Correction, Undone};
 use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
-use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::stamping::DocumentRef;
 use stampede_domain::{
     AccountId, Command, DrillId, LedgerTime, LedgerView as _, OrderId, Outcome, PaymentId,
@@ -115,24 +115,19 @@ fn facts(
     now: LedgerTime,
 ) -> Result<Vec<Fact>, StorageError> {
     let command = audited.command.in_ledger().1;
-    // No wildcard, so that a new outcome has to declare its events.
     Ok(match &audited.reply.outcome {
-        Outcome::PaymentRecorded(outcome) => match command {
-            Command::RecordPayment { payment, order, amount }
-            | Command::RecordDetailedPayment { payment, order, amount, .. } => {
-                vec![Fact::payment(*order, payment, *amount, outcome)]
-            }
-            _ => Vec::new(),
-        },
+        Outcome::PaymentRecorded(outcome) => {
+            let Some((payment, order, amount, _)) = command.as_payment() else {
+                return Ok(Vec::new());
+            };
+            vec![Fact::payment(order, payment, amount, outcome)]
+        }
         Outcome::OrdersExpired { .. } => {
             audited.expired.iter().map(|order| Fact::of(ORDER_EXPIRED, *order)).collect()
         }
-        Outcome::OrderVoided { refund } => match command {
-            Command::VoidOrder { order } | Command::VoidForSellerFault { order } => {
-                Fact::voided(*order, *refund)
-            }
-            _ => Vec::new(),
-        },
+        Outcome::OrderVoided { refund } => {
+            command.as_void().map(|order| Fact::voided(order, *refund)).unwrap_or_default()
+        }
         outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }) => {
             LostStamping::made_by(command, outcome, now).map(Fact::stamped).into_iter().collect()
         }
@@ -173,10 +168,10 @@ fn facts(
             }
             RefundOutcome::TransferFailed(_) | RefundOutcome::Done => Vec::new(),
         },
-        Outcome::Recovery(outcome) => match command {
-            Command::Recovery(command) => recovered(command, outcome),
-            _ => Vec::new(),
-        },
+        Outcome::Recovery(outcome) => {
+            let Command::Recovery(command) = command else { return Ok(Vec::new()) };
+            recovered(command, outcome)
+        }
         Outcome::RestoreRecorded => {
             vec![Fact {
                 kind: LEDGER_RESTORED,
@@ -200,8 +195,11 @@ fn facts(
 
 /// A recovery's events are those of the ordinary commands that it stands for.
 fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Fact> {
-    match (command, outcome) {
-        (_, RecoveryOutcome::Sold(SaleEffects { order, placed, recorded, .. })) => {
+    match command {
+        RecoveryCommand::RestoreSale(_) | RecoveryCommand::ReapplyPayment { .. } => {
+            let RecoveryOutcome::Sold(SaleEffects { order, placed, recorded, .. }) = outcome else {
+                return Vec::new();
+            };
             let recorded = recorded.as_ref().map(|(payment, amount, _, outcome)| {
                 Fact::payment(*order, payment, *amount, outcome)
             });
@@ -209,15 +207,17 @@ fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Fact> 
                 placed.is_some() && recorded.as_ref().is_none_or(|fact| fact.kind != ORDER_PAID);
             is_unpaid.then(|| Fact::of(ORDER_EXPIRED, *order)).into_iter().chain(recorded).collect()
         }
-        (RecoveryCommand::RestoreStamping(stamping), _) => vec![Fact::stamped(*stamping)],
-        (
-            RecoveryCommand::RecordLostPayout { amount, .. },
-            RecoveryOutcome::VoidedAndSettled { order },
-        ) => {
+        RecoveryCommand::RestoreStamping(stamping) => vec![Fact::stamped(*stamping)],
+        RecoveryCommand::RecordLostPayout { amount, .. } => {
+            let RecoveryOutcome::VoidedAndSettled { order } = outcome else { return Vec::new() };
             let paid = Fact { amount: *amount, ..Fact::of(REFUND_PAID, *order) };
             Fact::voided(*order, *amount).into_iter().chain([paid]).collect()
         }
-        _ => Vec::new(),
+        RecoveryCommand::Begin(_)
+        | RecoveryCommand::Resume
+        | RecoveryCommand::Finish
+        | RecoveryCommand::RestoreSeal(_)
+        | RecoveryCommand::SetLeases(_) => Vec::new(),
     }
 }
 
@@ -227,21 +227,7 @@ fn settled(
     command: &Command,
     place: Place,
 ) -> Result<Option<Fact>, StorageError> {
-    let (name, amount) = match command {
-        Command::SettleRefund { payment, amount, .. } => (payment, *amount),
-        Command::Refund(command) => match &**command {
-            RefundCommand::Of(
-                payment,
-                RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), .. },
-            ) => (payment, *amount),
-            _ => return Ok(None),
-        },
-        Command::Recovery(command) => match &**command {
-            RecoveryCommand::RecordLostPayout { payment, amount, .. } => (payment, *amount),
-            _ => return Ok(None),
-        },
-        _ => return Ok(None),
-    };
+    let Some((name, amount, _)) = command.as_settlement() else { return Ok(None) };
     let takes_aliases = !matches!(command, Command::SettleRefund { .. });
     let present = if takes_aliases { payment_ids::find(view, name)? } else { view.payment(name)? };
     let found = match present.filter(|payment| payment.recorded < place) {
@@ -295,9 +281,36 @@ fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, Storage
         Command::RecordDetailedPayment { details, .. } => Some(&**details),
         Command::Recovery(command) => match &**command {
             RecoveryCommand::RestoreSale(sale) => Some(&sale.details),
-            _ => None,
+            RecoveryCommand::Begin(_)
+            | RecoveryCommand::Resume
+            | RecoveryCommand::Finish
+            | RecoveryCommand::RestoreStamping(_)
+            | RecoveryCommand::RestoreSeal(_)
+            | RecoveryCommand::ReapplyPayment { .. }
+            | RecoveryCommand::RecordLostPayout { .. }
+            | RecoveryCommand::SetLeases(_) => None,
         },
-        _ => None,
+        Command::OpenSeries(_)
+        | Command::PlaceOrder { .. }
+        | Command::RecordPayment { .. }
+        | Command::CancelOrder { .. }
+        | Command::VoidOrder { .. }
+        | Command::StampDocument { .. }
+        | Command::SettleRefund { .. }
+        | Command::SetPolicy(_)
+        | Command::ExpireOrders { .. }
+        | Command::RecordRestore { .. }
+        | Command::SkipSerials { .. }
+        | Command::RotateSerialKey { .. }
+        | Command::Attributed(_)
+        | Command::ReversePayment { .. }
+        | Command::CorrectEntry { .. }
+        | Command::VoidForSellerFault { .. }
+        | Command::StampFromAccount { .. }
+        | Command::Drill(_)
+        | Command::Refund(_)
+        | Command::Document(_)
+        | Command::Portal(_) => None,
     };
     Ok(details
         .into_iter()

@@ -91,11 +91,10 @@ impl<N: LedgerNode> Issuance<N> {
         let within = deadline.saturating_duration_since(Instant::now());
         let (receipt, outcome, present) =
             self.handler.execute_with_state(command, rights, within).await?;
-        let count = match outcome {
-            Outcome::SealRecorded { count } => count,
-            Outcome::Refused(refusal) => return Err(Failure::refused(refusal, Some(receipt))),
-            _ => return Err(unexpected_reply()),
-        };
+        if let Outcome::Refused(refusal) = outcome {
+            return Err(Failure::refused(refusal, Some(receipt)));
+        }
+        let Outcome::SealRecorded { count } = outcome else { return Err(unexpected_reply()) };
         let recovery_receipt = self.handler.receipt_of_seal(sealed, receipt, deadline).await;
         Ok(v1::RecordSealResponse {
             receipt: Some(receipt),

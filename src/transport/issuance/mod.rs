@@ -184,7 +184,19 @@ impl<N: LedgerNode> Handler<N> {
                 refusal @ (Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded),
             ) => Err(self.quota_failure(command, refusal, receipt, deadline).await),
             Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
-            _ => Err(unexpected_reply()),
+            Outcome::SeriesOpened
+            | Outcome::RefundSettled
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialsSkipped(_)
+            | Outcome::SerialKeyRotated
+            | Outcome::PaymentReversed(_)
+            | Outcome::EntryCorrected(_)
+            | Outcome::Recovery(_)
+            | Outcome::Refund(_)
+            | Outcome::SealRecorded { .. }
+            | Outcome::PortalUpdated => Err(unexpected_reply()),
         }
     }
 

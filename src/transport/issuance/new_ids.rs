@@ -40,15 +40,42 @@ impl Doubt {
                 RecoveryCommand::RestoreSale(sale) => {
                     Self::of_account(sale.account.as_ref()?, prefix)
                 }
-                _ => None,
+                RecoveryCommand::Begin(_)
+                | RecoveryCommand::Resume
+                | RecoveryCommand::Finish
+                | RecoveryCommand::RestoreStamping(_)
+                | RecoveryCommand::RestoreSeal(_)
+                | RecoveryCommand::ReapplyPayment { .. }
+                | RecoveryCommand::RecordLostPayout { .. }
+                | RecoveryCommand::SetLeases(_) => None,
             },
-            command => match command.as_stamp()? {
+            Command::StampDocument { .. }
+            | Command::StampFromAccount { .. }
+            | Command::Document(_) => match command.action().as_stamp()? {
                 (_, _, Some(reference)) if personal::follows_prefix(reference.as_str(), prefix) => {
                     Some(Self { account: None, bad: BadField::new("document_ref", PERSONAL) })
                 }
                 (StampSource::Account(account), ..) => Self::of_account(&account, prefix),
                 (StampSource::Order(_), ..) => None,
             },
+            Command::OpenSeries(_)
+            | Command::RecordPayment { .. }
+            | Command::CancelOrder { .. }
+            | Command::VoidOrder { .. }
+            | Command::SettleRefund { .. }
+            | Command::SetPolicy(_)
+            | Command::ExpireOrders { .. }
+            | Command::RecordRestore { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. }
+            | Command::Attributed(_)
+            | Command::RecordDetailedPayment { .. }
+            | Command::ReversePayment { .. }
+            | Command::CorrectEntry { .. }
+            | Command::VoidForSellerFault { .. }
+            | Command::Drill(_)
+            | Command::Refund(_)
+            | Command::Portal(_) => None,
         }
     }
 

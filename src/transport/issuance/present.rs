@@ -12,8 +12,7 @@ use stampede_domain::refund::command::RefundCommand;
 use stampede_domain::refund::status::RefundContext;
 use stampede_domain::stamping::{DocumentCommand, StampSource};
 use stampede_domain::{
-    Command, LedgerView, OrderId, Outcome, Payment, PaymentName, PaymentOutcome, SeriesCode,
-    StampNumber,
+    Command, LedgerView, OrderId, Outcome, Payment, PaymentName, SeriesCode, StampNumber,
 };
 use stampede_proto::v1::{self, OrderState, PresentState};
 
@@ -42,21 +41,21 @@ impl Subject {
         let of_order = |order: OrderId| Self { order: Some(order), ..Self::default() };
         let of_payment =
             |payment: &PaymentName| Self { payment: vec![payment.clone()], ..Self::default() };
-        match (command.action(), outcome) {
-            (_, Outcome::StampedFromAccount { order, series, number }) => {
-                Self { stamp: Some((*series, *number)), ..of_order(*order) }
-            }
-            (command, Outcome::DocumentStamped { series, number })
-                if command.as_stamp().is_some() =>
-            {
-                let order = command.as_stamp().and_then(|(source, ..)| match source {
-                    StampSource::Order(order) => Some(order),
-                    StampSource::Account(_) => None,
-                });
-                Self { order, stamp: Some((*series, *number)), ..Self::default() }
-            }
-            (Command::RecordPayment { payment, .. }, _) => of_payment(payment),
-            (Command::RecordDetailedPayment { payment, details, .. }, _) => {
+        if let Outcome::StampedFromAccount { order, series, number } = outcome {
+            return Self { stamp: Some((*series, *number)), ..of_order(*order) };
+        }
+        if let Outcome::DocumentStamped { series, number } = outcome
+            && let Some((source, ..)) = command.action().as_stamp()
+        {
+            let order = match source {
+                StampSource::Order(order) => Some(order),
+                StampSource::Account(_) => None,
+            };
+            return Self { order, stamp: Some((*series, *number)), ..Self::default() };
+        }
+        match command.action() {
+            Command::RecordPayment { payment, .. } => of_payment(payment),
+            Command::RecordDetailedPayment { payment, details, .. } => {
                 let others = details
                     .other_ids
                     .iter()
@@ -65,30 +64,24 @@ impl Subject {
                 let payment = [payment.clone()].into_iter().chain(others).collect();
                 Self { payment, recorded: receipt.position, ..Self::default() }
             }
-            (
-                Command::PlaceOrder { order, .. }
-                | Command::CancelOrder { order }
-                | Command::VoidOrder { order }
-                | Command::VoidForSellerFault { order },
-                _,
-            ) => of_order(*order),
-            (
-                Command::SettleRefund { payment, .. }
-                | Command::ReversePayment { payment, .. }
-                | Command::CorrectEntry { payment, .. },
-                _,
-            ) => of_payment(payment),
-            (Command::Refund(command), _) => match &**command {
+            Command::PlaceOrder { order, .. }
+            | Command::CancelOrder { order }
+            | Command::VoidOrder { order }
+            | Command::VoidForSellerFault { order } => of_order(*order),
+            Command::SettleRefund { payment, .. }
+            | Command::ReversePayment { payment, .. }
+            | Command::CorrectEntry { payment, .. } => of_payment(payment),
+            Command::Refund(command) => match &**command {
                 RefundCommand::Of(payment, _) => of_payment(payment),
                 RefundCommand::SetPolicy(_) => Self::default(),
             },
-            (Command::Document(command), _) => match &**command {
+            Command::Document(command) => match &**command {
                 DocumentCommand::RecordSeal(seal) => {
                     Self { stamp: Some((seal.series, seal.number)), ..Self::default() }
                 }
                 DocumentCommand::Stamp { .. } => Self::default(),
             },
-            (Command::Recovery(command), _) => match &**command {
+            Command::Recovery(command) => match &**command {
                 RecoveryCommand::RestoreSale(sale) => of_order(sale.order),
                 RecoveryCommand::RestoreStamping(it) => {
                     Self { stamp: Some((it.series, it.number)), ..of_order(it.order) }
@@ -97,9 +90,23 @@ impl Subject {
                     Self { stamp: Some((seal.series, seal.number)), ..Self::default() }
                 }
                 RecoveryCommand::RecordLostPayout { payment, .. } => of_payment(payment),
-                _ => Self::default(),
+                RecoveryCommand::Begin(_)
+                | RecoveryCommand::Resume
+                | RecoveryCommand::Finish
+                | RecoveryCommand::ReapplyPayment { .. }
+                | RecoveryCommand::SetLeases(_) => Self::default(),
             },
-            _ => Self::default(),
+            Command::OpenSeries(_)
+            | Command::StampDocument { .. }
+            | Command::SetPolicy(_)
+            | Command::ExpireOrders { .. }
+            | Command::RecordRestore { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. }
+            | Command::Attributed(_)
+            | Command::StampFromAccount { .. }
+            | Command::Drill(_)
+            | Command::Portal(_) => Self::default(),
         }
     }
 
@@ -191,17 +198,32 @@ fn left_by(outcome: &Outcome, rights: &Rights) -> PresentState {
         Outcome::OrderPlaced { .. } => of_order(OrderState::AwaitingPayment),
         Outcome::OrderCancelled => of_order(OrderState::Cancelled),
         Outcome::OrderVoided { .. } => of_order(OrderState::Voided),
-        Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) => PresentState {
-            // Of those who record payments, the same roles get codes and read orders.
-            order: rights
-                .sees_codes()
-                .then(|| present_order(OrderState::Issued, serials.quantity.get())),
-            payment: Some(v1::PresentPayment::default()),
-            ..PresentState::default()
-        },
+        Outcome::PaymentRecorded(outcome) => {
+            let Some(serials) = outcome.serials() else { return PresentState::default() };
+            PresentState {
+                // Of those who record payments, the same roles get codes and read orders.
+                order: rights
+                    .sees_codes()
+                    .then(|| present_order(OrderState::Issued, serials.quantity.get())),
+                payment: Some(v1::PresentPayment::default()),
+                ..PresentState::default()
+            }
+        }
         Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => of_stamp(0),
         Outcome::SealRecorded { count } => of_stamp(*count),
-        _ => PresentState::default(),
+        Outcome::SeriesOpened
+        | Outcome::RefundSettled
+        | Outcome::PolicySet
+        | Outcome::OrdersExpired { .. }
+        | Outcome::RestoreRecorded
+        | Outcome::SerialsSkipped(_)
+        | Outcome::SerialKeyRotated
+        | Outcome::Refused(_)
+        | Outcome::PaymentReversed(_)
+        | Outcome::EntryCorrected(_)
+        | Outcome::Recovery(_)
+        | Outcome::Refund(_)
+        | Outcome::PortalUpdated => PresentState::default(),
     }
 }
 

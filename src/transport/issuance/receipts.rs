@@ -7,8 +7,8 @@ use stampede_consensus::Consistency;
 use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand};
 use stampede_domain::stamping::SealedFile;
 use stampede_domain::{
-    Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment,
-    PaymentDetails, Refusal, Reply, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
+    Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment, Refusal,
+    Reply, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
 };
 use stampede_proto::v1;
 use stampede_proto::v1::receipt_service_server::ReceiptService;
@@ -67,23 +67,9 @@ impl StampRecords {
 
 /// Returns the sale that a payment made. It needs no read, and so lacks the account.
 pub(super) fn sale_by(command: &Command, serials: SerialRange) -> Option<LostSale> {
-    let (payment, order, amount, details) = match command.action() {
-        Command::RecordPayment { payment, order, amount } => {
-            (payment, order, amount, PaymentDetails::default())
-        }
-        Command::RecordDetailedPayment { payment, order, amount, details } => {
-            (payment, order, amount, (**details).clone())
-        }
-        _ => return None,
-    };
-    Some(LostSale {
-        order: *order,
-        account: None,
-        serials,
-        payment: payment.clone(),
-        amount: *amount,
-        details,
-    })
+    let (payment, order, amount, details) = command.action().as_payment()?;
+    let details = details.cloned().unwrap_or_default();
+    Some(LostSale { order, account: None, serials, payment: payment.clone(), amount, details })
 }
 
 impl<N: LedgerNode> Handler<N> {

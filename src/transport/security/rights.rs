@@ -118,21 +118,45 @@ impl Rights {
         };
         // The handler directs the command to its drill, and the ledger checks the caller again.
         if drill.is_none() && !caller.may_give(&command) {
-            return Err(match (caller.role, &command) {
-                (Role::Portal, Command::PlaceOrder { .. }) => {
+            let is_portal = caller.role == Role::Portal;
+            let is_gateway = caller.role == Role::Gateway;
+            let name = caller.name();
+            return Err(match &command {
+                Command::PlaceOrder { .. } if is_portal => {
                     identified.deny_account("order only for")
                 }
-                (Role::Portal, _) if command.as_stamp().is_some() => {
+                _ if is_portal && command.as_stamp().is_some() => {
                     identified.deny_account("stamp only from")
                 }
-                (
-                    Role::Gateway,
-                    Command::RecordPayment { .. } | Command::RecordDetailedPayment { .. },
-                ) => identified
-                    .deny(&format!("only record payments of the gateway {}", caller.name())),
-                (Role::Gateway, Command::ReversePayment { .. } | Command::Refund(_)) => identified
-                    .deny(&format!("do this only for payments of the gateway {}", caller.name())),
-                _ => identified.deny("not give this command"),
+                _ if is_gateway && command.as_payment().is_some() => {
+                    identified.deny(&format!("only record payments of the gateway {name}"))
+                }
+                Command::ReversePayment { .. } | Command::Refund(_) if is_gateway => {
+                    identified.deny(&format!("do this only for payments of the gateway {name}"))
+                }
+                Command::OpenSeries(_)
+                | Command::PlaceOrder { .. }
+                | Command::RecordPayment { .. }
+                | Command::CancelOrder { .. }
+                | Command::VoidOrder { .. }
+                | Command::StampDocument { .. }
+                | Command::SettleRefund { .. }
+                | Command::SetPolicy(_)
+                | Command::ExpireOrders { .. }
+                | Command::RecordRestore { .. }
+                | Command::SkipSerials { .. }
+                | Command::RotateSerialKey { .. }
+                | Command::Attributed(_)
+                | Command::RecordDetailedPayment { .. }
+                | Command::ReversePayment { .. }
+                | Command::CorrectEntry { .. }
+                | Command::VoidForSellerFault { .. }
+                | Command::StampFromAccount { .. }
+                | Command::Drill(_)
+                | Command::Recovery(_)
+                | Command::Refund(_)
+                | Command::Document(_)
+                | Command::Portal(_) => identified.deny("not give this command"),
             });
         }
         // Level 0 has no room for a caller. Only the ledger can check a portal's rights to an

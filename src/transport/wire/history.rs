@@ -5,10 +5,11 @@ use std::iter::once;
 
 use stampede_domain::recovery::LostStamping;
 use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::series::SeriesTerms;
 use stampede_domain::stamping::{DocumentCommand, DocumentRef, SealedFile, Seals, StampSource};
 use stampede_domain::{
     Command, DocumentDigest, DrillId, LedgerTime, OrderId, Outcome, PaymentDetails, PaymentName,
-    PaymentOutcome, ReversedPayment, Rupiah, SettlementReference,
+    PaymentOutcome, PolicyTerms, ReversedPayment, Rupiah, SettlementReference,
 };
 use stampede_proto::admin::ledger_event::Event;
 use stampede_proto::admin::logged_command::Command as Logged;
@@ -21,14 +22,7 @@ use super::{idr, key_rotation, ms, payments, portals, recovery, refunds};
 #[must_use]
 pub fn logged_command(command: &Command) -> admin::logged_command::Command {
     match command {
-        Command::OpenSeries(terms) => Logged::OpenSeries(admin::OpenSeriesRequest {
-            series_code: terms.code().as_str().to_owned(),
-            first_number: terms.first_number().get(),
-            capacity: terms.capacity(),
-            face_value_idr: idr(terms.face_value()),
-            payment_window_ms: ms(terms.payment_window_ms()),
-            floor: terms.floor(),
-        }),
+        Command::OpenSeries(terms) => Logged::OpenSeries(series_terms(terms)),
         Command::PlaceOrder { order, account, series, quantity } => {
             Logged::PlaceOrder(v1::PlaceOrderRequest {
                 order_id: order.to_string(),
@@ -73,19 +67,12 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
         Command::SettleRefund { payment, amount, reference } => {
             Logged::SettleRefund(settlement(payment, *amount, reference))
         }
-        Command::SetPolicy(terms) => Logged::SetPolicy(admin::SetPolicyRequest {
-            version: terms.version(),
-            void_refund_percent: terms.void_refund_percent().get(),
-            void_window_ms: ms(terms.void_window_ms()),
-        }),
+        Command::SetPolicy(terms) => Logged::SetPolicy(policy_terms(*terms)),
         Command::ExpireOrders { limit } => {
             Logged::ExpireOrders(admin::ExpireOrders { limit: *limit })
         }
         Command::RecordRestore { old_cluster, at_ms } => {
-            Logged::RecordRestore(admin::RecordRestore {
-                old_cluster_id: uuid::Uuid::from_bytes(*old_cluster).to_string(),
-                restored_at_ms: ms(*at_ms),
-            })
+            Logged::RecordRestore(restore(*old_cluster, *at_ms))
         }
         Command::Drill(drill) => {
             let command =
@@ -101,6 +88,32 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
         Command::Recovery(command) => Logged::Recovery(recovery::logged(command)),
         Command::Portal(command) => portals::logged(command),
         Command::Refund(command) => Logged::Refund(refunds::logged(command)),
+    }
+}
+
+fn series_terms(terms: &SeriesTerms) -> admin::OpenSeriesRequest {
+    admin::OpenSeriesRequest {
+        series_code: terms.code().as_str().to_owned(),
+        first_number: terms.first_number().get(),
+        capacity: terms.capacity(),
+        face_value_idr: idr(terms.face_value()),
+        payment_window_ms: ms(terms.payment_window_ms()),
+        floor: terms.floor(),
+    }
+}
+
+fn policy_terms(terms: PolicyTerms) -> admin::SetPolicyRequest {
+    admin::SetPolicyRequest {
+        version: terms.version(),
+        void_refund_percent: terms.void_refund_percent().get(),
+        void_window_ms: ms(terms.void_window_ms()),
+    }
+}
+
+fn restore(old_cluster: [u8; 16], at_ms: u64) -> admin::RecordRestore {
+    admin::RecordRestore {
+        old_cluster_id: uuid::Uuid::from_bytes(old_cluster).to_string(),
+        restored_at_ms: ms(at_ms),
     }
 }
 
@@ -164,91 +177,101 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
     if audited.reply.replayed || ledger != drill {
         return Vec::new();
     }
-    let event = match (command, &audited.reply.outcome) {
-        (_, Outcome::Refused(_) | Outcome::PortalUpdated) => return Vec::new(),
-        (Command::ExpireOrders { .. }, _) => {
+    let outcome = &audited.reply.outcome;
+    if let Outcome::Refused(_) = outcome {
+        return Vec::new();
+    }
+    // A payout may end as a reversal too.
+    if let Outcome::PaymentReversed(reversed) = outcome {
+        return reversal_events(reversed);
+    }
+    let stamped =
+        || LostStamping::made_by(command, outcome, now).iter().map(document_stamped).collect();
+    // The ledger never gives a command the outcome of another. A replay would report such a record.
+    let event = match command {
+        Command::OpenSeries(terms) => Event::SeriesOpened(series_terms(terms)),
+        Command::ExpireOrders { .. } => {
             let expired = |order: &_| Event::OrderExpired(order_ended(order));
             return audited.expired.iter().map(expired).collect();
         }
-        (
-            Command::PlaceOrder { order, account, series, quantity },
-            Outcome::OrderPlaced { amount, expires_at },
-        ) => Event::OrderPlaced(admin::OrderPlaced {
-            order_id: order.to_string(),
-            account_id: account.as_str().to_owned(),
-            series_code: series.as_str().to_owned(),
-            quantity: quantity.get(),
-            amount_idr: idr(*amount),
-            expires_at_ms: ms(expires_at.0),
-        }),
-        (Command::RecordPayment { payment, order, amount }, Outcome::PaymentRecorded(outcome)) => {
+        Command::PlaceOrder { order, account, series, quantity } => {
+            let Outcome::OrderPlaced { amount, expires_at } = outcome else { return Vec::new() };
+            Event::OrderPlaced(admin::OrderPlaced {
+                order_id: order.to_string(),
+                account_id: account.as_str().to_owned(),
+                series_code: series.as_str().to_owned(),
+                quantity: quantity.get(),
+                amount_idr: idr(*amount),
+                expires_at_ms: ms(expires_at.0),
+            })
+        }
+        Command::RecordPayment { payment, order, amount } => {
+            let Outcome::PaymentRecorded(outcome) = outcome else { return Vec::new() };
             payment_recorded(payment, *order, *amount, Rupiah::ZERO, outcome)
         }
-        (
-            Command::RecordDetailedPayment { payment, order, amount, details },
-            Outcome::PaymentRecorded(outcome),
-        ) => payment_recorded(payment, *order, *amount, details.fee, outcome),
-        (_, Outcome::PaymentReversed(reversed)) => return reversal_events(reversed),
-        (Command::Recovery(command), outcome) => return recovery::events(command, outcome, now),
-        (Command::Refund(command), outcome) => refund_event(command, outcome),
-        (_, Outcome::EntryCorrected(correction)) => {
+        Command::RecordDetailedPayment { payment, order, amount, details } => {
+            let Outcome::PaymentRecorded(outcome) = outcome else { return Vec::new() };
+            payment_recorded(payment, *order, *amount, details.fee, outcome)
+        }
+        Command::Recovery(command) => return recovery::events(command, outcome, now),
+        Command::Refund(command) => refund_event(command, outcome),
+        Command::CorrectEntry { .. } => {
+            let Outcome::EntryCorrected(correction) = outcome else { return Vec::new() };
             let voided =
                 correction.voids_order.then(|| order_voided(correction.order, Rupiah::ZERO));
             return once(Event::EntryCorrected(super::correction(correction)))
                 .chain(voided)
                 .collect();
         }
-        (Command::CancelOrder { order }, _) => Event::OrderCancelled(order_ended(order)),
-        (
-            Command::VoidOrder { order } | Command::VoidForSellerFault { order },
-            Outcome::OrderVoided { refund },
-        ) => order_voided(*order, *refund),
-        (
-            command,
-            outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }),
-        ) => {
-            return LostStamping::made_by(command, outcome, now)
-                .iter()
-                .map(document_stamped)
-                .collect();
+        Command::CancelOrder { order } => Event::OrderCancelled(order_ended(order)),
+        Command::VoidOrder { order } | Command::VoidForSellerFault { order } => {
+            let Outcome::OrderVoided { refund } = outcome else { return Vec::new() };
+            order_voided(*order, *refund)
         }
-        (Command::SkipSerials { series, .. }, Outcome::SerialsSkipped(gap)) => {
+        Command::StampDocument { .. } | Command::StampFromAccount { .. } => return stamped(),
+        Command::Document(command) => match &**command {
+            DocumentCommand::Stamp { .. } => return stamped(),
+            DocumentCommand::RecordSeal(sealed) => Event::SealRecorded(sealed_file(sealed)),
+        },
+        Command::SkipSerials { series, .. } => {
+            let Outcome::SerialsSkipped(gap) = outcome else { return Vec::new() };
             Event::SerialsSkipped(admin::SerialsSkipped {
                 series_code: series.to_string(),
                 gap: Some(super::serial_gap(*gap)),
             })
         }
-        (command, _) => match logged_command(command) {
-            Logged::OpenSeries(terms) => Event::SeriesOpened(terms),
-            Logged::SettleRefund(refund) => Event::RefundSettled(refund),
-            Logged::SetPolicy(terms) => Event::PolicySet(terms),
-            Logged::RecordRestore(restore) => Event::HistoryRestored(restore),
-            Logged::RotateSerialKey(rotation) => Event::SerialKeyRotated(rotation),
-            Logged::RecordSeal(sealed) => Event::SealRecorded(sealed),
-            // The ledger never produces this outcome. A replay of the audit record would report it.
-            _ => return Vec::new(),
-        },
+        Command::SettleRefund { payment, amount, reference } => {
+            refund_settled(payment, *amount, reference)
+        }
+        Command::SetPolicy(terms) => Event::PolicySet(policy_terms(*terms)),
+        Command::RecordRestore { old_cluster, at_ms } => {
+            Event::HistoryRestored(restore(*old_cluster, *at_ms))
+        }
+        Command::RotateSerialKey { from, to } => Event::SerialKeyRotated(key_rotation(*from, *to)),
+        Command::Attributed(_)
+        | Command::ReversePayment { .. }
+        | Command::Drill(_)
+        | Command::Portal(_) => return Vec::new(),
     };
     vec![event]
 }
 
 /// Returns the event of a command that took effect, unless it was a reversal.
 fn refund_event(command: &RefundCommand, outcome: &Outcome) -> Event {
-    match (command, outcome) {
-        (
-            RefundCommand::Of(
-                payment,
-                RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. },
-            ),
-            Outcome::RefundSettled,
-        ) => refund_settled(payment, *amount, reference),
-        (_, Outcome::Refund(outcome)) => match &**outcome {
-            RefundOutcome::TransferFailed(failed) => {
-                Event::TransferFailed(refunds::transfer_failed(failed))
-            }
-            RefundOutcome::Done => Event::RefundStep(refunds::logged(command)),
-        },
-        _ => Event::RefundStep(refunds::logged(command)),
+    if let RefundCommand::Of(payment, step) = command
+        && let RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. } = step
+        && *outcome == Outcome::RefundSettled
+    {
+        return refund_settled(payment, *amount, reference);
+    }
+    let Outcome::Refund(outcome) = outcome else {
+        return Event::RefundStep(refunds::logged(command));
+    };
+    match &**outcome {
+        RefundOutcome::TransferFailed(failed) => {
+            Event::TransferFailed(refunds::transfer_failed(failed))
+        }
+        RefundOutcome::Done => Event::RefundStep(refunds::logged(command)),
     }
 }
 
@@ -280,10 +303,7 @@ pub(super) fn payment_recorded(
     fee: Rupiah,
     outcome: &PaymentOutcome,
 ) -> Event {
-    let serials = match outcome {
-        PaymentOutcome::Applied(range) => Some(super::serial_range(range, Vec::new())),
-        _ => None,
-    };
+    let serials = outcome.serials().map(|range| super::serial_range(&range, Vec::new()));
     Event::PaymentRecorded(admin::PaymentRecorded {
         payment: Some(super::payment_name(payment)),
         order_id: order.to_string(),

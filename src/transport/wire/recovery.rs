@@ -77,14 +77,18 @@ pub(super) fn logged(command: &RecoveryCommand) -> admin::RecoveryCommand {
 pub(super) fn events(command: &RecoveryCommand, outcome: &Outcome, now: LedgerTime) -> Vec<Event> {
     let outcome =
         if let Outcome::Recovery(outcome) = outcome { &**outcome } else { &RecoveryOutcome::Done };
-    match (command, outcome) {
-        (RecoveryCommand::RestoreSale(sale), RecoveryOutcome::Sold(effects)) => {
+    match command {
+        RecoveryCommand::RestoreSale(sale) => {
+            let RecoveryOutcome::Sold(effects) = outcome else { return Vec::new() };
             sale_events(Some(sale), effects, now)
         }
-        (_, RecoveryOutcome::Sold(effects)) => sale_events(None, effects, now),
-        (RecoveryCommand::RestoreStamping(stamping), _) => vec![document_stamped(stamping)],
-        (RecoveryCommand::RestoreSeal(sealed), _) => vec![Event::SealRecorded(sealed_file(sealed))],
-        (RecoveryCommand::RecordLostPayout { payment, amount, reference }, _) => {
+        RecoveryCommand::ReapplyPayment { .. } => {
+            let RecoveryOutcome::Sold(effects) = outcome else { return Vec::new() };
+            sale_events(None, effects, now)
+        }
+        RecoveryCommand::RestoreStamping(stamping) => vec![document_stamped(stamping)],
+        RecoveryCommand::RestoreSeal(sealed) => vec![Event::SealRecorded(sealed_file(sealed))],
+        RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
             let voided = if let RecoveryOutcome::VoidedAndSettled { order } = outcome {
                 Some(*order)
             } else {
@@ -93,7 +97,10 @@ pub(super) fn events(command: &RecoveryCommand, outcome: &Outcome, now: LedgerTi
             let settled = refund_settled(payment, *amount, reference);
             voided.map(|order| order_voided(order, *amount)).into_iter().chain([settled]).collect()
         }
-        _ => Vec::new(),
+        RecoveryCommand::Begin(_)
+        | RecoveryCommand::Resume
+        | RecoveryCommand::Finish
+        | RecoveryCommand::SetLeases(_) => Vec::new(),
     }
 }
 

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use stampede_domain::recovery::RecoveryCommand;
 use stampede_domain::refund::command::{RefundCommand, RefundStep};
-use stampede_domain::stamping::{DocumentCommand, SealedFile, StampSource};
+use stampede_domain::stamping::StampSource;
 use stampede_domain::{
     AccountId, Command, DocumentDigest, LedgerTime, LedgerView as _, OrderId, Outcome,
     SettlementReference,
@@ -137,7 +137,7 @@ fn mention(
         return Ok(executed.affected_order(view)?.map(|order| (kind, order)));
     }
     let Some(digest) = query.digest else { return Ok(None) };
-    if let Some(seal) = seal_of(executed.command).filter(|seal| seal.file == digest) {
+    if let Some(seal) = executed.command.as_seal().filter(|seal| seal.file == digest) {
         return Ok(view
             .holder(seal.series, seal.number)?
             .map(|order| (MentionKind::SealedFile, order)));
@@ -155,36 +155,56 @@ fn reference_of(command: &Command) -> Option<(MentionKind, &SettlementReference)
             RecoveryCommand::RecordLostPayout { reference, .. } => {
                 Some((MentionKind::Settlement, reference))
             }
-            _ => None,
+            RecoveryCommand::Begin(_)
+            | RecoveryCommand::Resume
+            | RecoveryCommand::Finish
+            | RecoveryCommand::RestoreSale(_)
+            | RecoveryCommand::RestoreStamping(_)
+            | RecoveryCommand::RestoreSeal(_)
+            | RecoveryCommand::ReapplyPayment { .. }
+            | RecoveryCommand::SetLeases(_) => None,
         },
         Command::Refund(command) => match &**command {
-            RefundCommand::Of(_, RefundStep::OpenDispute { reference }) => {
-                Some((MentionKind::Dispute, reference))
-            }
-            RefundCommand::Of(
-                _,
+            RefundCommand::Of(_, step) => match step {
+                RefundStep::OpenDispute { reference } => Some((MentionKind::Dispute, reference)),
                 RefundStep::FailTransfer { reference }
                 | RefundStep::Accept { reference, .. }
-                | RefundStep::Fail { reference: Some(reference), .. }
-                | RefundStep::RecordPayout { reference, .. },
-            ) => Some((MentionKind::Transfer, reference)),
-            _ => None,
+                | RefundStep::RecordPayout { reference, .. } => {
+                    Some((MentionKind::Transfer, reference))
+                }
+                RefundStep::Fail { reference, .. } => {
+                    Some((MentionKind::Transfer, reference.as_ref()?))
+                }
+                RefundStep::Approve(_)
+                | RefundStep::Claim { .. }
+                | RefundStep::Unclaim { .. }
+                | RefundStep::Retry
+                | RefundStep::Abandon { .. }
+                | RefundStep::Defer { .. }
+                | RefundStep::Start { .. }
+                | RefundStep::Resend { .. } => None,
+            },
+            RefundCommand::SetPolicy(_) => None,
         },
-        _ => None,
-    }
-}
-
-fn seal_of(command: &Command) -> Option<&SealedFile> {
-    match command {
-        Command::Document(command) => match &**command {
-            DocumentCommand::RecordSeal(seal) => Some(seal),
-            DocumentCommand::Stamp { .. } => None,
-        },
-        Command::Recovery(command) => match &**command {
-            RecoveryCommand::RestoreSeal(seal) => Some(seal),
-            _ => None,
-        },
-        _ => None,
+        Command::OpenSeries(_)
+        | Command::PlaceOrder { .. }
+        | Command::RecordPayment { .. }
+        | Command::CancelOrder { .. }
+        | Command::VoidOrder { .. }
+        | Command::StampDocument { .. }
+        | Command::SetPolicy(_)
+        | Command::ExpireOrders { .. }
+        | Command::RecordRestore { .. }
+        | Command::SkipSerials { .. }
+        | Command::RotateSerialKey { .. }
+        | Command::Attributed(_)
+        | Command::RecordDetailedPayment { .. }
+        | Command::CorrectEntry { .. }
+        | Command::VoidForSellerFault { .. }
+        | Command::StampFromAccount { .. }
+        | Command::Drill(_)
+        | Command::Document(_)
+        | Command::Portal(_) => None,
     }
 }
 
@@ -194,9 +214,12 @@ fn stamping_of(executed: &Executed<'_>) -> Option<(OrderId, DocumentDigest)> {
     {
         return Some((lost.order, lost.document));
     }
-    match (executed.command.as_stamp()?, executed.outcome) {
-        ((_, document, _), Outcome::StampedFromAccount { order, .. }) => Some((*order, document)),
-        ((StampSource::Order(order), document, _), _) => Some((order, document)),
-        ((StampSource::Account(_), ..), _) => None,
+    let (source, document, _) = executed.command.as_stamp()?;
+    match source {
+        StampSource::Order(order) => Some((order, document)),
+        StampSource::Account(_) => {
+            let Outcome::StampedFromAccount { order, .. } = executed.outcome else { return None };
+            Some((*order, document))
+        }
     }
 }

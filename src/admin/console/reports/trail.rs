@@ -47,30 +47,46 @@ pub(super) fn cost(record: &AuditRecord) -> usize {
 impl Executed<'_> {
     /// The order that it placed, or that it may have put back after a restore.
     pub(super) fn placed(&self) -> Option<OrderId> {
-        match (self.command, self.outcome) {
-            (Command::PlaceOrder { order, .. }, _) => Some(*order),
-            (_, Outcome::Recovery(outcome)) => match &**outcome {
-                RecoveryOutcome::Sold(sale) => sale.placed.map(|_| sale.order),
-                RecoveryOutcome::Done | RecoveryOutcome::VoidedAndSettled { .. } => None,
-            },
-            _ => None,
+        if let Command::PlaceOrder { order, .. } = self.command {
+            return Some(*order);
+        }
+        let Outcome::Recovery(outcome) = self.outcome else { return None };
+        match &**outcome {
+            RecoveryOutcome::Sold(sale) => sale.placed.map(|_| sale.order),
+            RecoveryOutcome::Done | RecoveryOutcome::VoidedAndSettled { .. } => None,
         }
     }
 
     /// The payment that it recorded, with its order and whether it issued that.
     pub(super) fn recorded(&self) -> Option<(&PaymentName, OrderId, bool)> {
-        let (name, order, outcome) = match (self.command, self.outcome) {
-            (
-                Command::RecordPayment { payment, order, .. }
-                | Command::RecordDetailedPayment { payment, order, .. },
-                Outcome::PaymentRecorded(outcome),
-            ) => (payment, *order, outcome),
-            (_, Outcome::Recovery(outcome)) => {
+        let (name, order, outcome) = match self.outcome {
+            Outcome::PaymentRecorded(outcome) => {
+                let (name, order, ..) = self.command.as_payment()?;
+                (name, order, outcome)
+            }
+            Outcome::Recovery(outcome) => {
                 let RecoveryOutcome::Sold(sale) = &**outcome else { return None };
                 let (name, _, _, outcome) = sale.recorded.as_ref()?;
                 (name, sale.order, outcome)
             }
-            _ => return None,
+            Outcome::SeriesOpened
+            | Outcome::OrderPlaced { .. }
+            | Outcome::OrderCancelled
+            | Outcome::OrderVoided { .. }
+            | Outcome::DocumentStamped { .. }
+            | Outcome::RefundSettled
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialsSkipped(_)
+            | Outcome::SerialKeyRotated
+            | Outcome::Refused(_)
+            | Outcome::PaymentReversed(_)
+            | Outcome::EntryCorrected(_)
+            | Outcome::StampedFromAccount { .. }
+            | Outcome::Refund(_)
+            | Outcome::SealRecorded { .. }
+            | Outcome::PortalUpdated => return None,
         };
         Some((name, order, matches!(outcome, PaymentOutcome::Applied(_))))
     }
@@ -101,7 +117,23 @@ impl Executed<'_> {
                 };
                 payment
             }
-            _ => return Ok(None),
+            Command::OpenSeries(_)
+            | Command::PlaceOrder { .. }
+            | Command::RecordPayment { .. }
+            | Command::CancelOrder { .. }
+            | Command::StampDocument { .. }
+            | Command::SetPolicy(_)
+            | Command::ExpireOrders { .. }
+            | Command::RecordRestore { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. }
+            | Command::Attributed(_)
+            | Command::RecordDetailedPayment { .. }
+            | Command::CorrectEntry { .. }
+            | Command::StampFromAccount { .. }
+            | Command::Drill(_)
+            | Command::Document(_)
+            | Command::Portal(_) => return Ok(None),
         };
         payment_ids::find(view, name)
     }
@@ -109,13 +141,32 @@ impl Executed<'_> {
     /// The order whose stamps it may have voided, or whose money it moved.
     pub(super) fn affected_order(&self, view: &RocksView) -> Result<Option<OrderId>, StorageError> {
         // A payment may have been corrected since, so what the record itself says comes first.
-        match (self.command, self.outcome) {
-            (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, _) => {
-                Ok(Some(*order))
+        if let Some(order) = self.command.as_void() {
+            return Ok(Some(order));
+        }
+        match self.outcome {
+            Outcome::PaymentReversed(reversed) => Ok(Some(reversed.order)),
+            Outcome::EntryCorrected(correction) => Ok(Some(correction.order)),
+            Outcome::SeriesOpened
+            | Outcome::OrderPlaced { .. }
+            | Outcome::PaymentRecorded(_)
+            | Outcome::OrderCancelled
+            | Outcome::OrderVoided { .. }
+            | Outcome::DocumentStamped { .. }
+            | Outcome::RefundSettled
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialsSkipped(_)
+            | Outcome::SerialKeyRotated
+            | Outcome::Refused(_)
+            | Outcome::StampedFromAccount { .. }
+            | Outcome::Recovery(_)
+            | Outcome::Refund(_)
+            | Outcome::SealRecorded { .. }
+            | Outcome::PortalUpdated => {
+                Ok(self.affected_payment(view)?.map(|payment| payment.order))
             }
-            (_, Outcome::PaymentReversed(reversed)) => Ok(Some(reversed.order)),
-            (_, Outcome::EntryCorrected(correction)) => Ok(Some(correction.order)),
-            _ => Ok(self.affected_payment(view)?.map(|payment| payment.order)),
         }
     }
 }

@@ -29,8 +29,8 @@ pub(super) fn change<V: LedgerView>(
     }
     let changed = step.place;
     let revision = revision + 1;
-    let endpoint = match (known.filter(Endpoint::exists), change) {
-        (Some(known), _) => {
+    let endpoint = match known.filter(Endpoint::exists) {
+        Some(known) => {
             // Only enabling ends a hold, so that an admin can make other changes first.
             let state = if known.is_held(view.totals()?.restored_at_index) {
                 EndpointState::Disabled
@@ -39,23 +39,27 @@ pub(super) fn change<V: LedgerView>(
             };
             apply(step, Endpoint { version, request, changed, revision, state, ..known }, change)
         }
-        (None, EndpointChange::Set { target, secret }) => Endpoint {
-            portal,
-            version,
-            request,
-            changed,
-            revision,
-            state: EndpointState::Active,
-            target: target.clone(),
-            secret: *secret,
-            previous_secret: None,
-            progress: DeliveryProgress {
-                cursor: FeedPosition::start_of(changed.log_index),
-                failures: Vec::new(),
-                problem: None,
-            },
-        },
-        (None, _) => return Ok(Decision::refused(step.place, Refusal::EndpointUnknown)),
+        None => {
+            let EndpointChange::Set { target, secret } = change else {
+                return Ok(Decision::refused(step.place, Refusal::EndpointUnknown));
+            };
+            Endpoint {
+                portal,
+                version,
+                request,
+                changed,
+                revision,
+                state: EndpointState::Active,
+                target: target.clone(),
+                secret: *secret,
+                previous_secret: None,
+                progress: DeliveryProgress {
+                    cursor: FeedPosition::start_of(changed.log_index),
+                    failures: Vec::new(),
+                    problem: None,
+                },
+            }
+        }
     };
     Ok(store(step, endpoint))
 }

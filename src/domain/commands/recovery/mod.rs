@@ -55,12 +55,21 @@ pub(super) fn refusal<V: LedgerView>(
         | Command::StampFromAccount { .. }
         | Command::Document(_) => true,
         Command::SettleRefund { .. } => false,
-        Command::Refund(command) => match **command {
-            RefundCommand::Of(
-                _,
-                RefundStep::OpenDispute { .. } | RefundStep::FailTransfer { .. },
-            ) => true,
-            RefundCommand::Of(..) => false,
+        Command::Refund(command) => match &**command {
+            RefundCommand::Of(_, step) => match step {
+                RefundStep::OpenDispute { .. } | RefundStep::FailTransfer { .. } => true,
+                RefundStep::Approve(_)
+                | RefundStep::Claim { .. }
+                | RefundStep::Unclaim { .. }
+                | RefundStep::Retry
+                | RefundStep::Abandon { .. }
+                | RefundStep::Defer { .. }
+                | RefundStep::Start { .. }
+                | RefundStep::Resend { .. }
+                | RefundStep::Accept { .. }
+                | RefundStep::Fail { .. }
+                | RefundStep::RecordPayout { .. } => false,
+            },
             RefundCommand::SetPolicy(_) => return Ok(None),
         },
         Command::Recovery(command) => match **command {

@@ -229,14 +229,10 @@ fn record<V: LedgerView>(
     effects: &mut SaleEffects,
 ) -> Result<Result<(), Refusal>, V::Error> {
     let decision = record_payment::record_new(&draft.view, step, report, serials)?;
-    Ok(match draft.take(decision)? {
-        Outcome::PaymentRecorded(outcome) => {
-            effects.recorded =
-                Some((report.name.clone(), report.amount, report.details.fee, outcome));
-            Ok(())
-        }
-        other => Err(refusal_of(&other)),
-    })
+    let outcome = draft.take(decision)?;
+    let Outcome::PaymentRecorded(recorded) = outcome else { return Ok(Err(refusal_of(&outcome))) };
+    effects.recorded = Some((report.name.clone(), report.amount, report.details.fee, recorded));
+    Ok(Ok(()))
 }
 
 /// Undoes the record of a payment as a refund due, and records the payment again with this fee.
@@ -251,11 +247,9 @@ fn record_again<V: LedgerView>(
     let reason = CorrectionReason::new(REASON).expect("one short line");
     let decision =
         correct_entry::decide(&draft.view, step, &payment.name, payment.recorded, &reason)?;
-    let correction = match draft.take(decision)? {
-        Outcome::EntryCorrected(correction) => *correction,
-        other => return Ok(Err(refusal_of(&other))),
-    };
-    effects.corrected = Some(correction);
+    let outcome = draft.take(decision)?;
+    let Outcome::EntryCorrected(correction) = outcome else { return Ok(Err(refusal_of(&outcome))) };
+    effects.corrected = Some(*correction);
     let details = PaymentDetails { fee, ..payment.details() };
     let report = Report {
         name: &payment.name,

@@ -80,23 +80,44 @@ fn amount_of<V: LedgerView>(
     let payment = find_payment(view, step, name)?;
     let of_payment = |amount: fn(&Payment) -> Rupiah| payment.as_ref().map_or(Rupiah::ZERO, amount);
     // Sums count, or a large entry could be made in parts, or a small one again and again.
-    Ok(match (entry, outcome) {
-        (_, Outcome::PaymentReversed(reversed)) => {
-            of_payment(Payment::reversed).plus(reversed.reversal.amount)
-        }
-        (ManualEntry::Payment { amount, .. } | ManualEntry::Settlement { amount, .. }, _) => {
-            *amount
-        }
-        (_, Outcome::EntryCorrected(correction)) => correction.amount,
-        (ManualEntry::FailedTransfer { .. }, Outcome::Refund(outcome)) => match &**outcome {
+    if let Outcome::PaymentReversed(reversed) = outcome {
+        return Ok(of_payment(Payment::reversed).plus(reversed.reversal.amount));
+    }
+    if let ManualEntry::Payment { amount, .. } | ManualEntry::Settlement { amount, .. } = entry {
+        return Ok(*amount);
+    }
+    let is_failed_transfer = matches!(entry, ManualEntry::FailedTransfer { .. });
+    Ok(match outcome {
+        Outcome::EntryCorrected(correction) => correction.amount,
+        Outcome::Refund(outcome) if is_failed_transfer => match &**outcome {
             RefundOutcome::TransferFailed(failed) if failed.failure.amount > Rupiah::ZERO => {
                 let earlier = payment.iter().flat_map(|payment| &payment.failures);
                 earlier.fold(failed.failure.amount, |sum, failure| sum.plus(failure.amount))
             }
             // It ends a dispute, or blocks a transfer of any amount.
-            _ => of_payment(|payment| payment.amount),
+            RefundOutcome::Done | RefundOutcome::TransferFailed(_) => {
+                of_payment(|payment| payment.amount)
+            }
         },
-        _ => {
+        Outcome::SeriesOpened
+        | Outcome::OrderPlaced { .. }
+        | Outcome::PaymentRecorded(_)
+        | Outcome::OrderCancelled
+        | Outcome::OrderVoided { .. }
+        | Outcome::DocumentStamped { .. }
+        | Outcome::RefundSettled
+        | Outcome::PolicySet
+        | Outcome::OrdersExpired { .. }
+        | Outcome::RestoreRecorded
+        | Outcome::SerialsSkipped(_)
+        | Outcome::SerialKeyRotated
+        | Outcome::Refused(_)
+        | Outcome::PaymentReversed(_)
+        | Outcome::StampedFromAccount { .. }
+        | Outcome::Recovery(_)
+        | Outcome::Refund(_)
+        | Outcome::SealRecorded { .. }
+        | Outcome::PortalUpdated => {
             let refund =
                 payment.as_ref().map(|payment| view.refund(&payment.name)).transpose()?.flatten();
             refund.map_or(Rupiah::ZERO, |refund| refund.amount)

@@ -30,11 +30,11 @@ pub(super) fn decide<V: LedgerView>(
         RefundCommand::SetPolicy(policy) => {
             return Ok(set_policy(view.totals()?, step, caller, *policy));
         }
-        RefundCommand::Of(name, RefundStep::Approve(entry)) => {
-            return approval::decide(view, step, caller, name, entry);
-        }
         RefundCommand::Of(name, action) => (name, action),
     };
+    if let RefundStep::Approve(entry) = action {
+        return approval::decide(view, step, caller, name, entry);
+    }
     let Some(payment) = find_payment(view, step, name)? else {
         return Ok(Decision::refused(step.place, Refusal::PaymentUnknown));
     };
@@ -54,7 +54,16 @@ pub(super) fn decide<V: LedgerView>(
         RefundStep::RecordPayout { number, paid, reference } => {
             return record_payout::decide(view, step, payment, *number, *paid, reference);
         }
-        _ => {}
+        RefundStep::Approve(_)
+        | RefundStep::Claim { .. }
+        | RefundStep::Unclaim { .. }
+        | RefundStep::Retry
+        | RefundStep::Abandon { .. }
+        | RefundStep::Defer { .. }
+        | RefundStep::Start { .. }
+        | RefundStep::Resend { .. }
+        | RefundStep::Accept { .. }
+        | RefundStep::Fail { .. } => {}
     }
     let Some(refund) = view.refund(&payment.name)? else {
         return Ok(Decision::refused(step.place, Refusal::RefundUnknown));
