@@ -2,7 +2,9 @@
 #![allow(clippy::unwrap_used, unreachable_pub, reason = "a failed unwrap is a failed test")]
 
 mod tidy {
+    mod catch_alls;
     mod cycles;
+    mod facades;
     mod features;
     mod layers;
     mod links;

@@ -42,7 +42,7 @@ pub async fn pause<M: Message>(
             }
             Some(result) = in_flight.next() => {
                 let Ok(is_after_kill) = result else { continue };
-                acknowledged = acknowledged + 1;
+                acknowledged += 1;
                 longest = longest.max(last.elapsed());
                 last = Instant::now();
                 // Only a new leader can have committed this write.

@@ -11,8 +11,8 @@ use stampede_base::planted::RestoreBug;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryOutcome};
 use stampede_domain::{
-    Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Refusal, Rupiah,
-    Series, Totals,
+    Command, FeatureLevel, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason,
+    Refusal, Rupiah, Series, Totals,
 };
 use stampede_proto::admin::PayoutEffect;
 use stampede_proto::admin::recovery_service_server::RecoveryService;
@@ -80,7 +80,7 @@ fn waiting_payments(view: &RocksView, since: u64) -> Result<(u64, Rupiah), Stora
                 matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. })
             };
             if view.order(refund.order)?.is_none_or(can_be_paid) {
-                count = count + 1;
+                count += 1;
                 sum = sum.plus(refund.amount);
             }
         }
@@ -289,7 +289,10 @@ impl RecoveryService for Admin {
         let finished = async {
             let started = Instant::now();
             let recovery = self.read_recovery(within).await?;
-            check_finish(&recovery, request.get_ref().refund_waiting)?;
+            // Until the upgrade is finalized, a caller may not know `refund_waiting`.
+            if self.handler.node().level() >= FeatureLevel::THREE {
+                check_finish(&recovery, request.get_ref().refund_waiting)?;
+            }
             let left = within.saturating_sub(started.elapsed());
             let receipt = self.take_step(&request, RecoveryCommand::Finish, left).await?;
             if !receipt.replayed {

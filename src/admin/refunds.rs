@@ -103,7 +103,7 @@ impl Listed {
                     None => page.refunds.push(wire::refund(refund)),
                 }
                 after = Some(refund.due);
-                examined = examined + 1;
+                examined += 1;
             }
             if due.len() <= size {
                 return Ok(page);

@@ -35,8 +35,9 @@ pub trait Diagnostics: Send + Sync + 'static {
     /// The ledger could not be read.
     fn metrics_page(&self) -> Result<String, String>;
 
-    /// Returns file names and contents, each at most [`stampede_storage::limits::DEBUG_FILE_BYTES_MAX`] long, with
-    /// sensitive values redacted. Blocks, and waits `metrics_apart` between two metrics samples.
+    /// Returns file names and contents, each at most
+    /// [`stampede_storage::limits::DEBUG_FILE_BYTES_MAX`] long, with sensitive values redacted.
+    /// Blocks, and waits `metrics_apart` between two metrics samples.
     fn debug_files(&self, redacted: bool, metrics_apart: Duration) -> Vec<(String, Vec<u8>)>;
 
     /// Adds what only the process knows to the node's report for the console. Must not block.

@@ -419,22 +419,17 @@ impl Command {
             Self::Recovery(_) | Self::Refund(_) | Self::Document(_) | Self::Portal(_) => {
                 FeatureLevel::TWO
             }
-            Self::Attributed(attributed) if matches!(attributed.0.level(), FeatureLevel::TWO) => {
-                FeatureLevel::TWO
+            Self::Attributed(attributed) => {
+                attributed.0.level().at_least(attributed.1.level()).at_least(FeatureLevel::ONE)
             }
+            Self::Drill(drill) => drill.1.level().at_least(FeatureLevel::ONE),
             Self::RecordDetailedPayment { details, .. } if details.method.is_some() => {
                 FeatureLevel::TWO
             }
-            Self::Attributed(attributed) if matches!(attributed.1.level(), FeatureLevel::TWO) => {
-                FeatureLevel::TWO
-            }
-            Self::Drill(drill) if matches!(drill.1.level(), FeatureLevel::TWO) => FeatureLevel::TWO,
             Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
             Self::RecordRestore { .. }
             | Self::SkipSerials { .. }
             | Self::RotateSerialKey { .. }
-            | Self::Attributed(_)
-            | Self::Drill(_)
             | Self::RecordDetailedPayment { .. }
             | Self::ReversePayment { .. }
             | Self::CorrectEntry { .. }

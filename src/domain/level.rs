@@ -24,6 +24,11 @@ impl FeatureLevel {
     /// The highest level that this program implements.
     pub const LATEST: Self = Self::THREE;
 
+    /// Returns the higher of two levels. `Ord::max` cannot be called in a `const fn`.
+    pub(crate) const fn at_least(self, other: Self) -> Self {
+        if self.0 >= other.0 { self } else { other }
+    }
+
     /// Checks that this level, the one in force, has a feature of level `needed`.
     ///
     /// # Errors

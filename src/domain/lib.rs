@@ -74,7 +74,6 @@ pub mod payment;
 pub mod policy;
 pub mod portal;
 pub mod recovery;
-pub mod refund;
 pub mod restore;
 pub mod serial_code;
 pub mod serial_keys;
@@ -94,6 +93,8 @@ pub use names::{
     Place, Quantity, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 pub use order::{Issue, Order, OrderState, Revoked};
+#[doc(inline)]
+pub use payment::refund;
 pub use payment::{
     Correction, CorrectionReason, Payment, PaymentDetails, PaymentOutcome, Reversal, ReversalKind,
     ReversedAmount, ReversedPayment, Undone,

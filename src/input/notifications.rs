@@ -53,7 +53,7 @@ pub fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'static str)>
         })?;
         notifications.push(notification(line, value).map_err(|why| (line, why))?);
         let (read, unread) = rest.split_at(values.byte_offset());
-        line = line + read.matches('\n').count();
+        line += read.matches('\n').count();
         text = unread;
     }
 }

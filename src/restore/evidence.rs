@@ -58,7 +58,7 @@ impl Continuation {
         self.is_too_long |= self.size_bytes + bytes.len() > RECOVER_CONTINUATION_BYTES_MAX;
         if !self.is_too_long {
             self.head = hash;
-            self.size_bytes = self.size_bytes + bytes.len();
+            self.size_bytes += bytes.len();
             self.records.push(bytes.to_vec());
         }
         !self.is_too_long

@@ -1,7 +1,7 @@
 //! The client port and the peer port, and the start of everything that an order passes through.
 //!
-//! The services come from `transport`, `gateways` and `refunds`. The crate `operations` decides when
-//! each port opens and closes.
+//! The services come from `transport`, `gateways` and `refunds`. The crate `operations` decides
+//! when each port opens and closes.
 
 pub mod client;
 pub mod limits;

@@ -171,7 +171,7 @@ impl<E: Clone> Outbox<E> {
         if self.is_down() {
             self.pending.values_mut().for_each(|pending| pending.not_before = 0);
         }
-        self.delivered = self.delivered + 1;
+        self.delivered += 1;
         self.streak = 0;
         self.pauses = 0;
         self.problem = self.problem.filter(|_| self.is_gone());
@@ -201,7 +201,7 @@ impl<E: Clone> Outbox<E> {
         self.in_flight.remove(&position);
         let is_pending = self.pending.contains_key(&position);
         if !self.is_gone() && (is_pending || problem == DeliveryProblem::GONE) {
-            self.streak = self.streak + 1;
+            self.streak += 1;
             self.problem = Some(problem);
         }
         // The attempts that were in flight when a pause began do not lengthen it.

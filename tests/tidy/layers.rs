@@ -97,7 +97,7 @@ fn crates_use_no_banned_name() {
 #[test]
 fn only_the_command_line_prints() {
     let mut uses = uses_of("src", &[" println!", " print!"]);
-    uses.retain(|found| !found.starts_with("src/cli/"));
+    uses.retain(|found| !found.starts_with("src/cli/") && !found.starts_with("src/testkit/"));
     assert_clean(&uses);
 }
 

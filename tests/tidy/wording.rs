@@ -211,12 +211,13 @@ fn names_use_standard_terms() {
     let (guards, files): (Vec<_>, Vec<_>) =
         files_under(&CODE, "rs").into_iter().partition(|path| path.contains("/released/"));
     let mut violations = Vec::new();
+    let has_old_names =
+        |path: &str| path.contains("src/released/") || path.ends_with("/deprecated.rs");
     for is_chaos in [false, true] {
         let is_in_crate = |path: &&String| path.starts_with("chaos/") == is_chaos;
         let released: String = guards.iter().filter(is_in_crate).map(|path| read(path)).collect();
         let released = released.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
-        for path in files.iter().filter(is_in_crate).filter(|path| !path.contains("src/released/"))
-        {
+        for path in files.iter().filter(is_in_crate).filter(|path| !has_old_names(path)) {
             let found = banned_names(&read(path), &released).into_iter();
             violations.extend(found.map(|(line, name, instead)| {
                 format!("{path}:{line}: `{name}`: use one of: {instead}")

@@ -2,7 +2,7 @@
 //!
 //! The ids are released: they appear in the output and in `verdict.json`. The table in
 //! `docs/drills/invariants.md` is generated from this file. After a change, run
-//! `UPDATE_DOCS=1 make unit TEST=checks::invariant`.
+//! `UPDATE_DOCS=1 make unit TEST=invariant::`.
 
 /// Defines [`Invariant`] from rows of `Variant, id, title, description;`.
 macro_rules! invariants {

@@ -40,7 +40,7 @@ impl Coded for u64 {
         let mut rest = *input;
         for shift in (0..Self::BITS).step_by(7) {
             let Some((&byte, behind)) = rest.split_first() else { break };
-            value = value | Self::from(byte & 0x7f) << shift;
+            value |= Self::from(byte & 0x7f) << shift;
             rest = behind;
             // The tenth byte can hold only one bit.
             if byte < if shift == Self::BITS - 1 { 2 } else { 0x80 } {

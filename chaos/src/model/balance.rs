@@ -78,7 +78,7 @@ impl Ledger {
         if stamps == 0 {
             return (0, false);
         }
-        issued.revoked = issued.revoked + stamps;
+        issued.revoked += stamps;
         issued.revoked_at_ms = self.now_ms;
         let voids_order = issued.revoked == order.quantity;
         self.count_as_void(id, stamps);

@@ -52,7 +52,25 @@ pub fn events_of(request: &Request, reply: &Reply) -> impl Iterator<Item = Event
         Answer::Corrected(correction) => {
             [correction.voids_order.then(|| voided(correction.order, 0)), None]
         }
-        _ => [None, None],
+        Answer::SeriesOpened
+        | Answer::Placed { .. }
+        | Answer::Recorded { .. }
+        | Answer::Cancelled
+        | Answer::Voided { .. }
+        | Answer::Stamped { .. }
+        | Answer::RefundSettled
+        | Answer::PolicySet
+        | Answer::StepTaken
+        | Answer::Claimed { .. }
+        | Answer::TransferFailed(..)
+        | Answer::Expired { .. }
+        | Answer::RestoreRecorded
+        | Answer::OfOtherLedger
+        | Answer::SerialsSkipped { .. }
+        | Answer::Recovered { .. }
+        | Answer::Refused { .. }
+        | Answer::StampUsed { .. }
+        | Answer::SealRecorded => [None, None],
     };
     event_of(request, reply).into_iter().chain(effects.into_iter().flatten())
 }
@@ -123,7 +141,20 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
                 amount: Some(Amount::AmountIdr(idr)),
                 ..
             }) => settled(payment, *idr, &reference.as_str().into()),
-            _ => return None,
+            RefundStep::SetPolicy(..)
+            | RefundStep::Approve(..)
+            | RefundStep::Claim(..)
+            | RefundStep::Unclaim(..)
+            | RefundStep::Retry(..)
+            | RefundStep::Abandon(..)
+            | RefundStep::OpenDispute(..)
+            | RefundStep::FailTransfer(..)
+            | RefundStep::Defer(..)
+            | RefundStep::Start(..)
+            | RefundStep::Resend(..)
+            | RefundStep::Accept(..)
+            | RefundStep::Fail(..)
+            | RefundStep::RecordPayout(..) => return None,
         },
         (_, Answer::Corrected(correction)) => {
             Event::EntryCorrected(wire::correction_message(correction))
@@ -218,7 +249,17 @@ pub fn restore_event(command: &LoggedCommand, reply: &Reply) -> Option<Event> {
                 gap,
             }))
         }
-        _ => None,
+        (
+            LoggedCommand::Client(..)
+            | LoggedCommand::ExpireOrders { .. }
+            | LoggedCommand::SkipSerials { .. }
+            | LoggedCommand::OfOtherLedger
+            | LoggedCommand::Recovery(..)
+            | LoggedCommand::Document(..)
+            | LoggedCommand::SetQuota(..)
+            | LoggedCommand::Endpoint,
+            _,
+        ) => None,
     }
 }
 

@@ -69,7 +69,17 @@ impl Ledger {
             LedgerEvent::EntryCorrected(it) if it.outcome() == v1::PaymentOutcome::Unspecified => {
                 self.about_payment(REFUND_DUE, it.payment, it.amount_idr)
             }
-            _ => None,
+            LedgerEvent::SeriesOpened(..)
+            | LedgerEvent::OrderPlaced(..)
+            | LedgerEvent::OrderCancelled(..)
+            | LedgerEvent::PolicySet(..)
+            | LedgerEvent::HistoryRestored(..)
+            | LedgerEvent::SerialsSkipped(..)
+            | LedgerEvent::SerialKeyRotated(..)
+            | LedgerEvent::PaymentReversed(..)
+            | LedgerEvent::EntryCorrected(..)
+            | LedgerEvent::RefundStep(..)
+            | LedgerEvent::SealRecorded(..) => None,
         };
         [only, None]
     }

@@ -51,7 +51,7 @@ impl Statement {
 
     pub(crate) fn note_return(&self, charge: &Charge, amount_idr: i64, kind: ReversalKind) {
         if let Some(row) = self.rows.lock().get_mut(&charge.payment.payment_id) {
-            row.returned_idr = row.returned_idr + amount_idr;
+            row.returned_idr += amount_idr;
             row.kind = Some(kind);
         }
     }

@@ -206,7 +206,7 @@ fn upgrade_with_a_leader_kill_and_a_rollback_loses_nothing() {
 
 #[test]
 fn certificate_rotation_fails_no_call_and_leaves_no_key() {
-    // One late response would fail the run.
+    // This test runs alone, because one late response would fail it.
     // The built-in scenario, with the light traffic and the timeouts of the other tests.
     let mut scenario: toml::Table =
         toml::from_str(&Scenario::load("certificate-rotation").unwrap().1).unwrap();

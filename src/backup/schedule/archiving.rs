@@ -121,8 +121,8 @@ impl Tasks<'_> {
             }
             let page_bytes: usize = page.iter().map(Vec::len).sum();
             throttle.admit(page_bytes as u64).await;
-            bytes = bytes + page_bytes;
-            next = next + page.len() as u64;
+            bytes += page_bytes;
+            next += page.len() as u64;
             records.extend(page);
         }
         let segment =
@@ -157,7 +157,7 @@ impl Tasks<'_> {
                             "lost audit records are archived again"
                         );
                         first_index = last_index + 1;
-                        left = left - 1;
+                        left -= 1;
                     }
                     Err(Failure { message, next, .. }) => {
                         self.stats.archive_failures.add(1);

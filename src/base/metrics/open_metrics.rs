@@ -48,10 +48,14 @@ impl<'a> Sample<'a> {
 pub(super) fn convert(text: &str, descriptions: &[Description]) -> String {
     let mut families: BTreeMap<&str, (Option<&Description>, Vec<Sample<'_>>)> = BTreeMap::new();
     for description in descriptions {
-        families.insert(family_of(description.name.as_str()), (Some(description), Vec::new()));
+        let name = description.name.as_str();
+        let family = if description.kind == "counter" { family_of(name) } else { name };
+        families.insert(family, (Some(description), Vec::new()));
     }
     for sample in text.lines().filter(|line| !line.starts_with('#')).filter_map(Sample::parse) {
-        let (_, samples) = families.entry(family_of(sample.name)).or_default();
+        let is_family = families.contains_key(sample.name);
+        let family = if is_family { sample.name } else { family_of(sample.name) };
+        let (_, samples) = families.entry(family).or_default();
         samples.push(sample);
     }
 

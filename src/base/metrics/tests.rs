@@ -68,3 +68,9 @@ fn published_series_lasts_for_one_page() {
     assert!(page("old").contains("old"));
     assert!(!page("new").contains("old"));
 }
+
+#[test]
+fn gauge_keeps_the_suffix_of_its_name() {
+    let page = Registry::default().render(|| publish::gauge("peer_count", "Peers", 2.0));
+    assert!(page.contains("# TYPE peer_count gauge\npeer_count 2\n"), "{page}");
+}

@@ -1,5 +1,5 @@
-//! What `refund settle --file` and `recover finish` share: a flag, the calls that record the rows
-//! of a payout file, and the fields that name a row.
+//! Shared parts of `refund settle --file` and `recover finish`: a flag, the calls that record the
+//! rows of a payout file, and the fields that name a row.
 
 use clap::Args;
 use serde_json::json;

@@ -260,9 +260,9 @@ where
         Ok(node)
     }
 
-    /// Proposes 1 to `stampede_domain::limits::BATCH_COMMANDS_MAX` validated commands through the leader, and
-    /// returns once a quorum has synced them and they are applied. Dropping the future does not
-    /// cancel the proposal.
+    /// Proposes 1 to `stampede_domain::limits::BATCH_COMMANDS_MAX` validated commands through the
+    /// leader, and returns once a quorum has synced them and they are applied. Dropping the future
+    /// does not cancel the proposal.
     ///
     /// # Errors
     /// See [`SubmitError`]; the variant says whether the commands may have taken effect.

@@ -4,6 +4,8 @@
 //!
 //! An unpaid order past its expiry stays payable until `ExpireOrders` releases its reservation.
 
+#[cfg(feature = "planted-bugs")]
+use stampede_base::{clock::unix_ms, planted::Bug};
 use std::iter::once;
 
 use super::portal::quota;
@@ -57,11 +59,7 @@ pub(super) fn record_new<V: LedgerView>(
     let Report { name, order, amount, details } = *report;
     // Planted bug 9: each node's own clock decides.
     #[cfg(feature = "planted-bugs")]
-    let now = if stampede_base::planted::Bug::LocalClockInApply.is_active() {
-        stampede_base::clock::unix_ms()
-    } else {
-        step.now.0
-    };
+    let now = if Bug::LocalClockInApply.is_active() { unix_ms() } else { step.now.0 };
     #[cfg(feature = "planted-bugs")]
     let step = Step { now: crate::LedgerTime(now), ..step };
 

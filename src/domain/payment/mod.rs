@@ -1,8 +1,9 @@
-//! Payments: their outcomes, and the reversals and corrections that undo them.
+//! Payments: their outcomes and refunds, and the reversals and corrections that undo them.
 
 mod balance;
 mod correction;
 pub mod method;
+pub mod refund;
 mod reversal;
 
 pub use balance::Balance;

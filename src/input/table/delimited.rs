@@ -96,7 +96,7 @@ impl Delimited {
 
     /// Replaces `row` by the one after it. Returns false at the end.
     pub(super) fn read(&mut self, row: &mut Row) -> Result<bool, String> {
-        row.number = row.number + 1;
+        row.number += 1;
         self.reader.get_mut().row_bytes = 0;
         self.reader
             .read_byte_record(&mut row.cells)

@@ -133,6 +133,7 @@ impl Table {
 
     /// Moves to the next row that is neither empty nor a header. A further header, as in exports
     /// that were joined, holds for the rows below it. Returns false at the end.
+    #[expect(clippy::should_implement_trait, reason = "the table is a cursor, and keeps the row")]
     pub fn next(&mut self) -> Result<bool, String> {
         while self.read_row()? {
             self.check_split()?;

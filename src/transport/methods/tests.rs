@@ -110,7 +110,7 @@ fn assert_current(file: &str, derive: impl Fn(&str) -> Option<String>) {
     } else {
         assert!(
             derived == text,
-            "{file} is out of date: run `UPDATE_DOCS=1 make unit TEST=transport::methods`"
+            "{file} is out of date: run `UPDATE_DOCS=1 make unit TEST=methods::`"
         );
     }
 }

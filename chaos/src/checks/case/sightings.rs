@@ -93,7 +93,23 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
                             Sighting::of_one(series, number, *order, op.id())
                         }));
                     }
-                    _ => {}
+                    (
+                        _,
+                        ReadAnswer::Absent
+                        | ReadAnswer::Payment(..)
+                        | ReadAnswer::SerialForged
+                        | ReadAnswer::SerialUnknown
+                        | ReadAnswer::SerialInGap
+                        | ReadAnswer::SerialIssued { .. }
+                        | ReadAnswer::SerialUnconfirmed { .. }
+                        | ReadAnswer::SerialStamped { .. }
+                        | ReadAnswer::SerialVoided { .. }
+                        | ReadAnswer::Policy(..)
+                        | ReadAnswer::RefundsDue { .. }
+                        | ReadAnswer::Orders { .. }
+                        | ReadAnswer::Payments { .. }
+                        | ReadAnswer::Report(..),
+                    ) => {}
                 },
                 _ => {}
             }

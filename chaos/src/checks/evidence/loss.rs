@@ -190,7 +190,27 @@ impl Loss {
             (Request::StampDocument { order, .. }, WriteAnswer::Stamped { series, number, .. }) => {
                 (*order, *series, *number, 1, false)
             }
-            _ => return,
+            (
+                _,
+                WriteAnswer::SeriesOpened
+                | WriteAnswer::Placed { .. }
+                | WriteAnswer::Recorded { .. }
+                | WriteAnswer::Noticed { .. }
+                | WriteAnswer::Cancelled
+                | WriteAnswer::Voided { .. }
+                | WriteAnswer::Stamped { .. }
+                | WriteAnswer::RefundSettled
+                | WriteAnswer::PolicySet
+                | WriteAnswer::Reversed(..)
+                | WriteAnswer::ReversalNoticed(..)
+                | WriteAnswer::Corrected(..)
+                | WriteAnswer::Redeemed { .. }
+                | WriteAnswer::StepTaken
+                | WriteAnswer::Claimed { .. }
+                | WriteAnswer::TransferFailed(..)
+                | WriteAnswer::StampUsed { .. }
+                | WriteAnswer::SealRecorded,
+            ) => return,
         };
         let end = first.saturating_add(quantity.into());
         self.serials.push(LostSerials { series, first, end, order, op: invoke.op.0, is_issue });
@@ -214,7 +234,18 @@ impl Loss {
                 let lost = refunds.iter().filter(|refund| refund.due.log_index > kept_through);
                 self.refunds.extend(lost.map(|refund| refund.payment.clone()));
             }
-            _ => {}
+            ReadAnswer::Absent
+            | ReadAnswer::Payment(..)
+            | ReadAnswer::SerialForged
+            | ReadAnswer::SerialUnknown
+            | ReadAnswer::SerialInGap
+            | ReadAnswer::SerialIssued { .. }
+            | ReadAnswer::SerialUnconfirmed { .. }
+            | ReadAnswer::SerialStamped { .. }
+            | ReadAnswer::SerialVoided { .. }
+            | ReadAnswer::Policy(..)
+            | ReadAnswer::Payments { .. }
+            | ReadAnswer::Report(..) => {}
         }
     }
 

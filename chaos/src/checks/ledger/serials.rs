@@ -155,7 +155,23 @@ fn bindings(case: &Case) -> Vec<Binding> {
                         WriteAnswer::Stamped { series, number, .. } => {
                             Some(((series, number), *document, *order))
                         }
-                        _ => None,
+                        WriteAnswer::SeriesOpened
+                        | WriteAnswer::Placed { .. }
+                        | WriteAnswer::Recorded { .. }
+                        | WriteAnswer::Noticed { .. }
+                        | WriteAnswer::Cancelled
+                        | WriteAnswer::Voided { .. }
+                        | WriteAnswer::RefundSettled
+                        | WriteAnswer::PolicySet
+                        | WriteAnswer::Reversed(..)
+                        | WriteAnswer::ReversalNoticed(..)
+                        | WriteAnswer::Corrected(..)
+                        | WriteAnswer::Redeemed { .. }
+                        | WriteAnswer::StepTaken
+                        | WriteAnswer::Claimed { .. }
+                        | WriteAnswer::TransferFailed(..)
+                        | WriteAnswer::StampUsed { .. }
+                        | WriteAnswer::SealRecorded => None,
                     }
                 }
                 (

@@ -49,8 +49,8 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
             flooded += 1;
         } else if call.purpose == Purpose::Traffic {
             let (offered, served) = &mut others[portal_index(call.session, portals) as usize];
-            *offered = *offered + 1;
-            *served = *served + u64::from(call.ended == OutcomeKind::Written);
+            *offered += 1;
+            *served += u64::from(call.ended == OutcomeKind::Written);
         }
     }
     let multiple = tenths(float(flooded) / float(decided.max(1)));

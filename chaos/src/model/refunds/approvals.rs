@@ -55,7 +55,18 @@ pub fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEntry)> {
                 (payment, Entry::FailedTransfer(reference.clone()))
             }
             RefundStep::Abandon(number) => (payment, Entry::AbandonedAttempt(*number)),
-            _ => return None,
+            RefundStep::SetPolicy(..)
+            | RefundStep::Approve(..)
+            | RefundStep::Claim(..)
+            | RefundStep::Unclaim(..)
+            | RefundStep::Retry(..)
+            | RefundStep::OpenDispute(..)
+            | RefundStep::Defer(..)
+            | RefundStep::Start(..)
+            | RefundStep::Resend(..)
+            | RefundStep::Accept(..)
+            | RefundStep::Fail(..)
+            | RefundStep::RecordPayout(..) => return None,
         },
         Request::OpenSeries { .. }
         | Request::OpenSeriesWithFloor { .. }

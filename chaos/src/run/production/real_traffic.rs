@@ -135,8 +135,8 @@ impl Guard {
             return None;
         }
         let (since, bad_sum, all_sum) = self.suffering.get_or_insert((now, 0, 0));
-        *bad_sum = *bad_sum + bad;
-        *all_sum = *all_sum + all;
+        *bad_sum += bad;
+        *all_sum += all;
         let RealTraffic { failing, lasts } = self.limit;
         (now - *since >= lasts.get()).then(|| {
             format!(

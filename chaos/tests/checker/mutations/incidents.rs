@@ -193,7 +193,7 @@ fn v8_v17_repeated_reversal_takes_effect_again() {
     violates(&[("V8", "each reported as the first execution"), ("V17", "took effect at")], |run| {
         let receipt = &mut written(answer(run, 0, is_repeated_reversal)).receipt;
         receipt.replayed = false;
-        receipt.place.log_index = receipt.place.log_index + 1;
+        receipt.place.log_index += 1;
     });
 }
 

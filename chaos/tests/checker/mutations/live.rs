@@ -120,8 +120,8 @@ fn v16_applied_index_goes_back_only_in_a_newer_process() {
             let Record::Status(mut sample) = run.records[at].clone() else {
                 unreachable!("it was found above")
             };
-            sample.at_ns = sample.at_ns + 1;
-            sample.applied_index = sample.applied_index - 1;
+            sample.at_ns += 1;
+            sample.applied_index -= 1;
             sample.digest = "".into();
             sample.totals = None;
             sample.uptime_ms = uptime_ms.map_or(sample.uptime_ms, Appended);

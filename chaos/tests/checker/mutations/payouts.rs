@@ -152,7 +152,7 @@ fn v8_repeated_failure_takes_effect_again() {
         let is_repeat = |outcome: &Outcome| matches!(outcome, Outcome::Written(Written { receipt, answer: WriteAnswer::TransferFailed(_) }) if receipt.replayed);
         let receipt = &mut written(answer(run, 0, is_repeat)).receipt;
         receipt.replayed = false;
-        receipt.place.log_index = receipt.place.log_index + 1;
+        receipt.place.log_index += 1;
     });
 }
 

@@ -1,5 +1,7 @@
 //! Drills that watch a real Prometheus, which scrapes the nodes and has the shipped alerts.
 
+use std::net::TcpListener;
+
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 
 use stampede_chaos_checks::liveness::alerts::AlertHistory;

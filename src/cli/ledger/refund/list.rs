@@ -218,7 +218,7 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
             .fold(sum, |sum, refund| sum.saturating_add(refund.amount_idr));
         left = left.saturating_sub(page.refunds.len());
         withheld = page.refunds_held;
-        skipped = skipped + page.refunds_skipped;
+        skipped += page.refunds_skipped;
         let records =
             page.refunds.iter().map(|refund| describe(global.output, refund, columns)).collect();
         Ok(Page { records, next_page_token: page.next_page_token })

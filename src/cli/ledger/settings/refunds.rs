@@ -113,7 +113,7 @@ async fn newly_automatic(global: &Global, new: RefundPolicy) -> Result<(usize, i
     each_refund(global, filter.clone(), |refund| _ = before.insert(refund.payment)).await?;
     each_refund(global, ListRefundsRequest { policy: Some(new), ..filter }, |refund| {
         if !before.contains(&refund.payment) {
-            count = count + 1;
+            count += 1;
             sum = sum.saturating_add(refund.amount_idr);
         }
     })

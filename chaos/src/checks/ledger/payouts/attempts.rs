@@ -129,7 +129,18 @@ impl Terms {
                 Some((started, true))
             }
             Command::Resend(_) => Some((self.latest.get(&payment)?.clone(), false)),
-            _ => None,
+            Command::SetPolicy(..)
+            | Command::Approve(..)
+            | Command::Claim(..)
+            | Command::Unclaim(..)
+            | Command::Retry(..)
+            | Command::Abandon(..)
+            | Command::OpenDispute(..)
+            | Command::FailTransfer(..)
+            | Command::Defer(..)
+            | Command::Accept(..)
+            | Command::Fail(..)
+            | Command::RecordPayout(..) => None,
         }
     }
 }

@@ -46,7 +46,7 @@ impl RefundResults {
             let Some(transfer) = paid().next_back().filter(|_| sum_idr >= recorded.owed_idr) else {
                 continue;
             };
-            paid_idr = paid_idr + sum_idr;
+            paid_idr += sum_idr;
             last_ns = last_ns.max(transfer.paid_ns);
             let paid_at_ms = epoch_ms + transfer.paid_ns.unwrap_or(0) / MS;
             waits_ms

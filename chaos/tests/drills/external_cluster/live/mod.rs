@@ -4,6 +4,7 @@
 mod planted;
 
 use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering;
 
 use serde_json::Value;
 use stampede_chaos_checks::verdict::Verdict;
