@@ -47,7 +47,7 @@ pub struct Totals {
     pub ledger_time: LedgerTime,
     /// The log index at which the latest restore left the old history, or 0 if there was none.
     pub restored_at_index: u64,
-    /// Oldest first. Every node holds each key, so [`stampede_operations::limits::SERIAL_KEYS_MAX`]
+    /// Oldest first. Every node holds each key, so the limit `SERIAL_KEYS_MAX`
     /// bounds them.
     pub key_rotations: Vec<KeyRotation>,
     /// These three are sums of the payments' [`Balance`]. `lost` includes corrected payments.

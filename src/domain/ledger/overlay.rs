@@ -234,7 +234,7 @@ impl Tables {
             .copied()
     }
 
-    fn take_edits(&mut self, is_last_use: bool, visit: &mut impl FnMut(Edit)) {
+    fn take_edits(&mut self, is_last_use: bool, visit: &mut dyn FnMut(Edit)) {
         self.series.get_mut().take_edits(is_last_use, visit, Change::Series);
         self.orders.get_mut().take_edits(is_last_use, visit, Change::Order);
         self.payments.get_mut().take_edits_and_removals(

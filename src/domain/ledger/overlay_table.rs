@@ -66,15 +66,21 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
         if let Some(place) = self.find(key) {
             return Ok(place);
         }
+        Ok(self.add(key, read(key)?))
+    }
+
+    /// Kept out of [`Self::place`], which is compiled again for each closure that it is given.
+    #[inline(never)]
+    fn add(&mut self, key: &K, record: Option<R>) -> usize {
         let place = self.slots.len();
-        self.slots.push(Slot { now: read(key)?, before: None, differs: false });
+        self.slots.push(Slot { now: record, before: None, differs: false });
         if self.ascending.last().is_none_or(|(highest, _)| key > highest) {
             self.ascending.push((key.clone(), place));
         } else {
             self.places.insert(key.clone(), place);
             self.last_added = Some((key.clone(), place));
         }
-        Ok(place)
+        place
     }
 
     pub(super) fn get<E>(
@@ -116,7 +122,7 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
     pub(super) fn take_edits(
         &mut self,
         is_last_use: bool,
-        visit: &mut impl FnMut(Edit),
+        visit: &mut dyn FnMut(Edit),
         change: impl Fn(R) -> Change,
     ) {
         self.take_edits_and_removals(is_last_use, visit, change, |_| {
@@ -129,12 +135,12 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
     pub(super) fn take_edits_and_removals(
         &mut self,
         is_last_use: bool,
-        visit: &mut impl FnMut(Edit),
+        visit: &mut dyn FnMut(Edit),
         change: impl Fn(R) -> Change,
         removal: impl Fn(K) -> Change,
     ) {
         if !is_last_use {
-            self.edited.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
+            self.edited.sort_unstable();
         }
         for (key, place) in self.edited.drain(..) {
             let slot = &mut self.slots[place];

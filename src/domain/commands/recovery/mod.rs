@@ -20,6 +20,9 @@ pub(super) fn decide<V: LedgerView>(
     caller: Option<&Caller>,
     command: &RecoveryCommand,
 ) -> Result<Decision, V::Error> {
+    // These commands are rare, so they are compiled once for all kinds of view.
+    let view: &dyn LedgerView<Error = V::Error> = view;
+    let view = &view;
     match command {
         RecoveryCommand::Begin(terms) => phases::begin(view, step, *terms),
         RecoveryCommand::Resume => phases::resume(view, step),
