@@ -127,7 +127,7 @@ def test_every_text_has_a_translation_with_the_same_values() -> None:
 
     protos = "".join(path.read_text() for path in (SOURCE.parent / "proto").rglob("*.proto") if "storage" not in path.parts)
     values = re.findall(r"^  (?:(?:ORDER|PAYMENT|REFUND)_STATE|REFUND_REASON|MENTION_KIND)_(\w+) = [1-9]", protos, re.MULTILINE)
-    values += re.findall(r'^    \w+ "(\w+)" ', (SOURCE / "domain/payment/obstacle.rs").read_text(), re.MULTILINE)
+    values += re.findall(r'^    \w+ "(\w+)" ', (SOURCE / "domain/payment/refund/obstacle.rs").read_text(), re.MULTILINE)
     assert len(values) > 40
     assert [value for value in values if not re.search(rf"\b{value.lower()}: (\[.*)?t\(", scripts)] == []
 

@@ -241,8 +241,8 @@ fn same_seed_gives_the_same_trace_in_two_processes() {
 const DEFECT_SEEDS: u64 = 20;
 
 /// Returns the first violation of each seed.
-fn first_violations(plan: impl Fn(&World) -> Swarm) -> Vec<Violation> {
-    (0..DEFECT_SEEDS).filter_map(|seed| run(seed, &plan).violations.into_iter().next()).collect()
+fn first_violations(plan: impl Fn(&World) -> Swarm) -> impl Iterator<Item = Violation> {
+    (0..DEFECT_SEEDS).filter_map(move |seed| run(seed, &plan).violations.into_iter().next())
 }
 
 /// By default openraft restores a restarted leader's leadership. If it was killed before its own
@@ -251,22 +251,22 @@ fn first_violations(plan: impl Fn(&World) -> Swarm) -> Vec<Violation> {
 #[test]
 fn leader_restore_makes_replicas_diverge() {
     let without = Some(Safeguard::NoLeaderRestore);
-    let restored =
+    let mut restored =
         first_violations(|world| Swarm { without, ..Swarm::fast_leader_restarts(world) });
-    let is_divergence = |violation: &Violation| violation.name == "CommittedEntriesDiffer";
-    assert!(restored.iter().any(is_divergence), "found only {restored:?}");
-    let plain = first_violations(Swarm::fast_leader_restarts);
+    assert!(restored.any(|violation| violation.name == "CommittedEntriesDiffer"));
+    let plain: Vec<_> = first_violations(Swarm::fast_leader_restarts).collect();
     assert!(plain.is_empty(), "the same schedule must hold without leader restore: {plain:?}");
 }
 
 /// Validates the checks: they must detect a fault that no cluster can survive.
 #[test]
 fn disks_that_lie_about_syncs_are_detected() {
-    let found = first_violations(|world| {
+    let found: Vec<_> = first_violations(|world| {
         let mut swarm = Swarm::power_cuts(world);
         swarm.disk.lies = true;
         swarm
-    });
+    })
+    .collect();
     // A node that fails to start would show a flaw in the simulated fault, not a detection.
     let is_find = |violation: &Violation| {
         ["AcknowledgedLost", "CommittedEntriesDiffer", "TwoLeadersInOneTerm"]

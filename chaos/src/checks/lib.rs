@@ -46,6 +46,7 @@ pub mod portals;
 pub mod replay;
 pub mod replication;
 pub mod sharded;
+pub mod slices;
 pub mod verdict;
 
 pub use case::Case;

@@ -4,8 +4,8 @@
 use maud::{Markup, html};
 use stampede_chaos_checks::Evidence;
 use stampede_chaos_checks::liveness::fault_times::FaultTimes;
-use stampede_chaos_checks::liveness::slices::{Slice, Slices};
 use stampede_chaos_checks::liveness::timeline::Acknowledged;
+use stampede_chaos_checks::slices::{Slice, Slices};
 use stampede_chaos_util::stats::{MS, float, percent};
 
 use super::lanes;

@@ -10,7 +10,6 @@ pub mod overload;
 pub mod recovery;
 pub mod resource_growth;
 pub(super) mod shedding;
-pub mod slices;
 pub mod steady_state;
 pub mod timeline;
 pub(super) mod write_stalls;

@@ -170,7 +170,8 @@ mod tests {
             (&["A240003NQK8NEQPGMF990V."], Some("A240003NQK8NEQPGMF990V."), &[]),
             (&["no such letter.PDF"], None, &["no such letter.PDF"]),
             (&["no/such"], None, &["no/such"]),
-            (&["Makefile"], None, &["Makefile"]),
+            // This name exists in the folder of the crate, where the test runs.
+            (&["ledger"], None, &["ledger"]),
             (&[CODE, "a.pdf"], Some(CODE), &["a.pdf"]),
             (&[], None, &[]),
         ] {
