@@ -1,11 +1,13 @@
 //! The released paths below `stampede::consensus`.
 
+#[cfg(debug_assertions)]
+pub use stampede_consensus::Safeguard;
 pub use stampede_consensus::{
     AsyncRuntime, Clock, Consistency, ExportError, InitError, LevelSurvey, LinkError, LogBudget,
     MemberChange, MemberError, MemberLevels, MemberPlan, MemberStatus, Metrics, Node, NodeLevels,
     NodeSettings, NodeStatus, PeerError, PeerLink, Peers, Quorum, Read, ReadError, RetryReason,
-    Role, Safeguard, SnapshotError, SnapshotSendError, StartError, StatusChanges, StreamOrder,
-    SubmitError, Submitted, TokioRuntime, TransferError, UnknownReason,
+    Role, SnapshotError, SnapshotSendError, StartError, StatusChanges, StreamOrder, SubmitError,
+    Submitted, TokioRuntime, TransferError, UnknownReason,
 };
 
 pub mod admission {
@@ -16,10 +18,12 @@ pub mod admission {
 }
 
 pub mod api {
+    #[cfg(debug_assertions)]
+    pub use stampede_consensus::api::Safeguard;
     pub use stampede_consensus::api::{
         Clock, Consistency, ExportError, InitError, LogBudget, MemberStatus, NodeSettings,
-        NodeStatus, PeerError, Read, ReadError, RetryReason, Role, Safeguard, SnapshotError,
-        StartError, SubmitError, Submitted, TransferError, UnknownReason,
+        NodeStatus, PeerError, Read, ReadError, RetryReason, Role, SnapshotError, StartError,
+        SubmitError, Submitted, TransferError, UnknownReason,
     };
 }
 
