@@ -1,6 +1,6 @@
 //! Reporting of skipped tests, which the test runner would show as passed.
 //!
-//! The tests of both crates include this file with `#[path]`, so it uses neither crate.
+//! The tests of both packages include this file with `#[path]`, so it uses neither.
 
 use std::fs::File;
 use std::io::Write as _;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 
-/// Source folders of the two crates.
+/// Source folders of the two packages.
 pub const SOURCES: [&str; 2] = ["src", "chaos/src"];
 /// Folders with Rust code of any kind.
 pub const CODE: [&str; 4] = ["src", "chaos", "tests", "benches"];

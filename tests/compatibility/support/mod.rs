@@ -1,4 +1,4 @@
-//! Code shared by the release guards of both crates. It uses neither crate, so the drill tool's
+//! Code shared by the release guards of both packages. It uses neither, so the drill tool's
 //! guard can include it.
 
 pub(crate) mod archive;
