@@ -2,6 +2,7 @@
 //! and the domain does not check it again.
 
 use std::fmt;
+use std::iter::Sum;
 use std::sync::Arc;
 
 use crate::limits;
@@ -310,7 +311,7 @@ impl Rupiah {
         Self(self.0.saturating_add(other.0))
     }
 
-    /// Subtracts `part`, which never exceeds the sum.
+    /// Subtracts `part`. The result is 0 if `part` is the larger.
     #[must_use]
     pub const fn minus(self, part: Self) -> Self {
         Self(self.0.saturating_sub(part.0))
@@ -328,6 +329,12 @@ impl Rupiah {
     #[must_use]
     pub(super) fn times(self, quantity: Quantity) -> Self {
         Self(self.0.saturating_mul(quantity.get().into()))
+    }
+}
+
+impl Sum for Rupiah {
+    fn sum<I: Iterator<Item = Self>>(amounts: I) -> Self {
+        amounts.fold(Self::ZERO, Self::plus)
     }
 }
 

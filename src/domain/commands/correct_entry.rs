@@ -11,9 +11,10 @@ use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
 use crate::names::{PaymentName, Place, Rupiah};
 use crate::order::Revoked;
-use crate::payment::{Balance, Correction, CorrectionReason, Undone};
+use crate::payment::{Balance, Correction, CorrectionReason, Payment, Undone};
 use crate::refund::Refund;
 use crate::refund::obstacle::Obstacle;
+use crate::refund::payout::Payout;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -24,117 +25,183 @@ pub(super) fn decide<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
     if let Some(known) = view.correction(entry)? {
-        return match first_unequal([
-            ("payment_id", known.payment == *name),
-            ("reason", known.reason == *reason),
-        ]) {
-            Some(field) => refused(Refusal::CorrectionReused { field }),
-            None => Ok(Decision::replayed(known.place, Outcome::EntryCorrected(Box::new(known)))),
-        };
+        return Ok(repeated(step, known, name, reason));
     }
     let Some(payment) = view.payment(name)? else { return refused(Refusal::PaymentUnknown) };
     let mut records = PaidRecords::of(view, payment)?;
-    let settled = records.refund.clone().filter(|refund| refund.settled.is_some());
-    let is_settlement = settled
-        .iter()
-        .flat_map(|refund| &refund.settled)
-        .any(|settlement| settlement.place == entry);
-    if !is_settlement && records.payment.recorded != entry {
-        return refused(Refusal::EntryUnknown);
-    }
-    let was_reversed = !is_settlement && records.payment.undone_reversals().next().is_some();
-    if was_reversed || records.payment.reversals.iter().any(|reversal| reversal.place >= entry) {
-        return refused(Refusal::PaymentReversed);
-    }
-    match records
-        .refund
-        .as_ref()
-        .filter(|refund| refund.settled.is_none())
-        .map(|refund| &refund.payout)
-    {
-        Some(payout) if !payout.parts.is_empty() => return refused(Refusal::RefundSettled),
-        Some(payout) if payout.open_attempt().is_some() => return refused(Refusal::AttemptOpen),
-        Some(payout) if payout.claim.is_some() => return refused(Refusal::RefundClaimed),
-        _ if !is_settlement && records.payment.is_disputed() => {
-            return refused(Refusal::PaymentDisputed);
+
+    let correction = if let Some(refund) = refund_settled_at(&records, entry) {
+        if is_reversed_since(&records.payment, entry) {
+            return refused(Refusal::PaymentReversed);
         }
-        _ => {}
+        undo_settlement(step, &mut records, refund, entry, reason)
+    } else {
+        if let Err(refusal) = check_payment(&records, entry) {
+            return refused(refusal);
+        }
+        undo_payment(view, step, &mut records, reason)?
+    };
+
+    let correction = Box::new(correction);
+    records.totals.corrections += 1;
+    records.changes.push(Change::Correction(correction.clone()));
+    Ok(Decision::done(step.place, Outcome::EntryCorrected(correction), records.into_changes()))
+}
+
+/// Answers a request for an entry that is already corrected.
+fn repeated(
+    step: Step,
+    known: Correction,
+    name: &PaymentName,
+    reason: &CorrectionReason,
+) -> Decision {
+    let is_same_payment = known.payment == *name;
+    let is_same_reason = known.reason == *reason;
+    match first_unequal([("payment_id", is_same_payment), ("reason", is_same_reason)]) {
+        Some(field) => Decision::refused(step.place, Refusal::CorrectionReused { field }),
+        None => Decision::replayed(known.place, Outcome::EntryCorrected(Box::new(known))),
     }
-    let mut correction = Correction {
+}
+
+fn refund_settled_at(records: &PaidRecords, entry: Place) -> Option<Refund> {
+    let refund = records.refund.as_ref()?;
+    let settled = refund.settled.as_ref()?;
+    (settled.place == entry).then(|| refund.clone())
+}
+
+/// The entry itself counts, because a reversal that settled a refund cannot be corrected.
+fn is_reversed_since(payment: &Payment, entry: Place) -> bool {
+    payment.reversals.iter().any(|reversal| reversal.place >= entry)
+}
+
+/// Checks that `entry` recorded the payment, and that none of its money went or is going back.
+fn check_payment(records: &PaidRecords, entry: Place) -> Result<(), Refusal> {
+    let payment = &records.payment;
+    if payment.recorded != entry {
+        return Err(Refusal::EntryUnknown);
+    }
+    let has_undone_reversal = payment.undone_reversals().next().is_some();
+    if has_undone_reversal || is_reversed_since(payment, entry) {
+        return Err(Refusal::PaymentReversed);
+    }
+    if let Some(refund) = &records.refund
+        && refund.settled.is_none()
+    {
+        check_no_payout(&refund.payout)?;
+    }
+    if payment.is_disputed() {
+        return Err(Refusal::PaymentDisputed);
+    }
+    if records.refund.as_ref().is_some_and(|refund| refund.settled.is_some()) {
+        return Err(Refusal::RefundSettled);
+    }
+    Ok(())
+}
+
+fn check_no_payout(payout: &Payout) -> Result<(), Refusal> {
+    if !payout.parts.is_empty() {
+        return Err(Refusal::RefundSettled);
+    }
+    if payout.open_attempt().is_some() {
+        return Err(Refusal::AttemptOpen);
+    }
+    if payout.claim.is_some() {
+        return Err(Refusal::RefundClaimed);
+    }
+    Ok(())
+}
+
+/// Makes what the settlement at `entry` paid due again.
+fn undo_settlement(
+    step: Step,
+    records: &mut PaidRecords,
+    mut refund: Refund,
+    entry: Place,
+    reason: &CorrectionReason,
+) -> Correction {
+    let payment = &records.payment;
+    let amount = refund.amount;
+    let paid_before = refund.paid();
+
+    // The refund joins the end of the list of refunds due, and keeps its age.
+    let settled = refund.settled.take();
+    refund.due = step.place;
+    assert!(refund.paid().plus(amount) == paid_before, "only the settlement is due again");
+
+    // The money may have left all the same, so the leader does not pay it on its own.
+    let is_link = settled.is_some_and(|settled| payment.paid_links.contains(&settled.reference));
+    let is_automatic = records.totals.payouts.policy.covers(&payment.name.gateway);
+    if is_link || is_automatic {
+        refund.payout.obstacle = Some(Obstacle::PayoutBounced);
+    }
+
+    records.totals.refunds += 1;
+    records.totals.refunded = records.totals.refunded.minus(amount);
+    records.changes.push(Change::Refund(refund));
+    Correction {
         entry,
-        undone: Undone::Payment(records.payment.outcome.clone()),
-        payment: name.clone(),
-        order: records.payment.order,
-        amount: records.payment.amount,
+        undone: Undone::Settlement,
+        payment: payment.name.clone(),
+        order: payment.order,
+        amount,
         reason: reason.clone(),
         stamps_voided: 0,
         voids_order: false,
         loss: Rupiah::ZERO,
         place: step.place,
         at: step.now,
-    };
-    match settled {
-        None => undo_payment(view, step, &mut records, &mut correction)?,
-        Some(_) if !is_settlement => return refused(Refusal::RefundSettled),
-        Some(mut refund) => {
-            // The money may have left all the same, so the leader does not pay it on its own.
-            let is_link = refund
-                .settled
-                .as_ref()
-                .is_some_and(|it| records.payment.paid_links.contains(&it.reference));
-            if is_link || records.totals.payouts.policy.covers(&name.gateway) {
-                refund.payout.obstacle = Some(Obstacle::PayoutBounced);
-            }
-            correction.undone = Undone::Settlement;
-            correction.amount = refund.amount;
-            records.totals.refunds += 1;
-            records.totals.refunded = records.totals.refunded.minus(refund.amount);
-            // It joins the end of the list of refunds due, and keeps its age.
-            records.changes.push(Change::Refund(Refund {
-                settled: None,
-                due: step.place,
-                ..refund
-            }));
-        }
     }
-    records.totals.corrections += 1;
-    let correction = Box::new(correction);
-    records.changes.push(Change::Correction(correction.clone()));
-    Ok(Decision::done(step.place, Outcome::EntryCorrected(correction), records.into_changes()))
 }
 
 fn undo_payment<V: LedgerView>(
     view: &V,
     step: Step,
     records: &mut PaidRecords,
-    correction: &mut Correction,
-) -> Result<(), V::Error> {
-    assert!(
-        correction.entry == records.payment.recorded,
-        "the request names the payment's own entry"
-    );
-    assert!(correction.amount == records.payment.amount, "a payment is undone in full");
-    assert!(
-        records.refund.as_ref().is_none_or(|refund| refund.settled.is_none()),
-        "a refund that was paid out is not removed"
-    );
+    reason: &CorrectionReason,
+) -> Result<Correction, V::Error> {
+    let amount = records.payment.amount;
     let before = records.balance();
-    if let Some(order) = records.order.as_mut().filter(|order| !order.is_issued()) {
-        // Its void no longer has a refund that a repeat could be answered with.
+    let valid_before = records.valid_value();
+
+    // 1. Void the unused stamps. The used ones are a loss.
+    if let Some(order) = &mut records.order
+        && !order.is_issued()
+    {
+        // The order's void loses its refund, so a repeat of that void has to be refused.
         order.revoked = Some(Revoked { stamps: order.quantity.get(), at: step.now });
         records.changes.push(Change::Order(order.clone()));
     }
-    (correction.stamps_voided, correction.voids_order) =
-        records.revoke(view, step, correction.amount)?;
-    correction.loss = records.valid_value();
+    let revoked = records.revoke(view, step, amount)?;
+    let loss = records.valid_value();
+    assert!(revoked.value.plus(loss) == valid_before, "a stamp is either voided or lost");
+
+    // 2. Remove the refund.
     let totals = &mut records.totals;
-    totals.count_balance(before, Balance { lost: correction.loss, ..Balance::default() });
-    totals.received = totals.received.minus(correction.amount);
     if let Some(refund) = records.refund.take() {
+        assert!(refund.settled.is_none(), "a refund that was paid out is not removed");
         totals.refunds -= 1;
         totals.due_ever = totals.due_ever.minus(refund.amount);
         records.changes.push(Change::RefundRemoved(refund.payment));
     }
-    records.changes.push(Change::PaymentRemoved(correction.payment.clone()));
-    Ok(())
+
+    // 3. Remove the payment. Only its loss stays in the totals.
+    let payment = &records.payment;
+    let after = Balance { lost: loss, ..Balance::default() };
+    totals.count_balance(before, after);
+    totals.received = totals.received.minus(amount);
+    records.changes.push(Change::PaymentRemoved(payment.name.clone()));
+
+    Ok(Correction {
+        entry: payment.recorded,
+        undone: Undone::Payment(payment.outcome.clone()),
+        payment: payment.name.clone(),
+        order: payment.order,
+        amount,
+        reason: reason.clone(),
+        stamps_voided: revoked.stamps,
+        voids_order: revoked.voids_order,
+        loss,
+        place: step.place,
+        at: step.now,
+    })
 }

@@ -36,10 +36,11 @@ use super::command::Command;
 use super::decision::{Change, Decision, Refusal};
 use super::ledger::{LedgerView, payment_ids};
 use super::level::FeatureLevel;
-use super::names::{LedgerTime, PaymentName, Place, SeriesCode};
+use super::names::{LedgerTime, PaymentName, Place, SeriesCode, SettlementReference};
 use super::payment::{Payment, PaymentDetails};
 use super::policy::PolicyTerms;
-use super::refund::RefundReason;
+use super::refund::failure::FailedTransfer;
+use super::refund::{RefundReason, Settlement};
 use super::series::Series;
 use super::totals::Totals;
 
@@ -185,6 +186,18 @@ struct Step {
     now: LedgerTime,
     /// A rule that differs between levels branches on this.
     level: FeatureLevel,
+}
+
+impl Step {
+    /// Returns the record of a payout that this step learns of.
+    fn settlement(self, reference: &SettlementReference) -> Settlement {
+        Settlement { reference: reference.clone(), place: self.place, at: self.now }
+    }
+
+    /// Returns the record of a failed transfer that brings no money back.
+    fn unrecorded_failure(self, reference: &SettlementReference) -> FailedTransfer {
+        FailedTransfer::unrecorded(reference.clone(), self.place, self.now)
+    }
 }
 
 /// Returns the request's name for the first field that differs from the existing record.

@@ -13,7 +13,7 @@ use super::{Step, find_payment, first_unequal, series_of_order};
 use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::{LedgerView, payment_ids};
 use crate::level::FeatureLevel;
-use crate::names::{OrderId, PaymentId, PaymentName, Rupiah};
+use crate::names::{OrderId, PaymentId, PaymentName, Quantity, Rupiah};
 use crate::order::{Issue, Order, OrderState};
 use crate::payment::{Payment, PaymentDetails, PaymentOutcome};
 use crate::recovery::Recovery;
@@ -34,18 +34,13 @@ pub(super) fn decide<V: LedgerView>(
     step: Step,
     report: &Report<'_>,
 ) -> Result<Decision, V::Error> {
-    if let Some(recorded) = find_recorded(view, step, report)? {
-        return Ok(
-            match first_difference(&recorded, report.order, report.amount, report.details.fee) {
-                Some(field) => Decision::refused(step.place, Refusal::PaymentIdReused { field }),
-                None => Decision::replayed(
-                    recorded.recorded,
-                    Outcome::PaymentRecorded(recorded.outcome),
-                ),
-            },
-        );
+    let Some(known) = find_recorded(view, step, report)? else {
+        return record_new(view, step, report, None);
+    };
+    if let Some(field) = first_difference(&known, report.order, report.amount, report.details.fee) {
+        return Ok(Decision::refused(step.place, Refusal::PaymentIdReused { field }));
     }
-    record_new(view, step, report, None)
+    Ok(Decision::replayed(known.recorded, Outcome::PaymentRecorded(known.outcome)))
 }
 
 /// Records a payment that the ledger lacks. If it issues its order, the order gets the serials that
@@ -65,42 +60,32 @@ pub(super) fn record_new<V: LedgerView>(
 
     let mut totals = view.totals()?;
     let mut changes = Vec::with_capacity(6);
-    let outcome =
-        match classify(view, &totals.recovery, order, amount.minus(details.fee), lost.is_some())? {
-            Verdict::AwaitLease => {
-                return Ok(Decision::refused(step.place, Refusal::LeaseExhausted));
+    let price = amount.minus(details.fee);
+    let outcome = match classify(view, &totals.recovery, order, price, lost.is_some())? {
+        Verdict::AwaitLease => {
+            return Ok(Decision::refused(step.place, Refusal::LeaseExhausted));
+        }
+        Verdict::RefundDue(reason) => reason,
+        Verdict::Issue { mut order, mut series } => {
+            assert!(order.issue().is_none(), "an order is issued once");
+            assert!(price == order.amount, "stamps are issued only for their exact price");
+            let serials = take_serials(&mut series, order.quantity, lost);
+            if order.is_awaiting_payment() {
+                quota::release(view, std::slice::from_ref(&order), &mut changes)?;
             }
-            Verdict::RefundDue(reason) => reason,
-            Verdict::Issue { mut order, mut series } => {
-                assert!(order.issue().is_none(), "an order is issued once");
-                assert!(
-                    amount.minus(details.fee) == order.amount,
-                    "stamps are issued only for their exact price"
-                );
-                let serials =
-                    lost.inspect(|serials| series.restore(*serials)).unwrap_or_else(|| {
-                        assert!(
-                            series.remaining() >= u64::from(order.quantity.get()),
-                            "stamps are issued from within their series"
-                        );
-                        series.issue(order.quantity)
-                    });
-                if order.is_awaiting_payment() {
-                    quota::release(view, std::slice::from_ref(&order), &mut changes)?;
-                }
-                let issue = Issue {
-                    first: serials.first,
-                    paid_by: name.clone(),
-                    place: step.place,
-                    at: step.now,
-                };
-                let issued = OrderState::Issued { issue, stamped: 0 };
-                let before = std::mem::replace(&mut order.state, issued);
-                totals.count_order(Some(&before), &order);
-                changes.extend([Change::Series(series), Change::Order(order)]);
-                PaymentOutcome::Applied(serials)
-            }
-        };
+            let issue = Issue {
+                first: serials.first,
+                paid_by: name.clone(),
+                place: step.place,
+                at: step.now,
+            };
+            let issued = OrderState::Issued { issue, stamped: 0 };
+            let before = std::mem::replace(&mut order.state, issued);
+            totals.count_order(Some(&before), &order);
+            changes.extend([Change::Series(series), Change::Order(order)]);
+            PaymentOutcome::Applied(serials)
+        }
+    };
     let payment = Payment {
         name: name.clone(),
         order,
@@ -125,6 +110,16 @@ pub(super) fn record_new<V: LedgerView>(
     }
     changes.extend([Change::Payment(payment), Change::Totals(totals)]);
     Ok(Decision::done(step.place, Outcome::PaymentRecorded(outcome), changes))
+}
+
+fn take_serials(series: &mut Series, quantity: Quantity, lost: Option<SerialRange>) -> SerialRange {
+    if let Some(serials) = lost {
+        series.restore(serials);
+        return serials;
+    }
+    let needed = u64::from(quantity.get());
+    assert!(series.remaining() >= needed, "stamps are issued from within their series");
+    series.issue(quantity)
 }
 
 /// Returns the payment that this request reports again, perhaps under another id.

@@ -12,9 +12,19 @@ use crate::limits;
 use crate::names::{PaymentName, Rupiah, SettlementReference};
 use crate::payment::{Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment};
 use crate::recovery::Recovery;
+use crate::refund::Settlement;
 use crate::refund::key::attempt_of_key;
-use crate::refund::payout::{Attempt, AttemptState};
-use crate::refund::{Refund, Settlement};
+use crate::refund::payout::AttemptState;
+
+/// A transfer to the buyer, as it is reported.
+#[derive(Clone, Copy)]
+struct Transfer<'a> {
+    reference: &'a SettlementReference,
+    kind: ReversalKind,
+    stated: ReversedAmount,
+    /// It is known to be the result of an attempt.
+    is_requested: bool,
+}
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -24,16 +34,11 @@ pub(super) fn decide<V: LedgerView>(
     kind: ReversalKind,
     stated: ReversedAmount,
 ) -> Result<Decision, V::Error> {
-    match find_payment(view, step, name)? {
-        Some(payment) => decide_for(
-            view,
-            step,
-            payment,
-            Transfer { reference, kind, is_requested: false },
-            stated,
-        ),
-        None => Ok(Decision::refused(step.place, Refusal::PaymentUnknown)),
-    }
+    let Some(payment) = find_payment(view, step, name)? else {
+        return Ok(Decision::refused(step.place, Refusal::PaymentUnknown));
+    };
+    let transfer = Transfer { reference, kind, stated, is_requested: false };
+    decide_transfer(view, step, payment, transfer)
 }
 
 /// Records money that a gateway paid at the leader's or a portal's request.
@@ -44,65 +49,65 @@ pub(super) fn decide_payout<V: LedgerView>(
     reference: &SettlementReference,
     stated: ReversedAmount,
 ) -> Result<Decision, V::Error> {
-    decide_for(
-        view,
-        step,
-        payment,
-        Transfer { reference, kind: ReversalKind::Refund, is_requested: true },
-        stated,
-    )
+    let transfer = Transfer { reference, kind: ReversalKind::Refund, stated, is_requested: true };
+    decide_transfer(view, step, payment, transfer)
 }
 
-#[derive(Clone, Copy)]
-struct Transfer<'a> {
-    reference: &'a SettlementReference,
-    kind: ReversalKind,
-    /// It is known to be the result of an attempt.
-    is_requested: bool,
-}
-
-fn decide_for<V: LedgerView>(
+fn decide_transfer<V: LedgerView>(
     view: &V,
     step: Step,
     payment: Payment,
     transfer: Transfer<'_>,
-    stated: ReversedAmount,
 ) -> Result<Decision, V::Error> {
-    let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Transfer { reference, kind, .. } = transfer;
-    if payment.failure(reference).is_some() {
-        return refused(Refusal::TransferFailed);
+    if payment.failure(transfer.reference).is_some() {
+        return Ok(Decision::refused(step.place, Refusal::TransferFailed));
     }
-    if let Some(decision) = repeated(&payment, step, reference, kind, stated) {
+    if let Some(decision) = repeated_reference(step, &payment, transfer) {
         return Ok(decision);
     }
-    let left = payment.amount.minus(payment.reversed_at_gateway());
-    let amount = match stated {
-        ReversedAmount::Part(amount) => amount,
-        ReversedAmount::Total(total) => total.minus(payment.reversed_at_gateway()),
-        ReversedAmount::Whole => left,
+    if let Some(decision) = repeated_total(&payment, transfer) {
+        return Ok(decision);
+    }
+    let amount = match checked_amount(&payment, transfer) {
+        Ok(amount) => amount,
+        Err(refusal) => return Ok(Decision::refused(step.place, refusal)),
     };
-    if amount == Rupiah::ZERO {
-        return refused(Refusal::ReversalTooLarge);
-    }
-    // A link is paid from the seller's balance, so the payment does not bound it.
-    let is_link = payment.paid_links.contains(reference);
-    // Each kind has its own bound, because a bank can take back money that was already refunded.
-    if amount > payment.amount
-        || !is_link && reversed_as(&payment, kind).plus(amount) > payment.amount
-    {
-        return refused(Refusal::ReversalTooLarge);
-    }
-    // A full list still takes the reversal that returns the rest of the payment.
-    let returns_the_rest = left > Rupiah::ZERO && amount >= left;
-    if payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX && !returns_the_rest && !is_link {
-        return refused(Refusal::ReversalsFull);
-    }
 
     let mut records = PaidRecords::of(view, payment)?;
     let reversal = reverse(view, step, &mut records, transfer, amount)?;
     let outcome = outcome(&records.payment, reversal);
     Ok(Decision::done(step.place, outcome, records.into_changes()))
+}
+
+/// Returns the amount of a new transfer, if the payment has room for it.
+fn checked_amount(payment: &Payment, transfer: Transfer<'_>) -> Result<Rupiah, Refusal> {
+    let reversed = payment.reversed_at_gateway();
+    let left = payment.amount.minus(reversed);
+    let amount = match transfer.stated {
+        ReversedAmount::Part(amount) => amount,
+        ReversedAmount::Total(total) => total.minus(reversed),
+        ReversedAmount::Whole => left,
+    };
+    if amount == Rupiah::ZERO || amount > payment.amount {
+        return Err(Refusal::ReversalTooLarge);
+    }
+    // A link is paid from the seller's balance, so earlier reversals do not bound it.
+    if payment.paid_links.contains(transfer.reference) {
+        return Ok(amount);
+    }
+    // Each kind has its own bound, because a bank can take back money that was already refunded.
+    let same_kind = payment.gateway_reversals().filter(|reversal| reversal.kind == transfer.kind);
+    let reversed_of_kind: Rupiah = same_kind.map(|reversal| reversal.amount).sum();
+    if reversed_of_kind.plus(amount) > payment.amount {
+        return Err(Refusal::ReversalTooLarge);
+    }
+    // A full list still takes the reversal that returns the rest of the payment.
+    let is_full = payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX;
+    let returns_the_rest = left > Rupiah::ZERO && amount >= left;
+    if is_full && !returns_the_rest {
+        return Err(Refusal::ReversalsFull);
+    }
+    Ok(amount)
 }
 
 /// Takes `amount` back in the order of the module's header, and records the reversal.
@@ -113,169 +118,167 @@ fn reverse<V: LedgerView>(
     transfer: Transfer<'_>,
     amount: Rupiah,
 ) -> Result<Reversal, V::Error> {
-    let Transfer { reference, kind, .. } = transfer;
     assert!(amount > Rupiah::ZERO, "a reversal moves money");
     assert!(amount <= records.payment.amount, "a reversal does not exceed its payment");
     let before = records.balance();
+    let valid_before = records.valid_value();
+    let refund_total = records.refund_total();
 
     // 1. Pay the refund.
-    let settlement = Settlement { reference: reference.clone(), place: step.place, at: step.now };
-    let (refund_part, settles_refund) = pay_refund(records, transfer, amount, settlement);
-    assert!(refund_part <= amount, "a refund is paid out of the reversal");
-    if let Some(refund) = records.refund.as_ref().filter(|_| settles_refund) {
-        records.totals.payouts.waits.count(step.level, refund);
-    }
+    let refund_part = amount.min(payable(records, transfer));
+    let settles_refund = pay_refund(step, records, transfer.reference, refund_part);
+    let rest = amount.minus(refund_part);
 
-    // 2. Void the stamps that this and the earlier reversals have paid for.
-    let withdrawn = before.reversed.plus(amount.minus(refund_part));
-    // An order with valid stamps has a refund only for those that an undone reversal voided.
-    let refunded = records.refund.as_ref().map_or(Rupiah::ZERO, Refund::total);
-    let (stamps_voided, voids_order) = records.revoke(view, step, withdrawn.plus(refunded))?;
+    // 2. Void the stamps that this and the earlier reversals have paid for. An order with valid
+    // stamps has a refund only for those that an undone reversal voided, so the refund counts too.
+    let withdrawn = before.reversed.plus(rest);
+    let revoked = records.revoke(view, step, withdrawn.plus(refund_total))?;
+    let valid = records.valid_value();
 
-    // 3. Charge the rest to the held money and the fee, and then to the loss.
-    let after = Balance::with_withdrawn(
-        &records.payment,
-        withdrawn,
-        records.valid_value(),
-        records.refund.as_ref(),
-    );
+    // 3. Charge what remains to the held money and the fee, and then to the loss.
+    let refund = records.refund.as_ref();
+    let after = Balance::with_withdrawn(&records.payment, withdrawn, valid, refund);
+    let loss = after.lost.minus(before.lost);
+
+    assert!(refund_part.plus(rest) == amount, "a reversal pays the refund or is withdrawn");
+    assert!(records.refund_total() == refund_total, "a reversal makes nothing due");
+    assert!(valid.plus(revoked.value) == valid_before, "a stamp stays valid or is voided");
+    assert!(loss <= rest, "only money that was not owed is lost");
+
     let reversal = Reversal {
-        reference: reference.clone(),
-        kind,
+        reference: transfer.reference.clone(),
+        kind: transfer.kind,
         amount,
         refund_part,
         settles_refund,
-        stamps_voided,
-        voids_order,
-        loss: after.lost.minus(before.lost),
+        stamps_voided: revoked.stamps,
+        voids_order: revoked.voids_order,
+        loss,
         place: step.place,
         at: step.now,
     };
-
     records.payment.reversals.push(reversal.clone());
-    records.payment.lost = after.lost;
-    records.totals.count_balance(before, after);
     records.totals.reversals += 1;
-    records.changes.push(Change::Payment(records.payment.clone()));
+    records.store_payment(before, after);
     Ok(reversal)
 }
 
-/// Returns the sum of the payment's reversals of one kind.
-fn reversed_as(payment: &Payment, kind: ReversalKind) -> Rupiah {
-    let of_kind = payment.gateway_reversals().filter(|reversal| reversal.kind == kind);
-    of_kind.fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
-}
-
-/// Answers a request whose reference is known, or whose total an earlier reversal has reached.
-fn repeated(
-    payment: &Payment,
-    step: Step,
-    reference: &SettlementReference,
-    kind: ReversalKind,
-    stated: ReversedAmount,
-) -> Option<Decision> {
-    let with_totals = || {
-        payment.reversals.iter().scan(Rupiah::ZERO, |total, reversal| {
-            if !payment.paid_links.contains(&reversal.reference) {
-                *total = total.plus(reversal.amount);
-            }
-            Some((reversal, *total))
-        })
-    };
-    let stated_total = match stated {
-        ReversedAmount::Part(_) => None,
-        ReversedAmount::Total(total) => Some(total),
-        ReversedAmount::Whole => Some(payment.amount),
-    };
-    let replayed = |reversal: &Reversal| {
-        Decision::replayed(reversal.place, outcome(payment, reversal.clone()))
-    };
-    let Some((known, total)) = with_totals().find(|(reversal, _)| reversal.reference == *reference)
-    else {
-        // A first chargeback is a new reversal, even if refunds have reached its total.
-        let is_first_chargeback = kind == ReversalKind::Chargeback
-            && payment.reversals.iter().all(|reversal| reversal.kind != kind);
-        let stated_total = stated_total.filter(|_| !is_first_chargeback)?;
-        return with_totals()
-            .find(|(_, total)| *total >= stated_total)
-            .map(|(reversal, _)| replayed(reversal));
-    };
-    let is_same_amount =
-        stated == ReversedAmount::Part(known.amount) || stated_total == Some(total);
-    Some(match first_unequal([("kind", known.kind == kind), ("amount_idr", is_same_amount)]) {
-        Some(field) => Decision::refused(step.place, Refusal::ReversalReused { field }),
-        None => replayed(known),
-    })
-}
-
-/// Returns the part of `amount` that pays the refund, and whether that settles it.
-fn pay_refund(
-    records: &mut PaidRecords,
-    transfer: Transfer<'_>,
-    amount: Rupiah,
-    settlement: Settlement,
-) -> (Rupiah, bool) {
-    let Some(refund) = &mut records.refund else { return (Rupiah::ZERO, false) };
-    if refund.settled.is_some() {
-        let accounted = records.payment.reversed().minus(records.payment.withdrawn());
-        let is_same =
-            may_be_settlement(&records.payment, refund, &records.totals.recovery, transfer);
-        let unaccounted = if is_same { refund.total().minus(accounted) } else { Rupiah::ZERO };
-        return (amount.min(unaccounted), false);
+/// Returns the most that the transfer can count as paid refund.
+fn payable(records: &PaidRecords, transfer: Transfer<'_>) -> Rupiah {
+    let Some(refund) = &records.refund else { return Rupiah::ZERO };
+    let Some(settled) = &refund.settled else { return refund.amount };
+    if !may_be_settlement(records, settled, transfer) {
+        return Rupiah::ZERO;
     }
-    let part = amount.min(refund.amount);
+    refund.total().minus(records.payment.refund_parts())
+}
+
+/// Pays `part` of the refund if it is due. Returns whether that settles it.
+fn pay_refund(
+    step: Step,
+    records: &mut PaidRecords,
+    reference: &SettlementReference,
+    part: Rupiah,
+) -> bool {
+    let Some(refund) = &mut records.refund else { return false };
+    if refund.settled.is_some() {
+        return false;
+    }
     let settles = part == refund.amount;
     if settles {
-        refund.settle(settlement);
+        refund.settle(step.settlement(reference));
         records.totals.count_settlement(refund);
+        records.totals.payouts.waits.count(step.level, refund);
     } else {
-        refund.amount = refund.amount.minus(part);
-        refund.returned = refund.returned.plus(part);
-        assert!(refund.amount > Rupiah::ZERO, "a refund that stays due has an amount");
+        refund.pay_part(part);
         records.totals.refunded = records.totals.refunded.plus(part);
     }
-    if refund
-        .payout
-        .open_attempt()
-        .is_some_and(|attempt| attempt.reference.as_ref() == Some(transfer.reference))
-    {
+    if refund.payout.awaits(reference) {
         refund.payout.end_attempt(AttemptState::Paid);
     }
     records.changes.push(Change::Refund(refund.clone()));
-    (part, settles)
+    settles
 }
 
-/// Whether the transfer may be the payout that settled `refund`. A clerk who refunds at the gateway
-/// may settle before its notification arrives, and a recovery records the lost history's attempts
-/// as settlements. A chargeback is never that payout, and a link is a transfer of its own.
-fn may_be_settlement(
-    payment: &Payment,
-    refund: &Refund,
-    recovery: &Recovery,
-    transfer: Transfer<'_>,
-) -> bool {
-    let Some(settled) = refund.settled.as_ref().filter(|_| transfer.kind == ReversalKind::Refund)
-    else {
-        return false;
-    };
-    let is_link = |reference: &SettlementReference| payment.paid_links.contains(reference);
-    if is_link(transfer.reference)
-        || refund.payouts_by_hand(payment).iter().any(|it| is_link(&it.settlement.reference))
-    {
+/// Whether the transfer may be the same payout as the one that `settled` the refund.
+fn may_be_settlement(records: &PaidRecords, settled: &Settlement, transfer: Transfer<'_>) -> bool {
+    if transfer.kind == ReversalKind::Chargeback {
         return false;
     }
-    let is_in_recovery = recovery.has_begun()
-        && settled.place.log_index > recovery.began_at_index
-        && (recovery.open.is_some() || settled.at <= recovery.finished_at);
-    let is_of_attempt = |attempt: &Attempt| {
-        let is_named = attempt.reference.as_ref() == Some(transfer.reference);
-        is_named
-            || attempt.state == AttemptState::Abandoned
-            || attempt_of_key(&payment.name, transfer.reference.as_str()).is_some()
+    // A link is a transfer of its own.
+    let links = &records.payment.paid_links;
+    if links.contains(transfer.reference) {
+        return false;
+    }
+    if records.payouts_by_hand().iter().any(|part| links.contains(&part.settlement.reference)) {
+        return false;
+    }
+    if settled.reference == *transfer.reference {
+        return true;
+    }
+    // A recovery records the attempts of the lost history as settlements.
+    if is_in_recovery(settled, &records.totals.recovery) {
+        return true;
+    }
+    // A clerk who refunds at the gateway may settle before the notification arrives.
+    !transfer.is_requested && !may_be_attempt(records, transfer.reference)
+}
+
+fn is_in_recovery(settled: &Settlement, recovery: &Recovery) -> bool {
+    let is_after_begin = recovery.has_begun() && settled.place.log_index > recovery.began_at_index;
+    let is_before_finish = recovery.open.is_some() || settled.at <= recovery.finished_at;
+    is_after_begin && is_before_finish
+}
+
+/// Whether an attempt may have started the transfer with this reference.
+fn may_be_attempt(records: &PaidRecords, reference: &SettlementReference) -> bool {
+    let Some(refund) = &records.refund else { return false };
+    let Some(attempt) = &refund.payout.attempt else { return false };
+    let is_key = attempt_of_key(&records.payment.name, reference.as_str()).is_some();
+    is_key || attempt.has_reference(reference) || attempt.state == AttemptState::Abandoned
+}
+
+/// Answers a request whose reference is known.
+fn repeated_reference(step: Step, payment: &Payment, transfer: Transfer<'_>) -> Option<Decision> {
+    let mut reversals = with_running_totals(payment);
+    let (known, total) = reversals.find(|(known, _)| known.reference == *transfer.reference)?;
+    let is_same_kind = transfer.kind == known.kind;
+    let is_same_amount = match transfer.stated {
+        ReversedAmount::Part(amount) => amount == known.amount,
+        ReversedAmount::Total(stated) => stated == total,
+        ReversedAmount::Whole => payment.amount == total,
     };
-    let is_requested =
-        transfer.is_requested || refund.payout.attempt.as_ref().is_some_and(is_of_attempt);
-    settled.reference == *transfer.reference || is_in_recovery || !is_requested
+    if let Some(field) = first_unequal([("kind", is_same_kind), ("amount_idr", is_same_amount)]) {
+        return Some(Decision::refused(step.place, Refusal::ReversalReused { field }));
+    }
+    Some(Decision::replayed(known.place, outcome(payment, known.clone())))
+}
+
+/// Answers a request whose total an earlier reversal has reached.
+fn repeated_total(payment: &Payment, transfer: Transfer<'_>) -> Option<Decision> {
+    let stated = match transfer.stated {
+        ReversedAmount::Part(_) => return None,
+        ReversedAmount::Total(total) => total,
+        ReversedAmount::Whole => payment.amount,
+    };
+    // A first chargeback is a new reversal, even if refunds have reached its total.
+    let is_first_of_kind = payment.reversals.iter().all(|known| known.kind != transfer.kind);
+    if transfer.kind == ReversalKind::Chargeback && is_first_of_kind {
+        return None;
+    }
+    let (known, _) = with_running_totals(payment).find(|(_, total)| *total >= stated)?;
+    Some(Decision::replayed(known.place, outcome(payment, known.clone())))
+}
+
+/// Returns each reversal with the total that the payment's gateway showed after it.
+fn with_running_totals(payment: &Payment) -> impl Iterator<Item = (&Reversal, Rupiah)> {
+    let mut total = Rupiah::ZERO;
+    payment.reversals.iter().map(move |reversal| {
+        if !payment.paid_links.contains(&reversal.reference) {
+            total = total.plus(reversal.amount);
+        }
+        (reversal, total)
+    })
 }
 
 fn outcome(payment: &Payment, reversal: Reversal) -> Outcome {

@@ -13,7 +13,7 @@ use stampede_base::planted::RestoreBug;
 use super::{Step, policy_in_force, series_of_order};
 use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
-use crate::names::{OrderId, Rupiah};
+use crate::names::{OrderId, PaymentName, Place, Rupiah};
 use crate::order::{Issue, Order, OrderState};
 use crate::payment::{Balance, Payment, PaymentOutcome};
 use crate::policy::PolicyTerms;
@@ -31,33 +31,19 @@ pub(super) fn decide<V: LedgerView>(
     );
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
     let Some(order) = view.order(id)? else { return refused(Refusal::OrderUnknown) };
-    let (issue, stamped) = match &order.state {
-        OrderState::Issued { issue, stamped } => (issue.clone(), *stamped),
+    let issue = match &order.state {
+        OrderState::Issued { issue, .. } => issue.clone(),
         OrderState::Voided { .. } if order.revoked_stamps() == order.quantity.get() => {
             return refused(Refusal::OrderVoided);
         }
         OrderState::Voided { issue, place, .. } => {
-            // Only a buyer's void can owe nothing.
-            let refund = view
-                .refund(&issue.paid_by)?
-                .filter(|refund| refund.reason != RefundReason::ReversalUndone);
-            let (voided_for, total) = refund.map_or((RefundReason::Void, Rupiah::ZERO), |refund| {
-                (refund.reason, refund.total())
-            });
-            let failures =
-                view.payment(&issue.paid_by)?.map(|payment| payment.failures).unwrap_or_default();
-            let refund =
-                failures.iter().fold(total, |rest, failure| rest.minus(failure.newly_owed));
-            if voided_for != reason {
-                return refused(Refusal::OrderVoided);
-            }
-            return Ok(Decision::replayed(*place, Outcome::OrderVoided { refund }));
+            return repeated(view, step, &issue.paid_by, *place, reason);
         }
         OrderState::AwaitingPayment | OrderState::Cancelled { .. } | OrderState::Expired { .. } => {
             return refused(Refusal::OrderNotIssued);
         }
     };
-    if stamped > 0 {
+    if order.stamped() > 0 {
         return refused(Refusal::OrderStamped);
     }
     let totals = view.totals()?;
@@ -67,11 +53,35 @@ pub(super) fn decide<V: LedgerView>(
         if recovery.open.is_some() && !RestoreBug::VoidUnconfirmedStamps.is_active() {
             return refused(Refusal::RecoveryOpen);
         }
-        if !policy.allows_void(recovery.void_window_start(issue.at), step.now) {
+        let window_start = recovery.void_window_start(issue.at);
+        if !policy.allows_void(window_start, step.now) {
             return refused(Refusal::VoidWindowClosed);
         }
     }
     void(view, step, order, issue, reason, policy)
+}
+
+/// Answers a request for an order that was voided at `original`.
+fn repeated<V: LedgerView>(
+    view: &V,
+    step: Step,
+    paid_by: &PaymentName,
+    original: Place,
+    reason: RefundReason,
+) -> Result<Decision, V::Error> {
+    let refund = view.refund(paid_by)?;
+    let refund = refund.filter(|refund| refund.reason != RefundReason::ReversalUndone);
+    // Only a buyer's void can owe nothing.
+    let original_reason = refund.as_ref().map_or(RefundReason::Void, |refund| refund.reason);
+    if reason != original_reason {
+        return Ok(Decision::refused(step.place, Refusal::OrderVoided));
+    }
+    let total = refund.as_ref().map_or(Rupiah::ZERO, Refund::total);
+    let payment = view.payment(paid_by)?;
+    let failures = payment.iter().flat_map(|payment| &payment.failures);
+    let owed_by_failures: Rupiah = failures.map(|failure| failure.newly_owed).sum();
+    let owed_by_void = total.minus(owed_by_failures);
+    Ok(Decision::replayed(original, Outcome::OrderVoided { refund: owed_by_void }))
 }
 
 /// The caller has seen that the order is issued as `issue`, and that none of its stamps is used.
@@ -87,30 +97,33 @@ pub(super) fn void<V: LedgerView>(
     let payment = payment_of(view, &order, &issue)?;
     // An undone reversal leaves a refund for some of the stamps.
     let earlier = view.refund(&payment.name)?;
-    let before = Balance::of(&payment, order.value_of(order.valid_stamps()), earlier.as_ref());
-    let share =
-        if reason == RefundReason::Void { policy.refund_of(order.amount) } else { payment.amount };
-    assert!(
-        reason != RefundReason::Void || share <= order.amount,
-        "a buyer's void refunds at most the price"
-    );
-    let amount = share
-        .minus(payment.withdrawn())
-        .minus(earlier.as_ref().map_or(Rupiah::ZERO, Refund::total));
+    let earlier_total = earlier.as_ref().map_or(Rupiah::ZERO, Refund::total);
+    let valid_value = order.value_of(order.valid_stamps());
+    let before = Balance::of(&payment, valid_value, earlier.as_ref());
+
+    // 1. Owe the buyer's share, less what the buyer already has or is owed.
+    let is_by_buyer = reason == RefundReason::Void;
+    let share = if is_by_buyer { policy.refund_of(order.amount) } else { payment.amount };
+    let granted = earlier_total.plus(payment.withdrawn());
+    let amount = share.minus(granted);
     let refund = match &earlier {
         None => Refund::new(&payment, reason, amount, step.place, step.now),
         Some(earlier) => raised(step, &payment, earlier, reason, amount),
     };
+    assert!(!is_by_buyer || share <= order.amount, "a buyer's void refunds at most the price");
+    assert!(refund.total() == earlier_total.plus(amount), "the refund grows by what the void owes");
+
+    // 2. Keep the rest of the payment.
     let after = Balance::of(&payment, Rupiah::ZERO, Some(&refund));
     totals.count_balance(before, after);
 
+    // 3. Void the stamps.
     let mut series = series_of_order(view, order.series)?;
     series.void(order.valid_stamps());
-    let issued = std::mem::replace(
-        &mut order.state,
-        OrderState::Voided { issue, place: step.place, at: step.now },
-    );
+    let voided = OrderState::Voided { issue, place: step.place, at: step.now };
+    let issued = std::mem::replace(&mut order.state, voided);
     totals.count_order(Some(&issued), &order);
+
     let mut changes = vec![Change::Series(series), Change::Order(order)];
     if after.lost != payment.lost {
         changes.push(Change::Payment(Payment { lost: after.lost, ..payment }));
@@ -132,13 +145,10 @@ fn raised(
     amount: Rupiah,
 ) -> Refund {
     let due_at = if refund.settled.is_some() { step.now } else { refund.due_at };
+    let due = refund.owed().plus(amount);
+    let by_hand = refund.payouts_by_hand(payment);
     let mut raised = Refund { reason, due_at, ..refund.clone() };
-    raised.reopen(
-        refund.owed().plus(amount),
-        refund.total().minus(refund.owed()),
-        refund.payouts_by_hand(payment),
-        step.place,
-    );
+    raised.reopen(due, refund.paid(), by_hand, step.place);
     raised
 }
 

@@ -32,9 +32,16 @@ impl Balance {
         stamps: Rupiah,
         refund: Option<&Refund>,
     ) -> Self {
-        let given = stamps.plus(refund.map_or(Rupiah::ZERO, Refund::total)).plus(reversed);
+        let refund_total = refund.map_or(Rupiah::ZERO, Refund::total);
+        let given = stamps.plus(refund_total).plus(reversed);
+        let lost = given.minus(payment.amount);
         let kept = payment.amount.minus(given);
         let fees = kept.min(payment.fee);
-        Self { reversed, fees, held: kept.minus(fees), lost: given.minus(payment.amount) }
+        let held = kept.minus(fees);
+
+        let sources = payment.amount.plus(lost);
+        let uses = given.plus(fees).plus(held);
+        assert!(sources == uses, "the money of a payment is conserved");
+        Self { reversed, fees, held, lost }
     }
 }

@@ -54,7 +54,7 @@ impl Payment {
 
     /// The sum of [`Self::gateway_reversals`].
     pub fn reversed_at_gateway(&self) -> Rupiah {
-        self.gateway_reversals().fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
+        self.gateway_reversals().map(|reversal| reversal.amount).sum()
     }
 
     pub fn failure(&self, reference: &SettlementReference) -> Option<&FailedTransfer> {
@@ -85,15 +85,18 @@ impl Payment {
     /// The sum of the reversals.
     #[must_use]
     pub fn reversed(&self) -> Rupiah {
-        self.reversals.iter().fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
+        self.reversals.iter().map(|reversal| reversal.amount).sum()
     }
 
     /// The part of the reversals that was not owed as a refund.
     #[must_use]
     pub fn withdrawn(&self) -> Rupiah {
-        self.reversals
-            .iter()
-            .fold(self.reversed(), |rest, reversal| rest.minus(reversal.refund_part))
+        self.reversed().minus(self.refund_parts())
+    }
+
+    /// The part of the reversals that paid the refund.
+    pub(crate) fn refund_parts(&self) -> Rupiah {
+        self.reversals.iter().map(|reversal| reversal.refund_part).sum()
     }
 
     /// The aliases, as names.

@@ -11,9 +11,10 @@ use crate::commands::{find_payment, policy_in_force, reverse_payment, void_order
 use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
 use crate::names::{PaymentName, Rupiah, SettlementReference};
+use crate::order::OrderState;
 use crate::payment::{Payment, ReversalKind, ReversedAmount};
 use crate::recovery::RecoveryOutcome;
-use crate::refund::RefundReason;
+use crate::refund::{Refund, RefundReason};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -23,49 +24,60 @@ pub(super) fn decide<V: LedgerView>(
     amount: Rupiah,
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
+    let refused = |refusal| Ok(Decision::refused(step.place, refusal));
     let recovery = view.totals()?.recovery;
     if !recovery.has_begun() {
-        return Ok(Decision::refused(step.place, Refusal::NotRestored));
+        return refused(Refusal::NotRestored);
     }
     let Some(payment) = find_payment(view, step, name)? else {
-        return Ok(Decision::refused(step.place, Refusal::PaymentUnknown));
+        return refused(Refusal::PaymentUnknown);
     };
     if payment.failure(reference).is_some() {
-        return Ok(Decision::refused(step.place, Refusal::TransferFailed));
+        return refused(Refusal::TransferFailed);
     }
-    let is_reversal = payment.has_reversal(reference);
-    let is_refund = view.refund(&payment.name)?.is_some_and(|refund| {
-        let is_part =
-            refund.payout.parts.iter().any(|part| part.settlement.reference == *reference);
-        refund.settled.is_some() || refund.amount == amount || is_part
-    });
-    let mut decision = if is_refund && !is_reversal {
-        settle(view, step, &payment.name, amount, reference)?
-    } else if let Some(decision) =
-        void_and_settle(view, step, &payment, amount, reference)?.filter(|_| !is_reversal)
-    {
-        decision
-    } else {
-        reverse_payment::decide(
-            view,
-            step,
-            &payment.name,
-            reference,
-            ReversalKind::Refund,
-            ReversedAmount::Part(amount),
-        )?
-    };
+    let mut decision = record(view, step, &payment, amount, reference)?;
+    if decision.changes.is_empty() {
+        return Ok(decision);
+    }
     // Once refunds are released, this is a settlement by hand like any other.
-    let due = view.refund(&payment.name)?.filter(|it| {
-        it.settled.is_none() && recovery.open.is_none() && !decision.changes.is_empty()
-    });
-    if let Some(refusal) = due.and_then(|refund| other_payer(&refund, caller)) {
-        return Ok(Decision::refused(step.place, refusal));
+    if recovery.open.is_none()
+        && let Some(refund) = view.refund(&payment.name)?
+        && refund.settled.is_none()
+        && let Some(refusal) = other_payer(&refund, caller)
+    {
+        return refused(refusal);
     }
     if let Some(Change::Totals(totals)) = decision.changes.last_mut() {
         totals.recovery.counts.lost_payouts += 1;
     }
     Ok(decision)
+}
+
+/// Records the transfer by the first rule that fits it. Each of them asserts its own sums.
+fn record<V: LedgerView>(
+    view: &V,
+    step: Step,
+    payment: &Payment,
+    amount: Rupiah,
+    reference: &SettlementReference,
+) -> Result<Decision, V::Error> {
+    if !payment.has_reversal(reference) {
+        let refund = view.refund(&payment.name)?;
+        if refund.is_some_and(|refund| is_settlement(&refund, amount, reference)) {
+            return settle(view, step, &payment.name, amount, reference);
+        }
+        if let Some(decision) = void_and_settle(view, step, payment, amount, reference)? {
+            return Ok(decision);
+        }
+    }
+    let stated = ReversedAmount::Part(amount);
+    reverse_payment::decide(view, step, &payment.name, reference, ReversalKind::Refund, stated)
+}
+
+/// Whether the transfer pays what is due, or has to be compared with an earlier settlement.
+fn is_settlement(refund: &Refund, amount: Rupiah, reference: &SettlementReference) -> bool {
+    let is_part = refund.payout.parts.iter().any(|part| part.settlement.reference == *reference);
+    refund.amount == amount || refund.settled.is_some() || is_part
 }
 
 /// Returns `None` unless the payment's order is unused, and a void of it owes exactly `amount`.
@@ -76,26 +88,25 @@ fn void_and_settle<V: LedgerView>(
     amount: Rupiah,
     reference: &SettlementReference,
 ) -> Result<Option<Decision>, V::Error> {
-    let order =
-        view.order(payment.order)?.filter(|order| order.is_issued() && order.stamped() == 0);
-    let Some((issue, order)) = order.and_then(|order| {
-        Some((order.issue().filter(|it| it.place == payment.recorded)?.clone(), order))
-    }) else {
+    let Some(order) = view.order(payment.order)? else { return Ok(None) };
+    let OrderState::Issued { issue, stamped: 0 } = &order.state else { return Ok(None) };
+    if issue.place != payment.recorded {
         return Ok(None);
-    };
+    }
     let policy = policy_in_force(view, &view.totals()?)?;
     for reason in [RefundReason::Void, RefundReason::SellerFault] {
         let mut draft = Draft::new(view);
         let voided = void_order::void(view, step, order.clone(), issue.clone(), reason, policy)?;
-        if draft.take(voided)? == (Outcome::OrderVoided { refund: amount }) {
-            let settled = settle(&draft.view, step, &payment.name, amount, reference)?;
-            // More is due if the payment had a refund before.
-            if draft.take(settled)? != Outcome::RefundSettled {
-                continue;
-            }
-            let outcome = RecoveryOutcome::VoidedAndSettled { order: order.id };
-            return Ok(Some(Decision::done(step.place, outcome.into(), draft.changes)));
+        if draft.take(voided)? != (Outcome::OrderVoided { refund: amount }) {
+            continue;
         }
+        let settled = settle(&draft.view, step, &payment.name, amount, reference)?;
+        // More is due if the payment had a refund before.
+        if draft.take(settled)? != Outcome::RefundSettled {
+            continue;
+        }
+        let outcome = RecoveryOutcome::VoidedAndSettled { order: order.id };
+        return Ok(Some(Decision::done(step.place, outcome.into(), draft.changes)));
     }
     Ok(None)
 }

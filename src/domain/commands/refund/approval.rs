@@ -24,10 +24,9 @@ pub(super) fn decide<V: LedgerView>(
     let Some(by) = caller.copied() else {
         return Ok(Decision::refused(step.place, Refusal::CallerUnknown));
     };
-    let is_same = |known: &Approval| {
-        known.entry == *entry && known.by.name() == by.name() && known.is_valid_at(step.now)
-    };
-    if let Some(known) = view.approval(payment)?.filter(is_same) {
+    if let Some(known) = valid_approval(view, step, payment, entry)?
+        && known.by.name() == by.name()
+    {
         return Ok(Decision::replayed(known.place, done()));
     }
     let approval = Approval {
@@ -48,29 +47,39 @@ pub(in crate::commands) fn require<V: LedgerView>(
     command: &Command,
     decision: Decision,
 ) -> Result<Decision, V::Error> {
-    if decision.changes.is_empty() || !matches!(caller.role, Role::Clerk | Role::Admin) {
+    let takes_effect = !decision.changes.is_empty();
+    let is_clerk = matches!(caller.role, Role::Clerk | Role::Admin);
+    if !takes_effect || !is_clerk {
         return Ok(decision);
     }
     let Some((payment, entry)) = command.manual_entry() else { return Ok(decision) };
-    let Some(threshold) = view.totals()?.payouts.policy.second_clerk_above else {
-        return Ok(decision);
-    };
+    let policy = view.totals()?.payouts.policy;
+    let Some(threshold) = policy.second_clerk_above else { return Ok(decision) };
+    let amount = amount_at_stake(view, step, payment, &entry, &decision.reply.outcome)?;
     // The threshold itself needs no approval.
-    if amount_of(view, step, payment, &entry, &decision.reply.outcome)? <= threshold {
+    if amount <= threshold {
         return Ok(decision);
     }
-    let approves = |it: Approval| {
-        it.entry == entry && it.by.name() != caller.name() && it.is_valid_at(step.now)
-    };
-    let is_approved = view.approval(payment)?.is_some_and(approves);
-    Ok(if is_approved {
-        decision
-    } else {
-        Decision::refused(step.place, Refusal::ApprovalRequired)
-    })
+    let approval = valid_approval(view, step, payment, &entry)?;
+    if approval.is_some_and(|approval| approval.by.name() != caller.name()) {
+        return Ok(decision);
+    }
+    Ok(Decision::refused(step.place, Refusal::ApprovalRequired))
 }
 
-fn amount_of<V: LedgerView>(
+fn valid_approval<V: LedgerView>(
+    view: &V,
+    step: Step,
+    payment: &PaymentName,
+    entry: &ManualEntry,
+) -> Result<Option<Approval>, V::Error> {
+    let approval = view.approval(payment)?;
+    Ok(approval.filter(|approval| approval.entry == *entry && approval.is_valid_at(step.now)))
+}
+
+/// Returns the amount to compare with the threshold. Reversals and failed transfers count with the
+/// payment's earlier ones, so that a large entry cannot be made in parts.
+fn amount_at_stake<V: LedgerView>(
     view: &V,
     step: Step,
     name: &PaymentName,
@@ -78,49 +87,34 @@ fn amount_of<V: LedgerView>(
     outcome: &Outcome,
 ) -> Result<Rupiah, V::Error> {
     let payment = find_payment(view, step, name)?;
-    let of_payment = |amount: fn(&Payment) -> Rupiah| payment.as_ref().map_or(Rupiah::ZERO, amount);
-    // Sums count, or a large entry could be made in parts, or a small one again and again.
     if let Outcome::PaymentReversed(reversed) = outcome {
-        return Ok(of_payment(Payment::reversed).plus(reversed.reversal.amount));
+        let earlier = payment.as_ref().map_or(Rupiah::ZERO, Payment::reversed);
+        return Ok(earlier.plus(reversed.reversal.amount));
     }
-    if let ManualEntry::Payment { amount, .. } | ManualEntry::Settlement { amount, .. } = entry {
-        return Ok(*amount);
+    if let Outcome::EntryCorrected(correction) = outcome {
+        return Ok(correction.amount);
     }
-    let is_failed_transfer = matches!(entry, ManualEntry::FailedTransfer { .. });
-    Ok(match outcome {
-        Outcome::EntryCorrected(correction) => correction.amount,
-        Outcome::Refund(outcome) if is_failed_transfer => match &**outcome {
-            RefundOutcome::TransferFailed(failed) if failed.failure.amount > Rupiah::ZERO => {
-                let earlier = payment.iter().flat_map(|payment| &payment.failures);
-                earlier.fold(failed.failure.amount, |sum, failure| sum.plus(failure.amount))
-            }
-            // It ends a dispute, or blocks a transfer of any amount.
-            RefundOutcome::Done | RefundOutcome::TransferFailed(_) => {
-                of_payment(|payment| payment.amount)
-            }
-        },
-        Outcome::SeriesOpened
-        | Outcome::OrderPlaced { .. }
-        | Outcome::PaymentRecorded(_)
-        | Outcome::OrderCancelled
-        | Outcome::OrderVoided { .. }
-        | Outcome::DocumentStamped { .. }
-        | Outcome::RefundSettled
-        | Outcome::PolicySet
-        | Outcome::OrdersExpired { .. }
-        | Outcome::RestoreRecorded
-        | Outcome::SerialsSkipped(_)
-        | Outcome::SerialKeyRotated
-        | Outcome::Refused(_)
-        | Outcome::PaymentReversed(_)
-        | Outcome::StampedFromAccount { .. }
-        | Outcome::Recovery(_)
-        | Outcome::Refund(_)
-        | Outcome::SealRecorded { .. }
-        | Outcome::PortalUpdated => {
-            let refund =
-                payment.as_ref().map(|payment| view.refund(&payment.name)).transpose()?.flatten();
-            refund.map_or(Rupiah::ZERO, |refund| refund.amount)
+    if let Outcome::Refund(outcome) = outcome
+        && let RefundOutcome::TransferFailed(failed) = &**outcome
+        && failed.failure.amount > Rupiah::ZERO
+    {
+        let failures = payment.iter().flat_map(|payment| &payment.failures);
+        let earlier: Rupiah = failures.map(|failure| failure.amount).sum();
+        return Ok(earlier.plus(failed.failure.amount));
+    }
+    match entry {
+        ManualEntry::Payment { amount, .. } | ManualEntry::Settlement { amount, .. } => Ok(*amount),
+        ManualEntry::AbandonedAttempt { .. } => {
+            let Some(payment) = payment else { return Ok(Rupiah::ZERO) };
+            let refund = view.refund(&payment.name)?;
+            Ok(refund.map_or(Rupiah::ZERO, |refund| refund.amount))
         }
-    })
+        // Without an amount in its outcome, the whole payment is at stake. Such a failed transfer
+        // ends a dispute, or blocks a transfer of any amount.
+        ManualEntry::FailedTransfer { .. }
+        | ManualEntry::Reversal { .. }
+        | ManualEntry::Correction { .. } => {
+            Ok(payment.map_or(Rupiah::ZERO, |payment| payment.amount))
+        }
+    }
 }

@@ -7,7 +7,7 @@ use super::Owed;
 use crate::decision::{Change, Decision, Refusal};
 use crate::limits;
 use crate::names::{Rupiah, SettlementReference};
-use crate::refund::failure::FailedTransfer;
+use crate::payment::Payment;
 use crate::refund::obstacle::{Obstacle, Remedy};
 use crate::refund::payout::{Attempt, AttemptState, Channel};
 use crate::refund::policy::day_of;
@@ -15,23 +15,16 @@ use crate::refund::status::Payer;
 
 impl Owed {
     pub(super) fn defer(mut self, attempts: u32, obstacle: Obstacle) -> Result<Decision, Refusal> {
-        let payout = &mut self.refund.payout;
+        let payout = &self.refund.payout;
         if payout.obstacle == Some(obstacle) {
             return Ok(Self::replayed(self.step.place));
         }
-        // Only a clerk's `Retry` takes a refund back from a clerk or portal that may be paying it.
-        let is_taken_back = match payout.obstacle.map(Obstacle::remedy) {
-            Some(Remedy::Clerk) => true,
-            Some(Remedy::Destination) => obstacle.remedy() == Remedy::Retry,
-            _ => false,
-        };
-        let is_current = self.refund.settled.is_none()
-            && payout.open_attempt().is_none()
-            && payout.attempts() == attempts;
-        if !is_current || is_taken_back || !obstacle.is_stored() {
-            return Err(Refusal::AttemptStale);
-        }
-        payout.obstacle = Some(obstacle);
+        stale_unless(self.is_waiting())?;
+        stale_unless(payout.attempts() == attempts)?;
+        stale_unless(obstacle.is_stored())?;
+        stale_unless(may_replace(payout.obstacle, obstacle))?;
+
+        self.refund.payout.obstacle = Some(obstacle);
         Ok(self.commit())
     }
 
@@ -41,54 +34,46 @@ impl Owed {
         channel: Channel,
         amount: Rupiah,
     ) -> Result<Decision, Refusal> {
-        if let Some(known) = &self.refund.payout.attempt
-            && (known.number, known.channel, known.amount) == (number, channel, amount)
+        let payout = &self.refund.payout;
+        if let Some(known) = &payout.attempt
+            && known.number == number
+            && known.channel == channel
+            && known.amount == amount
         {
             return Ok(Self::replayed(known.started));
         }
-        let is_next_link = channel == Channel::Refund
-            || channel == Channel::Link(self.refund.payout.links.saturating_add(1));
-        if !self.is_new(number) || !is_next_link || self.refund.amount != amount {
-            return Err(Refusal::AttemptStale);
-        }
-        if self.refund.payout.claim.is_some() {
-            return Err(Refusal::RefundClaimed);
-        }
+        let next_link = Channel::Link(payout.links.saturating_add(1));
+        stale_unless(self.is_waiting())?;
+        // Numbers may be skipped, because a lost history may have used them.
+        stale_unless(number > payout.attempts())?;
+        stale_unless(channel == Channel::Refund || channel == next_link)?;
+        stale_unless(amount == self.refund.amount)?;
+        self.check_unclaimed()?;
         self.check_hold()?;
-        let payer = if channel == Channel::Refund { Payer::Leader } else { Payer::Portal };
-        if self.context().status(&self.refund, &self.payment).payer != payer {
-            return Err(Refusal::RefundNotAutomatic);
-        }
-        if self.context().exceeds_cap(&self.refund) {
-            return Err(Refusal::DailyCapReached);
-        }
+        self.check_payer(channel)?;
+        self.check_cap()?;
+
         self.open(number, channel, amount, None);
         Ok(self.commit())
     }
 
     pub(super) fn resend(mut self, number: u32, sends: u32) -> Result<Decision, Refusal> {
-        let attempt = self.open_attempt(number)?;
+        let mut attempt = self.open_attempt(number)?;
+        stale_unless(attempt.sends == sends)?;
         // Once the gateway has accepted a request, another could only pay twice.
-        let is_current = attempt.sends == sends
-            && attempt.reference.is_none()
-            && attempt.amount == self.refund.amount;
-        if !is_current || self.refund.settled.is_some() {
-            return Err(Refusal::AttemptStale);
-        }
+        stale_unless(attempt.reference.is_none())?;
+        stale_unless(attempt.amount == self.refund.amount)?;
+        stale_unless(self.refund.settled.is_none())?;
         self.check_hold()?;
-        let policy = &self.totals.payouts.policy;
-        let is_channel_on = attempt.channel == Channel::Refund || policy.payout_links;
-        if !policy.covers(&self.payment.name.gateway) || policy.is_dry_run || !is_channel_on {
-            return Err(Refusal::RefundNotAutomatic);
-        }
+        self.check_policy(attempt.channel)?;
         if day_of(self.step.now) > day_of(attempt.sent_at) {
-            if self.context().exceeds_cap(&self.refund) {
-                return Err(Refusal::DailyCapReached);
-            }
+            self.check_cap()?;
             self.totals.payouts.spend(attempt.amount, self.step.now);
         }
-        self.refund.payout.attempt =
-            Some(Attempt { sends: sends.saturating_add(1), sent_at: self.step.now, ..attempt });
+
+        attempt.sends = sends.saturating_add(1);
+        attempt.sent_at = self.step.now;
+        self.refund.payout.attempt = Some(attempt);
         Ok(self.commit())
     }
 
@@ -102,28 +87,25 @@ impl Owed {
         if self.payment.failure(reference).is_some() {
             return Err(Refusal::TransferFailed);
         }
-        // The gateway may turn out to be paying an attempt that was given up.
-        let is_given_up = |it: &Attempt| {
-            it.number == number
-                && matches!(it.state, AttemptState::Failed | AttemptState::Abandoned)
-        };
-        if self.is_new(number)
-            || (self.refund.settled.is_none()
-                && self.refund.payout.attempt.as_ref().is_some_and(is_given_up))
-        {
+        // The gateway may be paying an attempt of a lost history, or one that was given up.
+        let payout = &self.refund.payout;
+        let is_lost = number > payout.attempts();
+        let has_failed = payout.has_attempt(number, AttemptState::Failed);
+        let is_abandoned = payout.has_attempt(number, AttemptState::Abandoned);
+        if self.is_waiting() && (is_lost || has_failed || is_abandoned) {
             self.open(number, channel, amount, Some(reference.clone()));
             return Ok(self.commit());
         }
-        let attempt = self.open_attempt(number)?;
-        match &attempt.reference {
-            Some(known) if known == reference => Ok(Self::replayed(self.step.place)),
-            None if attempt.channel == channel => {
-                self.refund.payout.attempt =
-                    Some(Attempt { reference: Some(reference.clone()), ..attempt });
-                Ok(self.commit())
-            }
-            _ => Err(Refusal::AttemptStale),
+        let mut attempt = self.open_attempt(number)?;
+        if attempt.has_reference(reference) {
+            return Ok(Self::replayed(self.step.place));
         }
+        stale_unless(attempt.reference.is_none())?;
+        stale_unless(attempt.channel == channel)?;
+
+        attempt.reference = Some(reference.clone());
+        self.refund.payout.attempt = Some(attempt);
+        Ok(self.commit())
     }
 
     pub(super) fn fail(
@@ -133,61 +115,53 @@ impl Owed {
         obstacle: Obstacle,
         reference: Option<&SettlementReference>,
     ) -> Result<Decision, Refusal> {
-        if self
-            .refund
-            .payout
-            .attempt
-            .as_ref()
-            .is_some_and(|it| (it.number, it.state) == (number, AttemptState::Failed))
-        {
+        if self.refund.payout.has_attempt(number, AttemptState::Failed) {
             return Ok(Self::replayed(self.step.place));
         }
-        let attempt = self.open_attempt(number)?;
+        let mut attempt = self.open_attempt(number)?;
+        stale_unless(attempt.sends == sends)?;
         // The proposer must have seen the transfer that the gateway accepted.
-        let is_current = attempt.sends == sends
-            && attempt.reference.as_ref().is_none_or(|known| Some(known) == reference);
-        if !is_current || !obstacle.is_stored() {
-            return Err(Refusal::AttemptStale);
-        }
+        stale_unless(attempt.reference.is_none() || attempt.reference.as_ref() == reference)?;
+        stale_unless(obstacle.is_stored())?;
+
         self.totals.payouts.give_back(attempt.amount, attempt.sent_at);
-        self.refund.payout.attempt = Some(Attempt { reference: reference.cloned(), ..attempt });
+        attempt.reference = reference.cloned();
+        self.refund.payout.attempt = Some(attempt);
         self.refund.payout.fail_attempt(obstacle);
 
-        let payment = &self.payment;
-        let unknown =
-            reference.filter(|it| payment.failure(it).is_none() && !payment.has_reversal(it));
-        let remembered = unknown
-            .filter(|_| payment.failures.len() < limits::UNRECORDED_FAILURES_MAX)
-            .map(|reference| {
-                let mut payment = payment.clone();
-                payment.failures.push(FailedTransfer::unrecorded(
-                    reference.clone(),
-                    self.step.place,
-                    self.step.now,
-                ));
-                Change::Payment(payment)
-            });
+        let payment = reference.and_then(|reference| self.payment_with_failure(reference));
         let mut decision = self.commit();
-        decision.changes.splice(0..0, remembered);
+        if let Some(payment) = payment {
+            decision.changes.insert(0, Change::Payment(payment));
+        }
         Ok(decision)
     }
 
-    /// Whether an attempt with this number could open. Numbers may be skipped, because a lost
-    /// history may have used them.
-    fn is_new(&self, number: u32) -> bool {
-        let payout = &self.refund.payout;
-        self.refund.settled.is_none()
-            && payout.open_attempt().is_none()
-            && number > payout.attempts()
+    /// Returns the payment with this failed transfer, unless it knows the transfer or has no room.
+    fn payment_with_failure(&self, reference: &SettlementReference) -> Option<Payment> {
+        let mut payment = self.payment.clone();
+        let is_known = payment.failure(reference).is_some() || payment.has_reversal(reference);
+        let is_full = payment.failures.len() >= limits::UNRECORDED_FAILURES_MAX;
+        if is_known || is_full {
+            return None;
+        }
+        payment.failures.push(self.step.unrecorded_failure(reference));
+        Some(payment)
+    }
+
+    /// Whether the refund is due and has no open attempt.
+    fn is_waiting(&self) -> bool {
+        self.refund.settled.is_none() && self.refund.payout.open_attempt().is_none()
     }
 
     pub(super) fn open_attempt(&self, number: u32) -> Result<Attempt, Refusal> {
-        self.refund
-            .payout
-            .open_attempt()
-            .filter(|attempt| attempt.number == number)
-            .cloned()
-            .ok_or(Refusal::AttemptStale)
+        let attempt = self.refund.payout.open_attempt().ok_or(Refusal::AttemptStale)?;
+        stale_unless(attempt.number == number)?;
+        Ok(attempt.clone())
+    }
+
+    pub(super) fn check_unclaimed(&self) -> Result<(), Refusal> {
+        if self.refund.payout.claim.is_some() { Err(Refusal::RefundClaimed) } else { Ok(()) }
     }
 
     pub(super) fn check_hold(&self) -> Result<(), Refusal> {
@@ -198,6 +172,31 @@ impl Owed {
         }
     }
 
+    /// Checks that the refund is waiting for the payer who uses this channel.
+    fn check_payer(&self, channel: Channel) -> Result<(), Refusal> {
+        let payer = if channel == Channel::Refund { Payer::Leader } else { Payer::Portal };
+        let status = self.context().status(&self.refund, &self.payment);
+        if status.payer == payer { Ok(()) } else { Err(Refusal::RefundNotAutomatic) }
+    }
+
+    /// Checks that the policy still sends money through this channel.
+    fn check_policy(&self, channel: Channel) -> Result<(), Refusal> {
+        let policy = &self.totals.payouts.policy;
+        let is_gateway_on = policy.covers(&self.payment.name.gateway);
+        let is_channel_on = channel == Channel::Refund || policy.payout_links;
+        if !is_gateway_on || !is_channel_on || policy.is_dry_run {
+            return Err(Refusal::RefundNotAutomatic);
+        }
+        Ok(())
+    }
+
+    fn check_cap(&self) -> Result<(), Refusal> {
+        if self.context().exceeds_cap(&self.refund) {
+            return Err(Refusal::DailyCapReached);
+        }
+        Ok(())
+    }
+
     fn open(
         &mut self,
         number: u32,
@@ -205,20 +204,32 @@ impl Owed {
         amount: Rupiah,
         reference: Option<SettlementReference>,
     ) {
-        let started = self.step.place;
-        let now = self.step.now;
-        let state = AttemptState::Open;
-        self.totals.payouts.spend(amount, now);
+        assert!(self.is_waiting(), "a refund has one open attempt at most");
+        self.totals.payouts.spend(amount, self.step.now);
         self.refund.payout.attempt = Some(Attempt {
             number,
             channel,
             amount,
-            state,
-            started,
-            started_at: now,
+            state: AttemptState::Open,
+            started: self.step.place,
+            started_at: self.step.now,
             sends: 1,
-            sent_at: now,
+            sent_at: self.step.now,
             reference,
         });
+    }
+}
+
+const fn stale_unless(is_current: bool) -> Result<(), Refusal> {
+    if is_current { Ok(()) } else { Err(Refusal::AttemptStale) }
+}
+
+/// Only a clerk's `Retry` takes a refund back from a clerk or a portal that may be paying it.
+fn may_replace(stored: Option<Obstacle>, new: Obstacle) -> bool {
+    let Some(stored) = stored else { return true };
+    match stored.remedy() {
+        Remedy::Clerk => false,
+        Remedy::Destination => new.remedy() != Remedy::Retry,
+        Remedy::Retry | Remedy::Derived => true,
     }
 }

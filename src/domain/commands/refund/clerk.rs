@@ -15,18 +15,18 @@ impl Owed {
         caller: Option<&Caller>,
     ) -> Result<Decision, Refusal> {
         self.check_waiting()?;
-        if let Some(claim) = &self.refund.payout.claim {
-            let is_repeat = claim.batch == *batch
-                && claim.is_held_by(caller)
-                && claim.amount == self.refund.amount;
+        if let Some(known) = &self.refund.payout.claim
+            && known.batch == *batch
+            && known.is_held_by(caller)
+            && known.amount == self.refund.amount
+        {
             // A repeat tells the clerk to pay, so a hold that began since then refuses it.
-            return if is_repeat {
-                self.check_hold().map(|()| Self::replayed(claim.place))
-            } else {
-                Err(Refusal::RefundClaimed)
-            };
+            self.check_hold()?;
+            return Ok(Self::replayed(known.place));
         }
+        self.check_unclaimed()?;
         self.check_hold()?;
+
         let claim = Claim {
             batch: batch.clone(),
             clerk: caller.copied(),
@@ -48,9 +48,7 @@ impl Owed {
 
     pub(super) fn retry(mut self) -> Result<Decision, Refusal> {
         self.check_waiting()?;
-        if self.refund.payout.claim.is_some() {
-            return Err(Refusal::RefundClaimed);
-        }
+        self.check_unclaimed()?;
         let retried =
             Payout { obstacle: None, failures: 0, is_released: true, ..self.refund.payout.clone() };
         if retried == self.refund.payout {
@@ -62,17 +60,12 @@ impl Owed {
 
     /// The attempt still counts against the cap, because only the clerk says that it paid nothing.
     pub(super) fn abandon(mut self, number: u32) -> Result<Decision, Refusal> {
-        if self
-            .refund
-            .payout
-            .attempt
-            .as_ref()
-            .is_some_and(|it| (it.number, it.state) == (number, AttemptState::Abandoned))
-        {
+        if self.refund.payout.has_attempt(number, AttemptState::Abandoned) {
             return Ok(Self::replayed(self.step.place));
         }
         let attempt = self.open_attempt(number)?;
-        if self.step.now.0 < attempt.sent_at.0.saturating_add(limits::ABANDON_AFTER_MS) {
+        let allowed_from_ms = attempt.sent_at.0.saturating_add(limits::ABANDON_AFTER_MS);
+        if self.step.now.0 < allowed_from_ms {
             return Err(Refusal::AttemptOpen);
         }
         self.refund.payout.end_attempt(AttemptState::Abandoned);
@@ -84,6 +77,9 @@ impl Owed {
         if self.refund.settled.is_some() {
             return Err(Refusal::RefundUnknown);
         }
-        self.refund.payout.open_attempt().map_or(Ok(()), |_| Err(Refusal::AttemptOpen))
+        if self.refund.payout.open_attempt().is_some() {
+            return Err(Refusal::AttemptOpen);
+        }
+        Ok(())
     }
 }

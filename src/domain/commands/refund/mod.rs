@@ -6,8 +6,8 @@ mod clerk;
 mod fail_transfer;
 mod record_payout;
 pub(super) mod settle;
+mod undo_transfer;
 
-use super::paid_records::PaidRecords;
 use super::{Step, find_payment};
 use crate::caller::Caller;
 use crate::decision::{Change, Decision, Outcome, Refusal};
@@ -43,13 +43,7 @@ pub(super) fn decide<V: LedgerView>(
             return Ok(fail_transfer::open_dispute(step, payment, reference));
         }
         RefundStep::FailTransfer { reference } => {
-            return fail_transfer::decide(
-                view,
-                step,
-                caller,
-                PaidRecords::of(view, payment)?,
-                reference,
-            );
+            return fail_transfer::decide(view, step, caller, payment, reference);
         }
         RefundStep::RecordPayout { number, paid, reference } => {
             return record_payout::decide(view, step, payment, *number, *paid, reference);
@@ -139,10 +133,7 @@ impl Owed {
 
     /// Stores the refund and the totals.
     fn commit(self) -> Decision {
-        Decision::done(
-            self.step.place,
-            done(),
-            vec![Change::Refund(self.refund), Change::Totals(self.totals)],
-        )
+        let changes = vec![Change::Refund(self.refund), Change::Totals(self.totals)];
+        Decision::done(self.step.place, done(), changes)
     }
 }

@@ -9,7 +9,7 @@ use crate::names::{Rupiah, SettlementReference};
 use crate::payment::{Payment, ReversedAmount};
 use crate::refund::Refund;
 use crate::refund::command::PaidOut;
-use crate::refund::payout::AttemptState;
+use crate::refund::payout::{AttemptState, Payout};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -22,6 +22,8 @@ pub(super) fn decide<V: LedgerView>(
     let Some(before) = view.refund(&payment.name)? else {
         return Ok(Decision::refused(step.place, Refusal::RefundUnknown));
     };
+
+    // 1. Record the money.
     let mut decision = match paid {
         PaidOut::Refund(amount) => {
             reverse_payment::decide_payout(view, step, payment, reference, amount)?
@@ -31,20 +33,10 @@ pub(super) fn decide<V: LedgerView>(
     if matches!(decision.reply.outcome, Outcome::Refused(_)) {
         return Ok(decision);
     }
-    let changed = decision.changes.iter().position(|change| matches!(change, Change::Refund(_)));
-    let mut refund = match changed.map(|index| decision.changes.remove(index)) {
-        Some(Change::Refund(refund)) => refund,
-        _ => before.clone(),
-    };
-    if let Some(attempt) = refund
-        .payout
-        .attempt
-        .as_mut()
-        .filter(|it| (it.number, it.state) == (number, AttemptState::Open))
-    {
-        attempt.reference = Some(reference.clone());
-        refund.payout.end_attempt(AttemptState::Paid);
-    }
+
+    // 2. End the attempt, even if a notification has recorded its money before.
+    let mut refund = take_refund(&mut decision.changes).unwrap_or_else(|| before.clone());
+    end_as_paid(&mut refund.payout, number, reference);
     if let PaidOut::Link(link, _) = paid {
         refund.payout.links = refund.payout.links.max(link);
     }
@@ -52,10 +44,25 @@ pub(super) fn decide<V: LedgerView>(
         return Ok(decision);
     }
     if decision.reply.replayed {
-        decision = Decision::done(step.place, done(), Vec::new());
+        return Ok(Decision::done(step.place, done(), vec![Change::Refund(refund)]));
     }
     decision.changes.insert(0, Change::Refund(refund));
     Ok(decision)
+}
+
+/// Removes the refund's new value from `changes`, if they have one.
+fn take_refund(changes: &mut Vec<Change>) -> Option<Refund> {
+    let index = changes.iter().position(|change| matches!(change, Change::Refund(_)))?;
+    let Change::Refund(refund) = changes.remove(index) else { return None };
+    Some(refund)
+}
+
+fn end_as_paid(payout: &mut Payout, number: u32, reference: &SettlementReference) {
+    let Some(attempt) = &mut payout.attempt else { return };
+    if attempt.number == number && attempt.state == AttemptState::Open {
+        attempt.reference = Some(reference.clone());
+        payout.end_attempt(AttemptState::Paid);
+    }
 }
 
 /// The amount that is due may have changed since the link was made.
@@ -73,20 +80,13 @@ fn pay_by_link<V: LedgerView>(
     if !payment.paid_links.contains(reference) {
         payment.paid_links.push(reference.clone());
     }
-    if refund.settled.is_some() || amount > refund.amount || payment.has_reversal(reference) {
-        return reverse_payment::decide_payout(
-            view,
-            step,
-            payment,
-            reference,
-            ReversedAmount::Part(amount),
-        );
+    // Only a reversal can record more than is due.
+    let is_too_much = refund.settled.is_some() || amount > refund.amount;
+    if is_too_much || payment.has_reversal(reference) {
+        let stated = ReversedAmount::Part(amount);
+        return reverse_payment::decide_payout(view, step, payment, reference, stated);
     }
-    let mut decision = if amount == refund.amount {
-        settle::settle(view, step, &payment.name, amount, reference)?
-    } else {
-        settle::settle_part(view, step, refund.clone(), amount, reference)?
-    };
+    let mut decision = settle::pay(step, view.totals()?, refund.clone(), amount, reference);
     decision.changes.insert(0, Change::Payment(payment));
     Ok(decision)
 }

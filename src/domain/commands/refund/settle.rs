@@ -9,8 +9,9 @@ use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
 use crate::names::{PaymentName, Rupiah, SettlementReference};
 use crate::payment::Payment;
+use crate::refund::Refund;
 use crate::refund::payout::PaidPart;
-use crate::refund::{Refund, Settlement};
+use crate::totals::Totals;
 
 pub(in crate::commands) fn decide<V: LedgerView>(
     view: &V,
@@ -20,34 +21,75 @@ pub(in crate::commands) fn decide<V: LedgerView>(
     amount: Rupiah,
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
-    let decision = settle(view, step, payment, amount, reference)?;
-    let is_known = matches!(
-        decision.reply.outcome,
-        Outcome::Refused(Refusal::TransferFailed | Refusal::RefundReused { .. })
-    );
-    let Some(mut refund) = view
-        .refund(payment)?
-        .filter(|it| it.settled.is_none() && !decision.reply.replayed && !is_known)
-    else {
+    let refused = |refusal| Ok(Decision::refused(step.place, refusal));
+    let Some(mut refund) = view.refund(payment)? else { return refused(Refusal::RefundUnknown) };
+    if let Some(decision) = repeated_or_settled(view, step, &refund, amount, reference)? {
         return Ok(decision);
-    };
+    }
+    if let Some(refusal) = other_payer(&refund, caller) {
+        return refused(refusal);
+    }
+    let totals = view.totals()?;
     // A lost history may have paid any refund, also that of a payment which was recorded again.
-    let is_held =
-        view.totals()?.recovery.open.is_some() && !RestoreBug::SettleWhileOpen.is_active();
-    if let Some(refusal) = other_payer(&refund, caller).or(is_held.then_some(Refusal::RecoveryOpen))
-    {
-        return Ok(Decision::refused(step.place, refusal));
+    if totals.recovery.open.is_some() && !RestoreBug::SettleWhileOpen.is_active() {
+        return refused(Refusal::RecoveryOpen);
     }
-    // More has fallen due since the clerk claimed it.
-    if refund
-        .payout
-        .claim
-        .take()
-        .is_some_and(|claim| claim.amount == amount && amount < refund.amount)
-    {
-        return settle_part(view, step, refund, amount, reference);
+    // More may have fallen due since the clerk claimed the refund.
+    let claimed = refund.payout.claim.as_ref().map(|claim| claim.amount);
+    let is_claimed_part = claimed == Some(amount) && amount < refund.amount;
+    if amount != refund.amount && !is_claimed_part {
+        return refused(Refusal::RefundAmountWrong);
     }
-    Ok(decision)
+
+    refund.payout.claim = None;
+    Ok(pay(step, totals, refund, amount, reference))
+}
+
+/// Settles whether or not the refund is held, claimed or in flight.
+pub(in crate::commands) fn settle<V: LedgerView>(
+    view: &V,
+    step: Step,
+    payment: &PaymentName,
+    amount: Rupiah,
+    reference: &SettlementReference,
+) -> Result<Decision, V::Error> {
+    let refused = |refusal| Ok(Decision::refused(step.place, refusal));
+    let Some(refund) = view.refund(payment)? else { return refused(Refusal::RefundUnknown) };
+    if let Some(decision) = repeated_or_settled(view, step, &refund, amount, reference)? {
+        return Ok(decision);
+    }
+    if amount != refund.amount {
+        return refused(Refusal::RefundAmountWrong);
+    }
+    Ok(pay(step, view.totals()?, refund, amount, reference))
+}
+
+/// Records a payout. The caller has checked that at least `amount` is due.
+pub(super) fn pay(
+    step: Step,
+    mut totals: Totals,
+    mut refund: Refund,
+    amount: Rupiah,
+    reference: &SettlementReference,
+) -> Decision {
+    assert!(refund.settled.is_none(), "a refund is settled once");
+    let due_before = refund.owed();
+    let refunded_before = totals.refunded;
+
+    let settlement = step.settlement(reference);
+    if amount == due_before {
+        refund.settle(settlement);
+        totals.count_settlement(&refund);
+        totals.payouts.waits.count(step.level, &refund);
+    } else {
+        refund.settle_part(PaidPart { settlement, amount });
+        totals.refunded = totals.refunded.plus(amount);
+    }
+    assert!(refund.owed().plus(amount) == due_before, "the payout is no longer due");
+    assert!(totals.refunded == refunded_before.plus(amount), "the payout is counted once");
+
+    let changes = vec![Change::Refund(refund), Change::Totals(totals)];
+    Decision::done(step.place, Outcome::RefundSettled, changes)
 }
 
 /// Returns why `caller` cannot record a payout of this refund: someone else may be paying it.
@@ -55,73 +97,35 @@ pub(in crate::commands) fn other_payer(
     refund: &Refund,
     caller: Option<&Caller>,
 ) -> Option<Refusal> {
-    let is_claimed = refund.payout.claim.as_ref().is_some_and(|claim| !claim.is_held_by(caller));
-    refund
-        .payout
-        .open_attempt()
-        .map(|_| Refusal::AttemptOpen)
-        .or(is_claimed.then_some(Refusal::RefundClaimed))
+    if refund.payout.open_attempt().is_some() {
+        return Some(Refusal::AttemptOpen);
+    }
+    let claim = refund.payout.claim.as_ref()?;
+    if claim.is_held_by(caller) { None } else { Some(Refusal::RefundClaimed) }
 }
 
-/// Records a payout of less than is due.
-pub(super) fn settle_part<V: LedgerView>(
+/// Answers a request that is [`repeated`], and any request for a refund that is settled.
+fn repeated_or_settled<V: LedgerView>(
     view: &V,
     step: Step,
-    mut refund: Refund,
+    refund: &Refund,
     amount: Rupiah,
     reference: &SettlementReference,
-) -> Result<Decision, V::Error> {
-    assert!(amount < refund.amount, "a refund that stays due has an amount");
-    let settlement = Settlement { reference: reference.clone(), place: step.place, at: step.now };
-    refund.settle_part(PaidPart { settlement, amount });
-    let mut totals = view.totals()?;
-    totals.refunded = totals.refunded.plus(amount);
-    Ok(Decision::done(
-        step.place,
-        Outcome::RefundSettled,
-        vec![Change::Refund(refund), Change::Totals(totals)],
-    ))
-}
-
-/// Settles whether or not the refund is held, claimed or in flight.
-pub(in crate::commands) fn settle<V: LedgerView>(
-    view: &V,
-    step: Step,
-    name: &PaymentName,
-    amount: Rupiah,
-    reference: &SettlementReference,
-) -> Result<Decision, V::Error> {
-    let Some(mut refund) = view.refund(name)? else {
-        return Ok(Decision::refused(step.place, Refusal::RefundUnknown));
-    };
-    if let Some(decision) =
-        view.payment(name)?.and_then(|payment| repeated(step, &payment, &refund, amount, reference))
+) -> Result<Option<Decision>, V::Error> {
+    if let Some(payment) = view.payment(&refund.payment)?
+        && let Some(decision) = repeated(step, &payment, refund, amount, reference)
     {
-        return Ok(decision);
+        return Ok(Some(decision));
     }
-    if let Some(settled) = &refund.settled {
-        let differs = first_unequal([
-            ("amount_idr", refund.amount == amount),
-            ("reference", settled.reference == *reference),
-        ]);
-        return Ok(match differs {
-            Some(field) => Decision::refused(step.place, Refusal::RefundReused { field }),
-            None => Decision::replayed(settled.place, Outcome::RefundSettled),
-        });
+    let Some(settled) = &refund.settled else { return Ok(None) };
+    let difference = first_unequal([
+        ("amount_idr", refund.amount == amount),
+        ("reference", settled.reference == *reference),
+    ]);
+    if let Some(field) = difference {
+        return Ok(Some(Decision::refused(step.place, Refusal::RefundReused { field })));
     }
-    if refund.amount != amount {
-        return Ok(Decision::refused(step.place, Refusal::RefundAmountWrong));
-    }
-
-    refund.settle(Settlement { reference: reference.clone(), place: step.place, at: step.now });
-    let mut totals = view.totals()?;
-    totals.count_settlement(&refund);
-    totals.payouts.waits.count(step.level, &refund);
-    Ok(Decision::done(
-        step.place,
-        Outcome::RefundSettled,
-        vec![Change::Refund(refund), Change::Totals(totals)],
-    ))
+    Ok(Some(Decision::replayed(settled.place, Outcome::RefundSettled)))
 }
 
 /// Answers a request whose reference has failed, or has already paid this refund or a part of it.
@@ -135,13 +139,10 @@ pub(super) fn repeated(
     if payment.failure(reference).is_some() {
         return Some(Decision::refused(step.place, Refusal::TransferFailed));
     }
-    let known = refund
-        .payouts_by_hand(payment)
-        .into_iter()
-        .find(|part| part.settlement.reference == *reference)?;
-    Some(if known.amount == amount {
-        Decision::replayed(known.settlement.place, Outcome::RefundSettled)
-    } else {
-        Decision::refused(step.place, Refusal::RefundReused { field: "amount_idr" })
-    })
+    let payouts = refund.payouts_by_hand(payment);
+    let known = payouts.iter().find(|part| part.settlement.reference == *reference)?;
+    if known.amount != amount {
+        return Some(Decision::refused(step.place, Refusal::RefundReused { field: "amount_idr" }));
+    }
+    Some(Decision::replayed(known.settlement.place, Outcome::RefundSettled))
 }

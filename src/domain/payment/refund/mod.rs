@@ -46,11 +46,9 @@ impl Refund {
         due: Place,
         due_at: LedgerTime,
     ) -> Self {
-        let order = payment.order;
-        let payment = payment.name.clone();
         Self {
-            payment,
-            order,
+            payment: payment.name.clone(),
+            order: payment.order,
             amount,
             reason,
             due,
@@ -66,16 +64,29 @@ impl Refund {
         if self.settled.is_some() { Rupiah::ZERO } else { self.amount }
     }
 
+    /// The amount that has been paid.
+    pub(crate) const fn paid(&self) -> Rupiah {
+        self.total().minus(self.owed())
+    }
+
     /// An open attempt stays open: the gateway may still pay it, and the refund may fall due again.
     pub fn settle(&mut self, settlement: Settlement) {
         self.settled = Some(settlement);
         self.payout.claim = None;
     }
 
-    /// Records a payout of less than is due.
+    /// Counts `part` as paid. The caller has checked that more than that is due.
+    pub(crate) fn pay_part(&mut self, part: Rupiah) {
+        assert!(part < self.amount, "a refund that stays due has an amount");
+        let total = self.total();
+        self.amount = self.amount.minus(part);
+        self.returned = self.returned.plus(part);
+        assert!(self.total() == total, "a payout only moves money from due to paid");
+    }
+
+    /// Records a settlement of less than is due.
     pub(crate) fn settle_part(&mut self, part: PaidPart) {
-        self.amount = self.amount.minus(part.amount);
-        self.returned = self.returned.plus(part.amount);
+        self.pay_part(part.amount);
         self.payout.parts.push(part);
         self.payout.revisions += 1;
     }
@@ -93,14 +104,13 @@ impl Refund {
 
     /// The settlements that are not reversals of `payment`, oldest first.
     pub fn payouts_by_hand(&self, payment: &Payment) -> Vec<PaidPart> {
-        let is_by_hand =
-            |it: &Settlement| payment.reversals.iter().all(|reversal| reversal.place != it.place);
-        let last = self
-            .settled
-            .clone()
-            .filter(is_by_hand)
-            .map(|settlement| PaidPart { settlement, amount: self.amount });
-        self.payout.parts.iter().cloned().chain(last).collect()
+        let mut payouts = self.payout.parts.clone();
+        let Some(settled) = &self.settled else { return payouts };
+        let is_reversal = payment.reversals.iter().any(|reversal| reversal.place == settled.place);
+        if !is_reversal {
+            payouts.push(PaidPart { settlement: settled.clone(), amount: self.amount });
+        }
+        payouts
     }
 
     /// The amount that fell due.

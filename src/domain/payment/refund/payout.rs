@@ -43,51 +43,71 @@ impl Payout {
         self.attempt.as_ref().map_or(0, |attempt| attempt.number)
     }
 
+    /// Whether the latest attempt has this number and is in this state.
+    pub(crate) fn has_attempt(&self, number: u32, state: AttemptState) -> bool {
+        let Some(attempt) = &self.attempt else { return false };
+        attempt.number == number && attempt.state == state
+    }
+
+    /// Whether the open attempt is known to have started the transfer with this reference.
+    pub(crate) fn awaits(&self, reference: &SettlementReference) -> bool {
+        self.open_attempt().is_some_and(|attempt| attempt.has_reference(reference))
+    }
+
     /// Ends the open attempt, if there is one.
     pub(crate) fn end_attempt(&mut self, state: AttemptState) {
-        let Some(attempt) =
-            self.attempt.as_mut().filter(|attempt| attempt.state == AttemptState::Open)
-        else {
+        let Some(attempt) = &mut self.attempt else { return };
+        if attempt.state != AttemptState::Open {
             return;
-        };
+        }
         attempt.state = state;
-        // A key that the gateway never saw is used again. So a restored ledger cannot find an
-        // unused key below one that its lost history has paid.
-        if let Channel::Link(link) = attempt.channel
-            && (attempt.reference.is_some() || state != AttemptState::Failed)
-        {
-            self.links = self.links.max(link);
+        // A link's key that the gateway never saw is used again. So a restored ledger cannot find
+        // an unused key below one that its lost history has paid.
+        let is_key_unused = state == AttemptState::Failed && attempt.reference.is_none();
+        if !is_key_unused {
+            self.links = self.links.max(attempt.channel.link());
         }
     }
 
     /// Ends the open attempt as failed. Its `reference` shows whether the gateway had accepted it.
-    pub(crate) fn fail_attempt(&mut self, obstacle: Obstacle) {
+    pub(crate) fn fail_attempt(&mut self, cause: Obstacle) {
         self.end_attempt(AttemptState::Failed);
         let Some(attempt) = &self.attempt else { return };
-        self.failures += u32::from(attempt.reference.is_some());
-        self.obstacle = match (obstacle.remedy(), attempt.channel) {
-            (Remedy::Retry | Remedy::Destination, Channel::Link(_))
-                if self.failures >= 2 * limits::REFUND_FAILURES_MAX =>
-            {
-                Some(Obstacle::PayoutBounced)
-            }
-            // The refund API has not become able to pay it.
-            (Remedy::Retry, Channel::Link(_)) if attempt.reference.is_none() => {
-                self.obstacle.or(Some(Obstacle::LinkFailed))
-            }
-            (Remedy::Retry, Channel::Link(_)) => Some(Obstacle::LinkFailed),
-            (Remedy::Retry, Channel::Refund) if self.failures >= limits::REFUND_FAILURES_MAX => {
-                Some(Obstacle::TooManyFailures)
-            }
-            _ => Some(obstacle),
+        let was_accepted = attempt.reference.is_some();
+        if was_accepted {
+            self.failures += 1;
+        }
+        let obstacle = match attempt.channel {
+            Channel::Refund => self.obstacle_after_refund(cause),
+            Channel::Link(_) => self.obstacle_after_link(cause, was_accepted),
         };
+        self.obstacle = Some(obstacle);
     }
 
-    /// Notes that the refund is due again after the transfer with this reference failed.
-    pub(crate) fn note_bounce(&mut self, reference: &SettlementReference, was_payout: bool) {
-        self.has_bounced |= was_payout;
-        let is_its = |attempt: &&mut Attempt| attempt.reference.as_ref() == Some(reference);
-        if let Some(attempt) = self.attempt.as_mut().filter(is_its) {
+    fn obstacle_after_refund(&self, cause: Obstacle) -> Obstacle {
+        let is_exhausted = self.failures >= limits::REFUND_FAILURES_MAX;
+        if is_exhausted && cause.remedy() == Remedy::Retry {
+            return Obstacle::TooManyFailures;
+        }
+        cause
+    }
+
+    fn obstacle_after_link(&self, cause: Obstacle, was_accepted: bool) -> Obstacle {
+        // The refund API may have used up one allowance before the first link.
+        let is_exhausted = self.failures >= 2 * limits::REFUND_FAILURES_MAX;
+        match cause.remedy() {
+            Remedy::Retry | Remedy::Destination if is_exhausted => Obstacle::PayoutBounced,
+            Remedy::Retry if was_accepted => Obstacle::LinkFailed,
+            // The reason why the refund API cannot pay it still holds.
+            Remedy::Retry => self.obstacle.unwrap_or(Obstacle::LinkFailed),
+            Remedy::Destination | Remedy::Clerk | Remedy::Derived => cause,
+        }
+    }
+
+    /// Fails the latest attempt if it started this transfer, even if it has ended as paid.
+    pub(crate) fn fail_transfer(&mut self, reference: &SettlementReference) {
+        let Some(attempt) = &mut self.attempt else { return };
+        if attempt.has_reference(reference) {
             attempt.state = AttemptState::Open;
             self.fail_attempt(Obstacle::TransferFailed);
         }
@@ -108,6 +128,12 @@ pub struct Attempt {
     pub sent_at: LedgerTime,
     /// The gateway's id of the transfer, once it has accepted the request.
     pub reference: Option<SettlementReference>,
+}
+
+impl Attempt {
+    pub(crate) fn has_reference(&self, reference: &SettlementReference) -> bool {
+        self.reference.as_ref() == Some(reference)
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -170,7 +196,8 @@ pub struct Claim {
 impl Claim {
     /// Callers that are not authenticated cannot be told apart.
     pub(crate) fn is_held_by(&self, caller: Option<&Caller>) -> bool {
-        self.clerk.as_ref().zip(caller).is_none_or(|(clerk, caller)| clerk.name() == caller.name())
+        let Some(clerk) = &self.clerk else { return true };
+        caller.is_none_or(|caller| caller.name() == clerk.name())
     }
 }
 

@@ -2,7 +2,7 @@
 //! ledger's rules, the leader and every list agree.
 
 use super::obstacle::{Obstacle, Remedy};
-use super::payout::Channel;
+use super::payout::{Attempt, Channel};
 use crate::names::LedgerTime;
 use crate::payment::Payment;
 use crate::refund::policy::Payouts;
@@ -90,85 +90,91 @@ pub struct RefundContext {
 impl RefundContext {
     #[must_use]
     pub fn status(&self, refund: &Refund, payment: &Payment) -> RefundStatus {
-        let status = self.status_without_dry_run(refund, payment);
-        if !self.payouts.policy.is_dry_run {
-            return RefundStatus {
-                obstacle: status.obstacle.filter(|it| *it != Obstacle::DryRun),
-                ..status
-            };
+        let mut status = self.status_without_dry_run(refund, payment);
+        let is_dry_run = self.payouts.policy.is_dry_run;
+        let is_waiting = status.state != RefundState::InFlight && status.payer != Payer::Nobody;
+        if is_dry_run && is_waiting {
+            status.state = waiting_state(refund);
+            status.payer = Payer::Clerk;
         }
-        match (status.state, status.payer) {
-            (RefundState::InFlight, _) | (_, Payer::Nobody) => status,
-            _ => RefundStatus { state: waiting_state(refund), payer: Payer::Clerk, ..status },
+        if !is_dry_run && status.obstacle == Some(Obstacle::DryRun) {
+            status.obstacle = None;
         }
+        status
     }
 
     /// The status that the refund would have if the dry run ended now.
     #[must_use]
     pub fn status_without_dry_run(&self, refund: &Refund, payment: &Payment) -> RefundStatus {
-        let (state, (payer, obstacle)) = if refund.settled.is_some() {
-            (RefundState::Paid, (Payer::Nobody, None))
-        } else if let Some(attempt) = refund.payout.open_attempt() {
-            // Only the portal has the address with which a link's request can be repeated.
-            let is_unanswered_link =
-                attempt.channel != Channel::Refund && attempt.reference.is_none();
-            (
-                RefundState::InFlight,
-                (if is_unanswered_link { Payer::Portal } else { Payer::Leader }, None),
-            )
-        } else if refund.payout.claim.is_some() {
-            (RefundState::InFlight, (Payer::Clerk, Some(Obstacle::Claimed)))
-        } else {
-            let next = self.next_payer(refund, payment);
-            (
-                if next.0 == Payer::Portal {
-                    RefundState::NeedsDestination
-                } else {
-                    waiting_state(refund)
-                },
-                next,
-            )
-        };
-        RefundStatus { state, payer, obstacle }
+        if refund.settled.is_some() {
+            return RefundStatus { state: RefundState::Paid, payer: Payer::Nobody, obstacle: None };
+        }
+        if let Some(attempt) = refund.payout.open_attempt() {
+            let payer = payer_in_flight(attempt);
+            return RefundStatus { state: RefundState::InFlight, payer, obstacle: None };
+        }
+        if refund.payout.claim.is_some() {
+            let obstacle = Some(Obstacle::Claimed);
+            return RefundStatus { state: RefundState::InFlight, payer: Payer::Clerk, obstacle };
+        }
+        let (payer, obstacle) = self.next_payer(refund, payment);
+        if payer == Payer::Portal {
+            return RefundStatus { state: RefundState::NeedsDestination, payer, obstacle };
+        }
+        RefundStatus { state: waiting_state(refund), payer, obstacle }
     }
 
     /// Returns why nobody may send money for this payment now.
     pub fn hold(&self, payment: &Payment) -> Option<Obstacle> {
-        self.is_recovery_open
-            .then_some(Obstacle::RecoveryOpen)
-            .or(payment.is_disputed().then_some(Obstacle::Disputed))
+        if self.is_recovery_open {
+            return Some(Obstacle::RecoveryOpen);
+        }
+        payment.is_disputed().then_some(Obstacle::Disputed)
     }
 
     /// Whether another attempt of `refund` would exceed today's cap. Reaching it is allowed.
     pub(crate) fn exceeds_cap(&self, refund: &Refund) -> bool {
-        self.payouts.spent_on(self.now).plus(refund.amount) > self.payouts.policy.daily_cap
+        let spent = self.payouts.spent_on(self.now);
+        spent.plus(refund.amount) > self.payouts.policy.daily_cap
     }
 
+    /// Returns who pays a refund that is waiting, and why. The first rule that applies decides.
     fn next_payer(&self, refund: &Refund, payment: &Payment) -> (Payer, Option<Obstacle>) {
         let policy = &self.payouts.policy;
         let stored = refund.payout.obstacle;
-        // No portal knows the buyer of an unknown order.
+        let remedy = stored.map(Obstacle::remedy);
         let has_order = refund.reason != RefundReason::OrderUnknown;
         if let Some(hold) = self.hold(payment) {
             return (Payer::Nobody, Some(hold));
         }
-        match stored.map(Obstacle::remedy) {
-            Some(Remedy::Clerk) => (Payer::Clerk, stored),
-            _ if !policy.covers(&refund.payment.gateway) => {
-                (Payer::Clerk, Some(Obstacle::AutomaticOff))
-            }
-            _ if !has_order && !refund.payout.is_released => {
-                (Payer::Clerk, Some(Obstacle::OrderUnknown))
-            }
-            _ if refund.amount > policy.daily_cap => (Payer::Clerk, Some(Obstacle::AboveDailyCap)),
-            Some(Remedy::Destination) if policy.payout_links && has_order => {
-                (Payer::Portal, stored)
-            }
-            Some(Remedy::Destination) => (Payer::Clerk, stored),
-            _ if self.exceeds_cap(refund) => (Payer::Leader, Some(Obstacle::DailyCapReached)),
-            _ => (Payer::Leader, stored),
+        if remedy == Some(Remedy::Clerk) {
+            return (Payer::Clerk, stored);
         }
+        if !policy.covers(&refund.payment.gateway) {
+            return (Payer::Clerk, Some(Obstacle::AutomaticOff));
+        }
+        if !has_order && !refund.payout.is_released {
+            return (Payer::Clerk, Some(Obstacle::OrderUnknown));
+        }
+        if refund.amount > policy.daily_cap {
+            return (Payer::Clerk, Some(Obstacle::AboveDailyCap));
+        }
+        if remedy == Some(Remedy::Destination) {
+            // No portal knows the buyer of an unknown order.
+            let payer = if policy.payout_links && has_order { Payer::Portal } else { Payer::Clerk };
+            return (payer, stored);
+        }
+        if self.exceeds_cap(refund) {
+            return (Payer::Leader, Some(Obstacle::DailyCapReached));
+        }
+        (Payer::Leader, stored)
     }
+}
+
+/// Only the portal has the address with which a link's request can be repeated.
+fn payer_in_flight(attempt: &Attempt) -> Payer {
+    let is_unanswered_link = attempt.channel != Channel::Refund && attempt.reference.is_none();
+    if is_unanswered_link { Payer::Portal } else { Payer::Leader }
 }
 
 const fn waiting_state(refund: &Refund) -> RefundState {
