@@ -4,18 +4,21 @@
 //! transaction of that `order_id` is new money, and is named by its own id.
 //!
 //! The status and the ledger are not read at one instant. So a status undoes a reversal only if
-//! the payment was the same before and after it was fetched.
+//! the payment was the same before and after it was fetched, and if the reversal is older than the
+//! time by which a status may lag.
+
+use std::time::Duration;
 
 use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::command::RefundStep;
-use stampede_domain::refund::key::attempt_of_key;
 use stampede_domain::{
-    Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, ReversedAmount, Rupiah,
+    Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, Reversal, ReversedAmount,
+    Rupiah,
 };
 use stampede_transport::ledger_node::LedgerNode;
 
-use super::confirm::{Handled, reversed, unavailable, unknown};
+use super::confirm::{Handled, not_now, reversed, unavailable, unknown};
 use super::deadline::Deadline;
 use super::http::WebhookServer;
 use super::midtrans::returns::{Books, Gone, Returned, refund_reference};
@@ -23,7 +26,7 @@ use super::midtrans::{Charge, ChargeStatus, Confirmed, Origin};
 use super::response::WebhookResponse;
 use super::subject::{Recorded, Subject};
 use super::{Notification, Outcome};
-use crate::limits::{MIDTRANS_DECISIONS_MAX, MIDTRANS_STATUS_LAG_MS};
+use crate::limits::MIDTRANS_DECISIONS_MAX;
 
 /// The place of a confirmed transaction in the ledger.
 enum Target {
@@ -40,6 +43,11 @@ enum Decided {
     Raced,
     /// The status is at odds with this record, and may be older.
     Contradicts(Box<Payment>),
+}
+
+/// Returns how much of a payment of `gross` has gone back.
+fn sum(returned: Option<&Returned>, gross: Rupiah) -> Rupiah {
+    returned.map_or(Rupiah::ZERO, |returned| returned.sum(gross))
 }
 
 impl<N: LedgerNode> WebhookServer<N> {
@@ -88,7 +96,7 @@ impl<N: LedgerNode> WebhookServer<N> {
                 Decided::Done(response) => return Ok(response),
                 Decided::Raced => has_raced = true,
                 Decided::Contradicts(payment) => {
-                    match self.current_status(notification, deadline).await.transpose()? {
+                    match self.current_status(notification, deadline).await? {
                         Some(ChargeStatus::Paid(current)) => {
                             (seen, confirmed) = (Some(payment), current)
                         }
@@ -97,10 +105,7 @@ impl<N: LedgerNode> WebhookServer<N> {
                 }
             }
         }
-        Err(WebhookResponse::new(
-            Outcome::Unavailable,
-            Some("the payment changed while it was checked".to_owned()),
-        ))
+        Err(not_now("the payment changed while it was checked".to_owned()))
     }
 
     /// Returns the payment that `transaction` names, and the one that the `order_id` names.
@@ -183,6 +188,13 @@ impl<N: LedgerNode> WebhookServer<N> {
         if has_money && !self.is_any_a_transaction(subject.charge, others, deadline).await? {
             return Ok(Target::Uncertain(first));
         }
+        if subject.charge.is_transaction_presumed {
+            let presumed = vec![own.payment_id.clone()];
+            if !self.is_any_a_transaction(subject.charge, presumed, deadline).await? {
+                let why = "this trxId has another transaction, and GET Status lacks this one";
+                return Err(unproven(why));
+            }
+        }
         // An older node would take its refund for one of the first.
         if !self.has_level_two() {
             return Err(unproven("a second transaction of one order_id needs feature level 2"));
@@ -202,7 +214,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             let asked = deadline
                 .at_gateway(|until| client.has_transaction(charge, id, &secrets.midtrans, until))
                 .await;
-            if asked.map_err(|why| WebhookResponse::new(Outcome::Unavailable, Some(why)))? {
+            if asked.map_err(not_now)? {
                 return Ok(true);
             }
         }
@@ -216,18 +228,15 @@ impl<N: LedgerNode> WebhookServer<N> {
         charge: &Charge,
         deadline: &mut Deadline,
     ) -> Result<bool, WebhookResponse> {
-        let client = self
-            .midtrans
-            .status
-            .as_ref()
-            .filter(|_| charge.is_snap() && charge.transaction.is_some());
-        let (Some(client), secrets) = (client, self.secrets.load_full()) else { return Ok(false) };
-        let status =
-            deadline.at_gateway(|until| client.query(charge, &secrets.midtrans, until)).await;
-        let status = status.map_err(|why| WebhookResponse::new(Outcome::Unavailable, Some(why)))?;
-        Ok(
-            matches!(status, ChargeStatus::Ended(_, id) | ChargeStatus::Superseded(id) if id == charge.transaction),
-        )
+        if !charge.is_snap() || charge.transaction.is_none() {
+            return Ok(false);
+        }
+        Ok(match self.get_status(charge, deadline).await? {
+            Some(ChargeStatus::Ended(_, id) | ChargeStatus::Superseded(id)) => {
+                id == charge.transaction
+            }
+            _ => false,
+        })
     }
 
     /// Returns the commands that record a SNAP notification's failed refunds, and the sum that
@@ -298,70 +307,80 @@ impl<N: LedgerNode> WebhookServer<N> {
         let payment = &recorded.payment;
         let gross = confirmed.amount;
         let returned = confirmed.returned.as_ref();
-        let sum = |returned: Option<&Returned>| returned.map_or(Rupiah::ZERO, |it| it.sum(gross));
         // A notification of more than the status shows may be the newer of the two.
-        let is_current =
-            !subject.charge.is_snap() && sum(subject.charge.returned.as_ref()) <= sum(returned);
+        let is_behind = sum(subject.charge.returned.as_ref(), gross) > sum(returned, gross);
+        let is_current = !subject.charge.is_snap() && !is_behind;
         if !is_current || !self.has_level_two() || payment.order != subject.order {
-            let (failures, undone) = self.failures(subject.charge, &recorded.books(gross));
-            let failures = if payment.order == subject.order { failures } else { Vec::new() };
             let response =
-                self.repeat(words, subject, confirmed, &recorded, failures, deadline).await?;
-            let is_new = |key: &String| {
-                refund_reference(&payment.name, key).is_none_or(|it| payment.failure(&it).is_none())
-            };
-            let may_be_recorded = subject.charge.failed_refunds.iter().any(is_new)
-                && payment.reversed_at_gateway().minus(undone) > sum(returned);
-            let doubt = subject.is_notified_as_paid().then(|| subject.doubt(payment)).flatten();
-            let doubt = doubt
-                .or(may_be_recorded
-                    .then_some("a refund has failed that may be recorded as a reversal"));
-            return Ok(Decided::Done(
-                doubt.into_iter().fold(response, WebhookResponse::needing_review),
-            ));
+                self.record_stated(words, subject, confirmed, &recorded, deadline).await?;
+            return Ok(Decided::Done(response));
         }
         let books = recorded.books(gross);
         let gone = Gone::of(payment, returned, gross);
-        let is_renewed = returned.is_some_and(|it| {
-            it.renewed_reference(&books).is_some_and(|it| !payment.has_reversal(&it))
-        });
-        if (!gone.steps.is_empty() || gone.unexplained > Rupiah::ZERO || is_renewed)
-            && seen != Some(payment)
-        {
+        let renewed = returned.and_then(|returned| returned.renewed_reference(&books));
+        let is_renewed = renewed.is_some_and(|reference| !payment.has_reversal(&reference));
+        let contradicts = !gone.steps.is_empty() || gone.unexplained > Rupiah::ZERO || is_renewed;
+        if contradicts && seen != Some(payment) {
             return Ok(Decided::Contradicts(Box::new(recorded.payment)));
         }
-        let young_from = stampede_base::clock::unix_ms().saturating_sub(MIDTRANS_STATUS_LAG_MS);
-        if gone.reversals.iter().any(|it| {
-            attempt_of_key(&payment.name, it.reference.as_str()).is_some() && it.at.0 > young_from
-        }) {
-            let why = "GET Status does not show a refund that was paid moments ago".to_owned();
-            return Err(WebhookResponse::new(Outcome::Unavailable, Some(why)));
+        if gone.reversals.iter().any(|reversal| self.may_be_ahead_of_status(reversal)) {
+            return Err(not_now("GET Status does not show a recent reversal".to_owned()));
         }
+        let name = payment.name.clone();
         let mut commands: Vec<_> =
-            gone.steps.into_iter().map(|step| step.of(payment.name.clone())).collect();
+            gone.steps.into_iter().map(|step| step.of(name.clone())).collect();
         if let Some(returned) = returned {
             self.check_same_charge(words, subject, gross, Some(confirmed), payment)?;
             commands.extend(self.reversals(returned, &books, true)?);
         } else if commands.is_empty() {
-            commands.push(
-                self.payment_command(
-                    subject,
-                    payment.name.clone(),
-                    gross,
-                    Some(confirmed),
-                    deadline,
-                )
-                .await?,
-            );
+            let repeat = self
+                .payment_command(subject, name.clone(), gross, Some(confirmed), deadline)
+                .await?;
+            commands.push(repeat);
         }
-        let response =
-            self.submit_for(subject, commands, deadline).await.naming(payment.name.clone());
+        let response = self.submit_for(subject, commands, deadline).await.naming(name);
         let idr = gone.unexplained.as_idr();
         let why = format!(
             "GET Status lacks Rp{idr} of the recorded reversals, which `stampede payment \
              reinstate` undoes"
         );
         Ok(Decided::Done(if idr > 0 { response.needing_review(&why) } else { response }))
+    }
+
+    fn may_be_ahead_of_status(&self, reversal: &Reversal) -> bool {
+        let age_ms = stampede_base::clock::unix_ms().saturating_sub(reversal.at.0);
+        Duration::from_millis(age_ms) < self.status_lag
+    }
+
+    /// Records what a status states, and undoes nothing that it merely lacks.
+    async fn record_stated(
+        &self,
+        words: &str,
+        subject: Subject<'_>,
+        confirmed: &Confirmed,
+        recorded: &Recorded,
+        deadline: &Deadline,
+    ) -> Handled {
+        let payment = &recorded.payment;
+        let gross = confirmed.amount;
+        let (failures, undone) = self.failures(subject.charge, &recorded.books(gross));
+        let failures = if payment.order == subject.order { failures } else { Vec::new() };
+        let response = self.repeat(words, subject, confirmed, recorded, failures, deadline).await?;
+        if subject.is_notified_as_paid()
+            && let Some(doubt) = subject.doubt(payment)
+        {
+            return Ok(response.needing_review(doubt));
+        }
+        let has_new_failure = subject.charge.failed_refunds.iter().any(|key| {
+            let reference = refund_reference(&payment.name, key);
+            reference.is_none_or(|reference| payment.failure(&reference).is_none())
+        });
+        let still_reversed = payment.reversed_at_gateway().minus(undone);
+        if has_new_failure && still_reversed > sum(confirmed.returned.as_ref(), gross) {
+            let why = "a refund has failed that may be recorded as a reversal";
+            return Ok(response.needing_review(why));
+        }
+        Ok(response)
     }
 
     /// Reports a recorded payment again, or its reversals, after the given commands.

@@ -11,7 +11,7 @@ use stampede_transport::ledger_node::LedgerNode;
 
 use super::deadline::Deadline;
 use super::http::WebhookServer;
-use super::midtrans::{ChargeStatus, Confirmed, Origin};
+use super::midtrans::{Charge, ChargeStatus, Confirmed, Origin};
 use super::response::WebhookResponse;
 use super::subject::{Recorded, Subject};
 use super::{Notification, Outcome, ReportedStatus};
@@ -84,28 +84,53 @@ impl<N: LedgerNode> WebhookServer<N> {
         &self,
         notification: &Notification,
         deadline: &mut Deadline,
-    ) -> Option<Result<ChargeStatus, WebhookResponse>> {
-        let charge = notification.charge.as_ref()?;
+    ) -> Result<Option<ChargeStatus>, WebhookResponse> {
+        let Some(charge) = &notification.charge else { return Ok(None) };
         if let Origin::Snap(status) = &charge.origin {
-            return Some(Ok((**status).clone()));
+            return Ok(Some((**status).clone()));
         }
-        let client = self.midtrans.status.as_ref()?;
+        let status = self.get_status(charge, deadline).await?;
+        let is_sole_link =
+            matches!(status, Some(ChargeStatus::Paid(Confirmed { is_sole_link: true, .. })));
+        // Without aliases, nothing would keep that transaction from confirming a second payment.
+        if is_sole_link && !self.has_level_one() {
+            return Ok(Some(ChargeStatus::NotFound));
+        }
+        Ok(status)
+    }
+
+    /// Calls GET Status. Returns `None` if it is not configured.
+    pub(super) async fn get_status(
+        &self,
+        charge: &Charge,
+        deadline: &mut Deadline,
+    ) -> Result<Option<ChargeStatus>, WebhookResponse> {
+        let Some(client) = &self.midtrans.status else { return Ok(None) };
         let secrets = self.secrets.load_full();
-        Some(
-            match deadline.at_gateway(|until| client.query(charge, &secrets.midtrans, until)).await
-            {
-                // Without aliases, nothing would keep that transaction from confirming a second
-                // payment.
-                Ok(ChargeStatus::Paid(Confirmed { is_sole_link: true, .. }))
-                    if !self.has_level_one() =>
-                {
-                    Ok(ChargeStatus::NotFound)
-                }
-                current => {
-                    current.map_err(|why| WebhookResponse::new(Outcome::Unavailable, Some(why)))
-                }
-            },
-        )
+        let status =
+            deadline.at_gateway(|until| client.query(charge, &secrets.midtrans, until)).await;
+        status.map(Some).map_err(not_now)
+    }
+
+    /// Leaves a new payment of a reusable code to an operator if a caller of `RecordPayment` has
+    /// named a payment of its order by the code's request. The two may be the same money.
+    pub(super) async fn check_shared_request(
+        &self,
+        notification: &Notification,
+        request: &PaymentName,
+        deadline: &Deadline,
+    ) -> Result<(), WebhookResponse> {
+        let ReportedStatus::Paid(Command::RecordPayment { payment, order, .. }) =
+            &notification.told
+        else {
+            return Ok(());
+        };
+        let names = [payment.clone(), request.clone()];
+        let Some(found) = self.find_payment(&names, deadline).await? else { return Ok(()) };
+        if found.order == *order && payment_ids::is_spelling_of(request, &found.name.payment_id) {
+            return Err(reversed(&format!("it may be the payment that is recorded as {request}")));
+        }
+        Ok(())
     }
 
     /// Returns an order's price. It never changes, so this node's own state will do if it has the
@@ -196,37 +221,25 @@ impl<N: LedgerNode> WebhookServer<N> {
             return Ok(self.record(vec![command], deadline).await);
         };
         let unconfirmed = match self.current_status(notification, deadline).await {
-            None => return self.record_unconfirmed(subject, *amount, deadline).await,
-            Some(Ok(ChargeStatus::Paid(confirmed))) => {
-                return self
-                    .follow(
-                        "notified as paid, but the money has gone back",
-                        notification,
-                        confirmed,
-                        deadline,
-                    )
-                    .await;
+            Ok(None) => return self.record_unconfirmed(subject, *amount, deadline).await,
+            Ok(Some(ChargeStatus::Paid(confirmed))) => {
+                let words = "notified as paid, but the money has gone back";
+                return self.follow_and_check_lag(words, notification, confirmed, deadline).await;
             }
-            Some(Ok(status @ ChargeStatus::Superseded(_))) => {
-                return self
-                    .reverse_if_ended(
-                        "notified as paid, but now ended",
-                        notification,
-                        Some(status),
-                        deadline,
-                    )
-                    .await;
+            Ok(Some(status @ ChargeStatus::Superseded(_))) => {
+                let words = "notified as paid, but now ended";
+                return self.reverse_if_ended(words, notification, status, deadline).await;
             }
-            Some(Ok(ChargeStatus::Ended(words, _))) => {
+            Ok(Some(ChargeStatus::Ended(words, _))) => {
                 return Err(reversed(&format!("notified as paid, but now {words}")));
             }
-            Some(Ok(ChargeStatus::NotPaid(words))) => {
+            Ok(Some(ChargeStatus::NotPaid(words))) => {
                 unknown(format!("notified as paid, but GET Status reports {words}"))
             }
-            Some(Ok(ChargeStatus::NotFound)) => {
+            Ok(Some(ChargeStatus::NotFound)) => {
                 unknown("notified as paid, but GET Status finds no such charge".to_owned())
             }
-            Some(Err(failed)) => failed,
+            Err(failed) => failed,
         };
         let found = match self.find_notified(subject, deadline).await {
             Err(failed) if unconfirmed.outcome != Outcome::Unavailable => return Err(failed),
@@ -302,6 +315,11 @@ pub(super) fn reversed(words: &str) -> WebhookResponse {
 
 pub(super) fn unknown(why: String) -> WebhookResponse {
     WebhookResponse::new(Outcome::Unknown, Some(why))
+}
+
+/// Asks the gateway to send the notification again.
+pub(super) fn not_now(why: String) -> WebhookResponse {
+    WebhookResponse::new(Outcome::Unavailable, Some(why))
 }
 
 pub(super) fn unavailable(failure: Failure) -> WebhookResponse {

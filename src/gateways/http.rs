@@ -20,7 +20,7 @@
 //! | 404 | `not_configured` | no secret is configured for this gateway, or the path is unknown |
 //! | 409 | `conflict` | the id was reported earlier with a different order or amount |
 //! | 413 | `oversized` | the body exceeds the size limit |
-//! | 422 | `unknown` | authentic, but its status is not recognised: money may have arrived, needs review |
+//! | 422 | `unknown` | authentic, but its status is not recognised, or not confirmed yet: money may have arrived, needs review |
 //! | 503 | `unavailable` | not recorded, or the outcome is unknown: resend it |
 //!
 //! For a payment that is in the ledger, `payment` holds the result of its `RecordPayment`. If the
@@ -30,7 +30,7 @@
 //!
 //! Gateways retry after any response other than 2xx. Xendit retries six times within a day,
 //! whatever the status, but not after a timeout. Midtrans retries four times within about two hours
-//! after a 503, and less often after other statuses.
+//! after a 503, twice after a 400 or 404, and five times within about six hours after a 409 or 422.
 
 use std::io;
 use std::sync::Arc;
@@ -70,6 +70,8 @@ pub struct WebhookServer<N> {
     pub secrets: SharedSecrets,
     pub snap_keys: SharedSnapKeys,
     pub midtrans: MidtransSettings,
+    /// The longest time by which Midtrans' status may be behind.
+    pub status_lag: Duration,
     /// Checks a notified payout link at Xendit.
     pub links: Option<Arc<dyn LinkChecker>>,
     pub metrics: Arc<WebhookMetrics>,
@@ -85,13 +87,16 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
-    let snap_keys = SharedSnapKeys::default();
-    serve(
-        listener,
-        WebhookServer { handler, secrets, snap_keys, midtrans, links: None, metrics },
-        stop,
-    )
-    .await;
+    let server = WebhookServer {
+        handler,
+        secrets,
+        snap_keys: SharedSnapKeys::default(),
+        midtrans,
+        status_lag: limits::MIDTRANS_STATUS_LAG_DEFAULT,
+        links: None,
+        metrics,
+    };
+    serve(listener, server, stop).await;
 }
 
 /// Like [`serve_with_shared_secrets`], also for SNAP notifications and payout links.
@@ -204,6 +209,7 @@ async fn drill_webhook<N: LedgerNode>(
             polling: None,
         },
         snap_keys: SharedSnapKeys::default(),
+        status_lag: port.status_lag,
         links: None,
         metrics: Arc::default(),
     }));
@@ -237,18 +243,14 @@ impl<N: LedgerNode> WebhookServer<N> {
     ) -> WebhookResponse {
         let mut deadline = Deadline::start();
         let key = self.handler.presumed_original_key();
-        let response =
-            match receive(body, deadline.at, |body| read(body, &ForeignIds::of(key))).await {
-                Ok(mut received) => {
-                    let (Ok(response) | Err(response)) =
-                        self.process(&mut received, key, &mut deadline).await;
-                    let response =
-                        if deadline.has_written() { response.after_write() } else { response };
-                    response.about(received.notification.about)
-                }
-                Err(response) => response,
-            };
-        self.counted(source, response)
+        let received = receive(body, deadline.at, |body| read(body, &ForeignIds::of(key))).await;
+        let mut received = match received {
+            Ok(received) => received,
+            Err(response) => return self.counted(source, response),
+        };
+        let (Ok(response) | Err(response)) = self.process(&mut received, key, &mut deadline).await;
+        let response = if deadline.has_written() { response.after_write() } else { response };
+        self.counted(source, response.of_notification(received.notification))
     }
 
     fn not_configured(&self, source: Source, key: &str) -> WebhookResponse {
@@ -272,7 +274,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         key: &SerialKey,
         deadline: &mut Deadline,
     ) -> Handled {
-        let Received { notification, transfer, may_hide_fee } = received;
+        let Received { notification, transfer, may_hide_fee, shared_request } = received;
         if let Some(transfer) = transfer {
             return self.handle_transfer(transfer, deadline).await;
         }
@@ -284,6 +286,9 @@ impl<N: LedgerNode> WebhookServer<N> {
                 .map_err(unavailable)?;
         }
         self.find_extended_order(notification, deadline).await?;
+        if let Some(request) = shared_request {
+            self.check_shared_request(notification, request, deadline).await?;
+        }
         if *may_hide_fee {
             self.infer_fee(notification, deadline).await?;
         }

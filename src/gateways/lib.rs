@@ -19,6 +19,7 @@ pub mod fields;
 #[cfg(test)]
 mod fuzz;
 pub mod http;
+mod lag;
 pub mod limits;
 pub mod link_checker;
 pub mod metrics;
@@ -27,7 +28,6 @@ mod poll;
 mod response;
 mod reverse;
 mod subject;
-pub mod testing;
 mod transfers;
 pub mod xendit;
 
@@ -71,11 +71,13 @@ pub(crate) struct Received {
     transfer: Option<xendit::transfers::Transfer>,
     /// It is the capture of a session, which lists no fee.
     may_hide_fee: bool,
+    /// The payment request of a reusable code. Many payments share it, so it is no alias.
+    shared_request: Option<PaymentName>,
 }
 
 impl From<Notification> for Received {
     fn from(notification: Notification) -> Self {
-        Self { notification, transfer: None, may_hide_fee: false }
+        Self { notification, transfer: None, may_hide_fee: false, shared_request: None }
     }
 }
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-/// Midtrans' status may lag behind a refund that is this young, so its absence there undoes
-/// nothing yet. Midtrans resends the notification after two minutes.
-pub(crate) const MIDTRANS_STATUS_LAG_MS: u64 = 10_000;
+/// Time by which Midtrans' status may be behind, on a port that has no node's configuration.
+/// Midtrans states no bound, and resends a notification for about two hours.
+pub(crate) const MIDTRANS_STATUS_LAG_DEFAULT: Duration = Duration::from_secs(10 * 60);
 /// Decisions about one Midtrans notification: one that loses a race for the payment's name, one
 /// that finds the status at odds with the ledger, and one that has seen both again.
 pub(crate) const MIDTRANS_DECISIONS_MAX: usize = 3;

@@ -5,11 +5,14 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use stampede_domain::refund::failure::FailedTransferOf;
-use stampede_domain::{Payment, PaymentName, PaymentOutcome, Refusal, Reply, ReversedPayment};
+use stampede_domain::{
+    OrderId, Payment, PaymentName, PaymentOutcome, Refusal, Reply, ReversedPayment,
+};
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::wire;
 
-use super::{NotificationIds, Outcome};
+use super::midtrans::Charge;
+use super::{Notification, NotificationIds, Outcome};
 use crate::limits;
 
 pub struct WebhookResponse {
@@ -18,16 +21,25 @@ pub struct WebhookResponse {
     /// truncated.
     message: Option<String>,
     /// Set only for an authenticated notification.
-    about: NotificationIds,
+    about: About,
     /// Name and value of one additional member of the JSON body.
     extra: Option<(&'static str, Value)>,
+}
+
+/// The ids in a response and in its log line.
+#[derive(Default, PartialEq)]
+struct About {
+    payment: Option<PaymentName>,
+    order: Option<OrderId>,
+    /// The id by which Midtrans' dashboard finds the payment.
+    transaction: Option<Box<str>>,
 }
 
 impl WebhookResponse {
     pub(super) fn new(outcome: Outcome, message: Option<String>) -> Self {
         let message = message
             .map(|message| message.chars().take(limits::WEBHOOK_MESSAGE_CHARS_MAX).collect());
-        Self { outcome, message, about: NotificationIds::default(), extra: None }
+        Self { outcome, message, about: About::default(), extra: None }
     }
 
     pub(super) fn from_failure(outcome: Outcome, failure: Failure) -> Self {
@@ -77,11 +89,8 @@ impl WebhookResponse {
             "{kind} of Rp{amount} recorded: Rp{refund_part} paid a refund, {void}, Rp{loss} is \
              lost"
         );
-        let about = NotificationIds {
-            payment: Some(payment.clone()),
-            order: Some(*order),
-            transaction: None,
-        };
+        let about =
+            About { payment: Some(payment.clone()), order: Some(*order), transaction: None };
         Self {
             about,
             extra: Some(("reversal", details)),
@@ -117,7 +126,7 @@ impl WebhookResponse {
             _ => Outcome::RefundDue,
         };
         let what = format!("Rp{amount} came back, and Rp{made_due} fell due");
-        let about = NotificationIds {
+        let about = About {
             payment: Some(failed.payment.clone()),
             order: Some(failed.order),
             transaction: None,
@@ -180,7 +189,22 @@ impl WebhookResponse {
     pub fn about(mut self, about: NotificationIds) -> Self {
         let payment = self.about.payment.take().or(about.payment);
         let order = self.about.order.or(about.order);
-        Self { about: NotificationIds { payment, order, transaction: about.transaction }, ..self }
+        let transaction = about.transaction.map(|id| id.to_string().into_boxed_str());
+        Self { about: About { payment, order, transaction }, ..self }
+    }
+
+    /// Like [`Self::about`], also with a transaction's id that is not a UUID.
+    pub(super) fn of_notification(self, notification: Notification) -> Self {
+        let mut response = self.about(notification.about);
+        if let Some(id) = notification.charge.as_ref().and_then(Charge::loggable_transaction) {
+            response.about.transaction = Some(id.as_str().into());
+        }
+        response
+    }
+
+    /// Whether the gateway takes it as final, and does not resend the notification.
+    pub(super) fn is_acknowledged(&self) -> bool {
+        status_of(self.outcome).is_success()
     }
 
     /// Logs the outcome with the ledger's ids, by which an operator finds the payment here and at
@@ -188,7 +212,7 @@ impl WebhookResponse {
     pub fn log(&self, gateway: &str) {
         let outcome = self.outcome.name();
         let message = self.message.as_deref().unwrap_or_default();
-        match (self.outcome, self.about == NotificationIds::default()) {
+        match (self.outcome, self.about == About::default()) {
             (Outcome::Replayed | Outcome::Ignored, _) => {}
             (Outcome::Recorded, _) if self.message.is_none() => {}
             // Any sender can cause these, including by a partial request. The metric counts them,
@@ -206,7 +230,7 @@ impl WebhookResponse {
                 );
             }
             _ => {
-                let NotificationIds { payment, order, transaction } = &self.about;
+                let About { payment, order, transaction } = &self.about;
                 tracing::warn!(
                     event = "webhook_notice",
                     gateway,
@@ -237,11 +261,11 @@ impl WebhookResponse {
         if let Some(message) = self.message {
             body["message"] = message.into();
         }
-        let NotificationIds { payment, order, transaction } = self.about;
+        let About { payment, order, transaction } = self.about;
         let names = [
             ("payment", payment.map(|name| name.to_string())),
             ("order", order.map(|id| id.to_string())),
-            ("transaction", transaction.map(|id| id.to_string())),
+            ("transaction", transaction.map(String::from)),
         ];
         for (name, id) in names {
             if let Some(id) = id {

@@ -41,36 +41,21 @@ impl<N: LedgerNode> WebhookServer<N> {
         if !self.has_level_one() {
             return Ok(reversed(words));
         }
-        match (
-            self.current_status(notification, deadline).await.transpose()?,
-            &notification.reversal,
-        ) {
-            (None, None) => Ok(reversed(words)),
-            (None, Some(_)) if notification.charge.is_some() => {
-                self.reverse_unconfirmed(words, notification, deadline).await
+        let Some(charge) = &notification.charge else {
+            let Some(refund) = &notification.reversal else { return Ok(reversed(words)) };
+            return self.handle_refund(words, refund, deadline).await;
+        };
+        match self.current_status(notification, deadline).await? {
+            None => self.reverse_unconfirmed(words, notification, deadline).await,
+            Some(ChargeStatus::Paid(confirmed)) if confirmed.returned.is_some() => {
+                self.follow_and_check_lag(words, notification, confirmed, deadline).await
             }
-            (None, Some(reversal)) => {
-                // The gateway resends it, by when its payment may have arrived.
-                let payment = self.find_payment(&reversal.names, deadline).await?;
-                let payment =
-                    payment.ok_or_else(|| unknown(format!("{words} names no recorded payment")))?;
-                Ok(self
-                    .record(vec![reversal.command(payment.name)], deadline)
-                    .await
-                    .ignoring_failed_transfer())
-            }
-            (Some(ChargeStatus::Paid(confirmed)), _) if confirmed.returned.is_some() => {
-                self.follow(words, notification, confirmed, deadline).await
-            }
-            (Some(ChargeStatus::Paid(_)), _)
-                if words.starts_with("cancel") || words.starts_with("deny") =>
+            Some(ChargeStatus::Paid(_))
+                if !charge.is_cancelled_or_denied && charge.returned.is_none() =>
             {
-                Ok(ignored())
-            }
-            (Some(ChargeStatus::Paid(_)), _) => {
                 Err(unknown(format!("notified as {words}, but GET Status reports it as paid")))
             }
-            (status, _) => self.reverse_if_ended(words, notification, status, deadline).await,
+            Some(status) => self.reverse_if_ended(words, notification, status, deadline).await,
         }
     }
 
@@ -94,11 +79,14 @@ impl<N: LedgerNode> WebhookServer<N> {
                 .is_some_and(|payment| payment.name == *name),
         };
         if !is_recorded {
+            if let Some(charge) = &notification.charge {
+                self.check_end_shown(charge, deadline).await?;
+            }
             return Ok(ignored());
         }
-        match self.current_status(notification, deadline).await.transpose()? {
-            Some(ChargeStatus::Paid(_)) => Ok(ignored()),
-            status => self.reverse_if_ended(words, notification, status, deadline).await,
+        match self.current_status(notification, deadline).await? {
+            None => Ok(reversed(words)),
+            Some(status) => self.reverse_if_ended(words, notification, status, deadline).await,
         }
     }
 
@@ -108,36 +96,44 @@ impl<N: LedgerNode> WebhookServer<N> {
         &self,
         words: &str,
         notification: &Notification,
-        status: Option<ChargeStatus>,
+        status: ChargeStatus,
         deadline: &Deadline,
     ) -> Handled {
         let Some(subject) = Subject::of(notification) else { return Ok(reversed(words)) };
-        let (transaction, is_superseded) = match status {
-            Some(ChargeStatus::Ended(_, Some(transaction))) => (Some(transaction), false),
-            Some(ChargeStatus::Superseded(transaction)) => (transaction, true),
-            Some(ChargeStatus::Ended(_, None)) if subject.charge.is_snap() => (None, false),
-            _ => return Ok(reversed(words)),
+        let charge = subject.charge;
+        let is_superseded = matches!(status, ChargeStatus::Superseded(_));
+        let transaction = match status {
+            ChargeStatus::Paid(shown) => {
+                self.check_lag(notification, &shown, deadline).await?;
+                return Ok(ignored());
+            }
+            ChargeStatus::NotPaid(shown) => {
+                return Err(unknown(format!(
+                    "notified as {words}, but GET Status reports {shown}"
+                )));
+            }
+            ChargeStatus::NotFound if charge.is_snap() => return Ok(reversed(words)),
+            ChargeStatus::NotFound => {
+                return Err(unknown(format!("notified as {words}, but GET Status lacks it")));
+            }
+            ChargeStatus::Ended(_, None) if !charge.is_snap() => return Ok(reversed(words)),
+            ChargeStatus::Ended(_, id) | ChargeStatus::Superseded(id) => id,
         };
         let [by_transaction, by_name] =
             self.find_charge(subject, transaction.as_ref(), deadline).await?;
-        let ids =
-            by_name.map(|recorded| subject.transactions(&recorded.payment)).unwrap_or_default();
-        let ended = transaction.as_ref().or(subject.charge.transaction.as_ref());
-        match by_transaction
-            .map(|recorded| recorded.payment)
-            .filter(|payment| payment.order == subject.order)
-        {
-            Some(payment) if self.has_level_one() => Ok(self
-                .record(vec![Returned::WHOLE.of(None).command(payment.name)], deadline)
-                .await),
-            // Another transaction paid it.
-            None if is_superseded
-                || (!ids.is_empty() && ended.is_some_and(|id| !ids.contains(id))) =>
-            {
-                Ok(ignored())
+        if let Some(recorded) = by_transaction.filter(|it| it.payment.order == subject.order) {
+            if !self.has_level_one() {
+                return Ok(reversed(words));
             }
-            _ => Ok(reversed(words)),
+            let command = Returned::WHOLE.of(None).command(recorded.payment.name);
+            return Ok(self.record(vec![command], deadline).await);
         }
+        let paid_by =
+            by_name.map(|recorded| subject.transactions(&recorded.payment)).unwrap_or_default();
+        let ended = transaction.as_ref().or(charge.transaction.as_ref());
+        let ended = ended.filter(|_| !charge.is_transaction_presumed);
+        let is_other = !paid_by.is_empty() && ended.is_some_and(|id| !paid_by.contains(id));
+        Ok(if is_superseded || is_other { ignored() } else { reversed(words) })
     }
 
     /// Reverses a Midtrans charge on its signature alone. If its payment is not recorded yet, both

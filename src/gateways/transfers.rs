@@ -1,90 +1,184 @@
-//! Notifications of Xendit's disputes, failed refunds and payouts.
+//! Notifications of Xendit's refunds, disputes and payouts.
 //!
 //! They may arrive in any order. The ledger remembers a reference that has failed, so a success
 //! that comes later changes nothing.
+//!
+//! The ledger may have the same money under another reference: a clerk's own, a void's, or the id
+//! that another of Xendit's APIs gives it. If that is possible but not certain, the notification
+//! changes no sum, and needs review.
 
 use stampede_consensus::Consistency;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::key::attempt_of_key;
 use stampede_domain::{
-    Command, LedgerView, Payment, ReversalKind, ReversedAmount, SettlementReference,
+    Command, LedgerView, Payment, Reversal, ReversalKind, ReversedAmount, Rupiah,
+    SettlementReference,
 };
+use stampede_input::gateway::UUID_CHARS;
 use stampede_transport::ledger_node::LedgerNode;
 use tokio::time::Instant;
+use uuid::Uuid;
 
-use super::confirm::{Handled, reversed, unavailable, unknown};
+use super::confirm::{Handled, not_now, reversed, unavailable, unknown};
 use super::deadline::Deadline;
 use super::http::WebhookServer;
 use super::response::WebhookResponse;
+use super::xendit::VOID_REFERENCE;
 use super::xendit::transfers::{Transfer, TransferKind};
-use super::{Outcome, Source};
-use crate::link_checker::LinkNotice;
+use super::{Outcome, ReportedReversal, Source};
+use crate::link_checker::{LinkNotice, NotifiedLink};
 
 fn is_automatic(payment: &Payment, reference: &SettlementReference) -> bool {
     payment.has_reversal(reference) || attempt_of_key(&payment.name, reference.as_str()).is_some()
 }
 
+fn reversals(payment: &Payment, kind: ReversalKind) -> impl Iterator<Item = &Reversal> {
+    payment.gateway_reversals().filter(move |reversal| reversal.kind == kind)
+}
+
+/// Returns whether two references are ids of one API, which puts its own prefix before a UUID.
+/// Returns `None` unless both have that form.
+fn are_of_one_api(first: &SettlementReference, second: &SettlementReference) -> Option<bool> {
+    fn prefix(id: &str) -> Option<&str> {
+        let (prefix, uuid) = id.split_at_checked(id.len().checked_sub(UUID_CHARS)?)?;
+        Uuid::try_parse(uuid).is_ok().then_some(prefix)
+    }
+    Some(prefix(first.as_str())? == prefix(second.as_str())?)
+}
+
+/// Returns a recorded refund that may be the notified one under another reference.
+fn same_refund<'a>(payment: &'a Payment, refund: &ReportedReversal) -> Option<&'a Reversal> {
+    if payment.has_reversal(&refund.reference) || payment.failure(&refund.reference).is_some() {
+        return None;
+    }
+    let ReversedAmount::Part(amount) = refund.amount else { return None };
+    reversals(payment, ReversalKind::Refund).find(|recorded| {
+        let is_void = recorded.reference.as_str() == VOID_REFERENCE;
+        let is_of_other_api = are_of_one_api(&recorded.reference, &refund.reference) == Some(false);
+        (is_void && amount <= recorded.amount) || (is_of_other_api && amount == recorded.amount)
+    })
+}
+
+/// Returns a reversal that may be the won dispute, or the failed refund, under another reference.
+fn left_standing<'a>(payment: &'a Payment, transfer: &Transfer) -> Option<&'a Reversal> {
+    let reference = &transfer.reference;
+    let mut recorded = payment.reversals.iter().chain(payment.undone_reversals());
+    let has_own_reversal = recorded.any(|reversal| reversal.reference == *reference);
+    // The leader compares its own refunds with Xendit's list.
+    let is_attempt = attempt_of_key(&payment.name, &transfer.merchant_id).is_some();
+    match transfer.kind {
+        _ if has_own_reversal || is_attempt => None,
+        TransferKind::DisputeWon => reversals(payment, ReversalKind::Chargeback).next(),
+        TransferKind::RefundFailed => reversals(payment, ReversalKind::Refund)
+            .find(|other| are_of_one_api(&other.reference, reference) != Some(true)),
+        _ => None,
+    }
+}
+
+fn may_be(other: &Reversal) -> String {
+    format!("it may be the {} that is recorded as {}", other.kind.name(), other.reference)
+}
+
+fn ignored(words: &str) -> WebhookResponse {
+    WebhookResponse::new(Outcome::Ignored, Some(words.to_owned()))
+}
+
+/// Xendit resends the notification, by when its payment may have arrived.
+fn without_payment(words: &str) -> WebhookResponse {
+    unknown(format!("{words} names no recorded payment"))
+}
+
 impl<N: LedgerNode> WebhookServer<N> {
+    /// Records a refund or a void that has succeeded.
+    pub(super) async fn handle_refund(
+        &self,
+        words: &str,
+        refund: &ReportedReversal,
+        deadline: &Deadline,
+    ) -> Handled {
+        let payment = self.find_payment(&refund.names, deadline).await?;
+        let payment = payment.ok_or_else(|| without_payment(words))?;
+        let Some(same) = same_refund(&payment, refund) else {
+            let command = refund.command(payment.name.clone());
+            return Ok(self.record(vec![command], deadline).await.ignoring_failed_transfer());
+        };
+        // Xendit refunds no more than it has received.
+        let refunded = reversals(&payment, ReversalKind::Refund)
+            .fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount));
+        let has_room_for_both = refunded.plus(same.amount) <= payment.amount;
+        let response = if has_room_for_both {
+            reversed(&may_be(same)).explained(words)
+        } else {
+            WebhookResponse::new(Outcome::Replayed, None)
+        };
+        Ok(response.of_payment(&payment))
+    }
+
     pub(super) async fn handle_transfer(
         &self,
         transfer: &Transfer,
         deadline: &mut Deadline,
     ) -> Handled {
-        let words = transfer.words.as_str();
-        let reference = transfer.reference.clone();
-        let ignored = || WebhookResponse::new(Outcome::Ignored, Some(words.to_owned()));
-        if transfer.kind == TransferKind::PayoutLink {
-            return self.handle_link(transfer, deadline).await;
+        if let Some(link) = transfer.link() {
+            return self.handle_link(&link, deadline).await;
         }
-        let is_dispute = matches!(
-            transfer.kind,
-            TransferKind::DisputeOpened | TransferKind::DisputeWon | TransferKind::DisputeLost(_)
-        );
         let Some(payment) = self.find_payment(&transfer.names, deadline).await? else {
-            // Xendit resends a dispute, by when its payment may have arrived.
-            return if is_dispute {
-                Err(unknown(format!("{words} names no recorded payment")))
-            } else {
-                Ok(ignored())
-            };
-        };
-        if payment.paid_links.contains(&reference) {
-            return self.handle_link(transfer, deadline).await;
-        }
-        let (is_known, is_paid_otherwise) =
-            self.find_transfer(&payment, transfer, deadline).await?;
-        let name = payment.name.clone();
-        let command = match transfer.kind {
-            _ if !self.has_level_two() => {
-                let response = if is_dispute || is_known { reversed(words) } else { ignored() };
-                return Ok(response.of_payment(&payment));
+            if transfer.is_dispute() {
+                return Err(without_payment(&transfer.words));
             }
+            return Ok(ignored(&transfer.words));
+        };
+        if payment.paid_links.contains(&transfer.reference) {
+            let id = transfer.reference.clone();
+            let link = NotifiedLink { payment: payment.name, number: None, id, has_failed: true };
+            return self.handle_link(&link, deadline).await;
+        }
+        Ok(self.record_transfer(&payment, transfer, deadline).await?.of_payment(&payment))
+    }
+
+    async fn record_transfer(
+        &self,
+        payment: &Payment,
+        transfer: &Transfer,
+        deadline: &Deadline,
+    ) -> Handled {
+        let words = transfer.words.as_str();
+        let (is_known, is_settled) = self.find_transfer(payment, transfer, deadline).await?;
+        if !self.has_level_two() {
+            let needs_review = transfer.is_dispute() || is_known;
+            return Ok(if needs_review { reversed(words) } else { ignored(words) });
+        }
+        let name = payment.name.clone();
+        let reference = transfer.reference.clone();
+        let command = match transfer.kind {
             TransferKind::DisputeOpened => RefundStep::OpenDispute { reference }.of(name),
             TransferKind::DisputeLost(amount) => {
                 let kind = ReversalKind::Chargeback;
+                let same = reversals(payment, kind).find(|other| other.amount == amount);
+                if !is_known && let Some(same) = same {
+                    return Ok(reversed(&may_be(same)).explained(words));
+                }
                 let amount = ReversedAmount::Part(amount);
                 Command::ReversePayment { payment: name, reference, kind, amount }
             }
             // A payout cannot undo what a gateway's own books show as refunded.
             TransferKind::PayoutFailed | TransferKind::PayoutReversed
-                if is_automatic(&payment, &reference) =>
+                if is_automatic(payment, &reference) =>
             {
-                return Ok(reversed(words).of_payment(&payment));
+                return Ok(reversed(words));
             }
             // It had reached the buyer's bank, so a clerk may have settled with the bank's number.
-            TransferKind::PayoutReversed if is_paid_otherwise && !is_known => {
-                return Ok(reversed(&format!(
-                    "{words}, but the refund is settled with another reference"
-                ))
-                .of_payment(&payment));
+            TransferKind::PayoutReversed if is_settled && !is_known => {
+                let why = format!("{words}, but the refund is settled with another reference");
+                return Ok(reversed(&why));
             }
             _ => RefundStep::FailTransfer { reference }.of(name),
         };
-        Ok(self
-            .record_from(Source::Xendit, vec![command], deadline)
-            .await
-            .explained(words)
-            .of_payment(&payment))
+        let mut response = self.record_from(Source::Xendit, vec![command], deadline).await;
+        if let Some(other) = left_standing(payment, transfer) {
+            response = response.needing_review(&may_be(other));
+        }
+        Ok(response.explained(words))
     }
 
     /// Returns whether the ledger has the transfer, and whether the payment's refund is settled.
@@ -110,15 +204,13 @@ impl<N: LedgerNode> WebhookServer<N> {
     }
 
     /// The notification only prompts a look at the link, because its token proves nothing about it.
-    async fn handle_link(&self, transfer: &Transfer, deadline: &mut Deadline) -> Handled {
+    async fn handle_link(&self, link: &NotifiedLink, deadline: &mut Deadline) -> Handled {
         let Some(links) = self.links.as_ref().filter(|_| self.has_level_two()) else {
             let why = "a payout link is checked at Xendit, which needs \
                        gateways.xendit_api_key_file and feature level 2";
-            return Err(WebhookResponse::new(Outcome::Unavailable, Some(why.to_owned())));
+            return Err(not_now(why.to_owned()));
         };
-        let check = |until: Instant| {
-            links.check(transfer.reference.as_str(), until.duration_since(Instant::now()))
-        };
+        let check = |until: Instant| links.check(link, until.duration_since(Instant::now()));
         match deadline.at_gateway(check).await.map_err(unavailable)? {
             LinkNotice::Recorded => Ok(WebhookResponse::new(Outcome::Recorded, None)),
             LinkNotice::Replayed => Ok(WebhookResponse::new(Outcome::Replayed, None)),

@@ -2,14 +2,21 @@
 //!
 //! It fetches a charge's current status from Midtrans before the payment is recorded. A
 //! notification's signature covers neither its status nor when it was sent, whereas this response
-//! is authoritative and current.
+//! is authoritative.
+//!
+//! DANA, BI-SNAP and some banks' virtual accounts need the header `transaction-source: SNAP_API`
+//! (docs.midtrans.com, "API Operations for DANA"). Without it, Midtrans finds nothing, or hides the
+//! `order_id`. Its effect on other charges is not documented, so only a second request has it.
 
-use reqwest::StatusCode;
+use reqwest::{RequestBuilder, StatusCode};
 use stampede_domain::PaymentId;
 use tokio::time::{Instant, timeout_at};
 
 use super::Charge;
-use super::status::{AskedBy, ChargeStatus, Confirmed, is_of_another_attempt, parse_status};
+use super::status::{
+    AskedBy, ChargeStatus, Confirmed, is_not_found, is_of_another_attempt, parse_status,
+    transaction_without_order,
+};
 use crate::Secret;
 use crate::endpoint::{Endpoint, escape, exchange};
 use crate::limits::MIDTRANS_STATUS_TIMEOUT;
@@ -96,41 +103,54 @@ impl StatusClient {
         server_keys: &[Secret],
         deadline: Instant,
     ) -> Result<(ChargeStatus, bool), String> {
-        let id = match asked {
-            AskedBy::Order => &charge.order_id,
-            AskedBy::Transaction(id) => id.as_str(),
-        };
-        let unknown = |why: &dyn std::fmt::Display| {
-            format!("Midtrans GET Status at {}: {why}", self.endpoint)
-        };
-        let mut result = Err(unknown(&"no server key was accepted"));
+        let unknown = |why: &str| format!("Midtrans GET Status at {}: {why}", self.endpoint);
+        let mut result = Err(unknown("no server key was accepted"));
         for server_key in server_keys {
-            let now = match timeout_at(deadline, self.get(id, server_key)).await {
-                Ok(Ok((StatusCode::UNAUTHORIZED, _))) => None,
-                Ok(Ok((StatusCode::OK | StatusCode::NOT_FOUND, body))) => {
-                    parse_status(charge, asked, &body)
-                        .map_err(|why| unknown(&why))?
-                        .map(|status| (status, is_of_another_attempt(charge, &body)))
-                }
-                Ok(Ok((status, _))) => return Err(unknown(&status)),
-                Ok(Err(error)) => return Err(unknown(&error)),
-                Err(_) => {
-                    return Err(unknown(&format_args!(
-                        "no response within {MIDTRANS_STATUS_TIMEOUT:?}"
-                    )));
-                }
+            let response = timeout_at(deadline, self.fetch(charge, asked, server_key)).await;
+            let Ok(response) = response else {
+                return Err(unknown(&format!("no response within {MIDTRANS_STATUS_TIMEOUT:?}")));
             };
-            match now {
+            let (http, body) = response.map_err(|why| unknown(&why))?;
+            match http {
+                StatusCode::OK | StatusCode::NOT_FOUND => {}
+                StatusCode::UNAUTHORIZED => continue,
+                _ => return Err(unknown(&http.to_string())),
+            }
+            let is_other = is_of_another_attempt(charge, &body);
+            match parse_status(charge, asked, &body).map_err(|why| unknown(&why))? {
                 None => {}
-                Some(not_found @ (ChargeStatus::NotFound, _)) => result = Ok(not_found),
-                Some(now) => return Ok(now),
+                Some(ChargeStatus::NotFound) => result = Ok((ChargeStatus::NotFound, is_other)),
+                Some(status) => return Ok((status, is_other)),
             }
         }
         result
     }
 
-    async fn get(&self, id: &str, server_key: &Secret) -> Result<(StatusCode, Vec<u8>), String> {
-        exchange(self.endpoint.get(&format!("/v2/{}/status", escape(id)), server_key)).await
+    /// Asks with one key, and again with BI-SNAP's header if the transaction may need that.
+    async fn fetch(
+        &self,
+        charge: &Charge,
+        asked: &AskedBy,
+        server_key: &Secret,
+    ) -> Result<(StatusCode, Vec<u8>), String> {
+        let id = match asked {
+            AskedBy::Order => charge.order_id.as_str(),
+            AskedBy::Transaction(id) => id.as_str(),
+        };
+        let (http, body) = exchange(self.request(id, server_key)).await?;
+        let snap_id = match asked {
+            AskedBy::Transaction(id) if is_not_found(&body) => Some(id.clone()),
+            _ => transaction_without_order(&body).filter(is_path_segment),
+        };
+        let Some(snap_id) = snap_id else { return Ok((http, body)) };
+        let request = self.request(snap_id.as_str(), server_key);
+        let request = request.header("transaction-source", "SNAP_API");
+        let (snap_http, snap_body) = exchange(request).await?;
+        Ok(if is_not_found(&snap_body) { (http, body) } else { (snap_http, snap_body) })
+    }
+
+    fn request(&self, id: &str, server_key: &Secret) -> RequestBuilder {
+        self.endpoint.get(&format!("/v2/{}/status", escape(id)), server_key)
     }
 }
 

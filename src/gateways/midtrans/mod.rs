@@ -40,7 +40,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use sha2::{Digest, Sha512};
 use stampede_domain::payment::method::PaymentMethod;
-use stampede_domain::{OrderId, PaymentDetails, PaymentId, ReversalKind, Rupiah};
+use stampede_domain::{Command, OrderId, PaymentDetails, PaymentId, ReversalKind, Rupiah};
 use stampede_input::gateway::{UUID_CHARS, midtrans_method, parse_extended_order};
 pub(super) use status::{ChargeStatus, Confirmed};
 use uuid::Uuid;
@@ -118,6 +118,11 @@ impl Status {
             && !self.may_be_card()
     }
 
+    /// Unlike an expiry or a failure, these can also end a transaction that was paid.
+    fn is_cancelled_or_denied(&self) -> bool {
+        ["cancel", "deny"].contains(&self.transaction_status.as_str())
+    }
+
     /// The part of `gross` that Midtrans added to the merchant's amount.
     fn fee(&self, gross: Rupiah) -> Option<Rupiah> {
         let breakdown = self.metadata.as_ref()?.pointer("/extra_info/gross_amount_info")?;
@@ -190,46 +195,56 @@ pub fn read(
     };
     let status: Status = parse(body).map_err(|why| why.authenticated(about.clone()))?;
     about.transaction = status.transaction().and_then(|id| Uuid::try_parse(id).ok());
+    let amount = amount_of(&signed.gross_amount)
+        .filter(|_| check_currency(status.currency.as_deref()).is_ok());
+    let mut charge = Charge {
+        order_id: signed.order_id.clone(),
+        amount,
+        transaction: status.transaction_id(),
+        is_transaction_presumed: false,
+        is_cancelled_or_denied: status.is_cancelled_or_denied(),
+        returned: None,
+        failed_refunds: Vec::new(),
+        is_ambiguous: has_another_split(&signed),
+        origin: Origin::Classic,
+    };
+    let moves_no_money = signed.order_id.starts_with(TEST_PREFIX) || status.is_abandoned();
     let reported = match interpret(&signed.status_code, &status) {
-        _ if signed.order_id.starts_with(TEST_PREFIX) || status.is_abandoned() => {
-            ReportedStatus::NotYet
-        }
+        _ if moves_no_money => ReportedStatus::NotYet,
         Meaning::Paid => {
-            let command = check_currency(status.currency.as_deref()).and_then(|()| {
-                let payment = charge_of(Source::Midtrans, foreign, EVERY_METHOD, order_id)?;
-                let order = order_of(Source::Midtrans, foreign, order_id)?;
-                record_payment(
-                    payment,
-                    order,
-                    Field { name: "gross_amount", text: &signed.gross_amount },
-                )
-            });
-            ReportedStatus::Paid(command.map_err(|why| why.authenticated(about.clone()))?)
+            let gross = Field { name: "gross_amount", text: &signed.gross_amount };
+            let command = record_charge(order_id, gross, status.currency.as_deref(), foreign);
+            ReportedStatus::Paid(command.map_err(|why| charge.unusable(why, &about))?)
         }
         Meaning::Other(reported) => reported,
     };
-    let amount = amount_of(&signed.gross_amount)
-        .filter(|_| check_currency(status.currency.as_deref()).is_ok());
+    // Only a charge that was paid is signed with 200.
+    if matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200" {
+        charge.returned = status.returned(amount);
+    }
+    let reversal = charge.returned.as_ref().map(|returned| returned.of(about.payment.clone()));
     let fee = amount.and_then(|gross| status.fee(gross)).unwrap_or_default();
     let details = PaymentDetails { fee, method: status.method(), ..PaymentDetails::default() };
-    // Only a charge that was paid is signed with 200.
-    let is_reversed =
-        matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200";
-    let returned = status.returned(amount).filter(|_| is_reversed);
-    let reversal = returned.as_ref().map(|returned| returned.of(about.payment.clone()));
     let extends = parse_extended_order(&signed.order_id);
-    let is_ambiguous = has_another_split(&signed);
-    let transaction = status.transaction_id();
-    let charge = Charge {
-        order_id: signed.order_id,
-        amount,
-        transaction,
-        returned,
-        failed_refunds: Vec::new(),
-        is_ambiguous,
-        origin: Origin::Classic,
-    };
     Ok(Notification { about, told: reported, charge: Some(charge), extends, details, reversal })
+}
+
+/// Returns the command that records a paid charge under the merchant's id.
+fn record_charge(
+    order_id: Field<'_>,
+    gross: Field<'_>,
+    currency: Option<&str>,
+    foreign: &ForeignIds,
+) -> Result<Command, Rejected> {
+    check_currency(currency)?;
+    let payment = charge_of(Source::Midtrans, foreign, EVERY_METHOD, order_id)?;
+    let order = order_of(Source::Midtrans, foreign, order_id)?;
+    record_payment(payment, order, gross)
+}
+
+/// Whether `id` has the form of a transaction's id: a UUID, or `A…ID` for DANA and BI-SNAP.
+pub(super) fn has_transaction_form(id: &str) -> bool {
+    Uuid::try_parse(id).is_ok() || (id.starts_with('A') && id.ends_with("ID"))
 }
 
 /// Whether the signature also fits another status code and amount of the same order.
@@ -255,6 +270,11 @@ pub struct Charge {
     pub amount: Option<Rupiah>,
     /// Only SNAP signs it. Otherwise it counts only as far as Midtrans' own response bears it out.
     pub(super) transaction: Option<PaymentId>,
+    /// `transaction` is a virtual account's `paymentRequestId`. The classic API may know the same
+    /// payment by another id.
+    pub(super) is_transaction_presumed: bool,
+    /// The notification reports an end that may follow a payment.
+    pub(super) is_cancelled_or_denied: bool,
     /// What a classic notification states, which is not signed either.
     pub returned: Option<Returned>,
     /// The keys of the refunds that a SNAP notification lists as failed. One may be empty.
@@ -277,6 +297,25 @@ impl Charge {
         matches!(self.origin, Origin::Snap(_))
     }
 
+    /// Returns the transaction's id, unless it repeats the merchant's, which may be personal data.
+    pub(super) fn loggable_transaction(&self) -> Option<&PaymentId> {
+        let id = self.transaction.as_ref()?;
+        let is_safe = has_transaction_form(id.as_str()) || !id.as_str().contains(&self.order_id);
+        is_safe.then_some(id)
+    }
+
+    /// Reclassifies an error in its notification. The message names a transaction whose id does not
+    /// fit into `about`.
+    fn unusable(&self, mut why: Rejected, about: &NotificationIds) -> Rejected {
+        if let Rejected::Malformed(failure) = &mut why
+            && about.transaction.is_none()
+            && let Some(id) = self.loggable_transaction()
+        {
+            failure.message = format!("{} (transaction {id})", failure.message);
+        }
+        why.authenticated(about.clone())
+    }
+
     /// The first charge of an order, about which no notification has arrived.
     pub(super) fn of_order(order: OrderId) -> Self {
         let order_id = order.to_string();
@@ -284,6 +323,8 @@ impl Charge {
             order_id,
             amount: None,
             transaction: None,
+            is_transaction_presumed: false,
+            is_cancelled_or_denied: false,
             returned: None,
             failed_refunds: Vec::new(),
             is_ambiguous: false,
@@ -345,7 +386,6 @@ fn is_signed_with(signed: &SignedFields, server_key: &Secret) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use stampede_domain::Command;
     use stampede_domain::serial_code::SerialKey;
 
     use super::*;

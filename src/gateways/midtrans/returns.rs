@@ -176,6 +176,40 @@ impl Returned {
         self.total.unwrap_or(gross)
     }
 
+    pub(crate) fn is_chargeback(&self) -> bool {
+        self.kind == ReversalKind::Chargeback
+    }
+
+    /// Whether this, which a status shows, has all that a notification states.
+    pub(crate) fn covers(&self, notified: &Self, gross: Rupiah) -> bool {
+        if notified.is_chargeback() && !self.is_chargeback() {
+            // Only a later refund can have replaced the chargeback as the status.
+            return self.sum(gross) > notified.sum(gross);
+        }
+        let is_shown = |refund: &Listed| {
+            let mut same = self.listed.iter().filter(|shown| shown.key == refund.key);
+            same.any(|shown| shown.is_confirmed || !refund.is_confirmed)
+        };
+        let has_each = self.listed.is_empty() || notified.listed.iter().all(is_shown);
+        has_each && self.sum(gross) >= notified.sum(gross)
+    }
+
+    /// Returns the references of its parts that `payment` has neither as reversed nor as failed.
+    pub(crate) fn unrecorded(&self, payment: &Payment, gross: Rupiah) -> Vec<SettlementReference> {
+        let has_kind = payment.gateway_reversals().any(|reversal| reversal.kind == self.kind);
+        let has_total = has_kind && payment.reversed_at_gateway() >= self.sum(gross);
+        let is_new = |reference: &SettlementReference| {
+            !payment.has_reversal(reference) && payment.failure(reference).is_none()
+        };
+        match self.entries(&payment.name, gross) {
+            Some(entries) => {
+                entries.into_iter().map(|(reference, _)| reference).filter(is_new).collect()
+            }
+            None if has_total => Vec::new(),
+            None => vec![total_reference(self.kind, self.total)],
+        }
+    }
+
     /// States it as one reversal, which its running total identifies.
     pub fn of(&self, payment: Option<PaymentName>) -> ReportedReversal {
         let amount = self.total.map_or(ReversedAmount::Whole, ReversedAmount::Total);

@@ -9,10 +9,11 @@
 //! | service | order | transaction | amount | status |
 //! |---|---|---|---|---|
 //! | debit, QRIS | `originalPartnerReferenceNo` | `originalReferenceNo` | `amount` | `latestTransactionStatus` |
-//! | virtual account | `trxId` | | `paidAmount` | `additionalInfo.paymentFlagStatus` |
+//! | virtual account | `trxId` | `paymentRequestId` | `paidAmount` | `additionalInfo.paymentFlagStatus` |
 //!
-//! No id of a virtual account's payment is known to be its `transaction_id`. Taking a wrong one
-//! would make a second payment of it.
+//! `paymentRequestId` is unique to a payment, and has the form of a `transaction_id` in Midtrans'
+//! example of a status. No document says that it is one, so it proves a second payment of a `trxId`
+//! only if GET Status finds it.
 
 use std::sync::Arc;
 
@@ -25,18 +26,19 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::{PaymentDetails, PaymentId, ReversalKind, Rupiah};
-use stampede_input::gateway::{SnapService, parse_extended_order};
+use stampede_input::gateway::{SnapService, midtrans_method, parse_extended_order};
 use x509_parser::pem::Pem;
 use x509_parser::prelude::{FromDer as _, SubjectPublicKeyInfo};
 use x509_parser::public_key::PublicKey;
 
 use super::returns::{Listed, Returned};
-use super::{Charge, ChargeStatus, Confirmed, EVERY_METHOD, Origin, rupiah};
-use crate::fields::{Field, charge_of, check_currency, order_of, parse, record_payment};
-use crate::limits::{GATEWAY_SECRETS_MAX, SNAP_KEY_BITS};
-use crate::{
-    ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Source, malformed,
+use super::{
+    Charge, ChargeStatus, Confirmed, EVERY_METHOD, Origin, amount_of, has_transaction_form,
+    record_charge, rupiah,
 };
+use crate::fields::{Field, charge_of, check_currency, order_of, parse};
+use crate::limits::{GATEWAY_SECRETS_MAX, SNAP_KEY_BITS};
+use crate::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Source};
 
 pub(crate) const TIMESTAMP_HEADER: &str = "x-timestamp";
 
@@ -129,7 +131,7 @@ struct Form<'a> {
     amount: Field<'a>,
     currency: Option<&'a str>,
     status: Option<&'a str>,
-    method: PaymentMethod,
+    method: Option<PaymentMethod>,
 }
 
 impl<'a> Form<'a> {
@@ -144,20 +146,24 @@ impl<'a> Form<'a> {
             method,
         };
         match service {
-            // Midtrans documents this service for GoPay.
-            SnapService::Debit => charge(PaymentMethod::Gopay),
-            SnapService::Qris => charge(PaymentMethod::Qris),
+            SnapService::Debit => charge(wallet(body)),
+            SnapService::Qris => charge(Some(PaymentMethod::Qris)),
             SnapService::VirtualAccount => Self {
                 order: field("trxId", "/trxId"),
-                transaction: None,
+                transaction: text(body, "/paymentRequestId").filter(|id| has_transaction_form(id)),
                 amount: field("paidAmount.value", "/paidAmount/value"),
                 currency: text(body, "/paidAmount/currency"),
                 status: text(body, "/additionalInfo/paymentFlagStatus")
                     .or_else(|| text(body, "/paymentFlagStatus")),
-                method: PaymentMethod::VirtualAccount,
+                method: Some(PaymentMethod::VirtualAccount),
             },
         }
     }
+}
+
+/// The debit service is shared by GoPay, ShopeePay and DANA.
+fn wallet(body: &Value) -> Option<PaymentMethod> {
+    midtrans_method(text(body, "/additionalInfo/userPaymentDetails/0/payMethod")?)
 }
 
 fn history(body: &Value) -> Option<&Vec<Value>> {
@@ -190,10 +196,11 @@ fn returned(body: &Value, gross: Rupiah) -> Option<Returned> {
     let history = history(body);
     let mut listed = Vec::new();
     for refund in history.into_iter().flatten() {
-        let is_confirmed = match text(refund, "/refundStatus")? {
-            "00" => true,
-            "03" => false,
-            "06" => continue,
+        let is_confirmed = match text(refund, "/refundStatus") {
+            // QRIS lists its refunds without a status.
+            Some("00") | None => true,
+            Some("03") => false,
+            Some("06") => continue,
             _ => return None,
         };
         let key = refund_key(refund);
@@ -223,70 +230,42 @@ pub(crate) fn read(
 ) -> Result<Notification, Rejected> {
     let body: Value = parse(body).map_err(|why| why.authenticated(NotificationIds::default()))?;
     let form = Form::of(service, &body);
-    let payment = charge_of(Source::Midtrans, foreign, EVERY_METHOD, form.order);
-    let order = order_of(Source::Midtrans, foreign, form.order);
-    let transaction = form.transaction.and_then(|id| PaymentId::new(id).ok());
     let about = NotificationIds {
-        payment: payment.clone().ok(),
-        order: order.clone().ok(),
+        payment: charge_of(Source::Midtrans, foreign, EVERY_METHOD, form.order).ok(),
+        order: order_of(Source::Midtrans, foreign, form.order).ok(),
         transaction: form.transaction.and_then(|id| uuid::Uuid::try_parse(id).ok()),
     };
-    let unusable = |why: Rejected| why.authenticated(about.clone());
-    let amount =
-        super::amount_of(form.amount.text).filter(|_| check_currency(form.currency).is_ok());
-    let words =
-        |name: &str| format!("{name} with the SNAP status {}", form.status.unwrap_or("missing"));
-    let confirmed = |amount, returned| {
-        let transaction = transaction.clone();
-        let method = Some(form.method);
-        ChargeStatus::Paid(Confirmed {
-            amount,
-            fee: None,
-            returned,
-            transaction,
-            method,
-            is_sole_link: false,
-            has_twin: false,
-        })
-    };
     let (failed_refunds, have_all_failed) = failed_refunds(&body);
-    let (reported, status) = match form
-        .status
-        .map(|code| if code == "04" && have_all_failed { "00" } else { code })
-    {
-        Some("00") => {
-            let command = check_currency(form.currency)
-                .and_then(|()| record_payment(payment?, order?, form.amount));
-            let command = command.map_err(unusable)?;
-            let gross =
-                amount.ok_or_else(|| unusable(malformed(form.amount.name, "is out of range")))?;
-            (ReportedStatus::Paid(command), confirmed(gross, returned(&body, gross)))
-        }
-        Some("04") => {
-            let status =
-                amount.and_then(|gross| Some(confirmed(gross, Some(returned(&body, gross)?))));
-            (ReportedStatus::Reversed(words("a refund")), status.unwrap_or(ChargeStatus::NotFound))
-        }
-        Some("01" | "02" | "03") => (ReportedStatus::NotYet, ChargeStatus::NotFound),
-        Some(code @ ("05" | "06" | "08" | "09")) => {
-            let ended = ChargeStatus::Ended(
-                words("a charge"),
-                transaction.clone().filter(|_| ["05", "09"].contains(&code)),
-            );
-            (ReportedStatus::Ended(words("a charge")), ended)
-        }
-        _ => (ReportedStatus::Unknown(words("a charge")), ChargeStatus::NotFound),
+    let code = match form.status {
+        Some("04") if have_all_failed => "00",
+        code => code.unwrap_or("missing"),
     };
-    let charge = Charge {
+    let mut charge = Charge {
         order_id: form.order.text.to_owned(),
-        amount,
-        transaction,
+        amount: amount_of(form.amount.text).filter(|_| check_currency(form.currency).is_ok()),
+        transaction: form.transaction.and_then(|id| PaymentId::new(id).ok()),
+        is_transaction_presumed: service == SnapService::VirtualAccount,
+        is_cancelled_or_denied: ["05", "09"].contains(&code),
         returned: None,
         failed_refunds,
         is_ambiguous: false,
-        origin: Origin::Snap(Box::new(status)),
+        origin: Origin::Snap(Box::new(ChargeStatus::NotFound)),
     };
-    let details = PaymentDetails { method: Some(form.method), ..PaymentDetails::default() };
+    let words = |name: &str| format!("{name} with the SNAP status {code}");
+    let reported = match code {
+        "00" => {
+            let command = record_charge(form.order, form.amount, form.currency, foreign);
+            ReportedStatus::Paid(command.map_err(|why| charge.unusable(why, &about))?)
+        }
+        "01" | "02" | "03" => ReportedStatus::NotYet,
+        "04" => ReportedStatus::Reversed(words("a refund")),
+        "05" | "06" | "08" | "09" => ReportedStatus::Ended(words("a charge")),
+        _ => ReportedStatus::Unknown(words("a charge")),
+    };
+    if let Some(status) = signed_status(&reported, &charge, form.method, &body) {
+        charge.origin = Origin::Snap(Box::new(status));
+    }
+    let details = PaymentDetails { method: form.method, ..PaymentDetails::default() };
     let extends = parse_extended_order(form.order.text);
     Ok(Notification {
         about,
@@ -296,6 +275,34 @@ pub(crate) fn read(
         details,
         reversal: None,
     })
+}
+
+/// Returns the status that a notification proves, in the terms of GET Status.
+fn signed_status(
+    reported: &ReportedStatus,
+    charge: &Charge,
+    method: Option<PaymentMethod>,
+    body: &Value,
+) -> Option<ChargeStatus> {
+    let transaction = charge.transaction.clone();
+    let returned = match reported {
+        ReportedStatus::Paid(_) => returned(body, charge.amount?),
+        ReportedStatus::Reversed(_) => Some(returned(body, charge.amount?)?),
+        ReportedStatus::Ended(words) => {
+            let reversed = transaction.filter(|_| charge.is_cancelled_or_denied);
+            return Some(ChargeStatus::Ended(words.clone(), reversed));
+        }
+        ReportedStatus::NotYet | ReportedStatus::Unknown(_) => return None,
+    };
+    Some(ChargeStatus::Paid(Confirmed {
+        amount: charge.amount?,
+        fee: None,
+        returned,
+        transaction,
+        method,
+        is_sole_link: false,
+        has_twin: false,
+    }))
 }
 
 /// Returns the members that SNAP requires of a response. Its response code joins the HTTP status,

@@ -1,4 +1,4 @@
-//! Interpretation of a GET Status response, which is authoritative and current.
+//! Interpretation of a GET Status response, which is authoritative but may lag.
 
 use serde::Deserialize;
 use stampede_domain::payment::method::PaymentMethod;
@@ -53,6 +53,17 @@ pub(super) fn is_of_another_attempt(charge: &Charge, body: &[u8]) -> bool {
         .as_ref()
         .and_then(|current| current.status.transaction())
         .is_some_and(|id| charge.transaction.as_ref().map(PaymentId::as_str) != Some(id))
+}
+
+/// Whether a response says that Midtrans has no such transaction.
+pub(super) fn is_not_found(body: &[u8]) -> bool {
+    read_json::<StatusResponse>(body).is_ok_and(|response| response.status_code == "404")
+}
+
+/// Returns the transaction's id if a response has it in place of the merchant's `order_id`.
+pub(super) fn transaction_without_order(body: &[u8]) -> Option<PaymentId> {
+    let response: StatusResponse = read_json(body).ok()?;
+    response.status.transaction_id().filter(|id| id.as_str() == response.order_id)
 }
 
 #[derive(Deserialize)]
@@ -115,7 +126,7 @@ pub(super) fn parse_status(
             return Ok(Some(ChargeStatus::NotPaid(format!("{words} and no refund_amount"))));
         }
         Meaning::Other(ReportedStatus::Reversed(words) | ReportedStatus::Ended(words)) => {
-            let may_reverse = ["cancel", "deny"].contains(&status.transaction_status.as_str());
+            let may_reverse = status.is_cancelled_or_denied();
             return Ok(Some(ChargeStatus::Ended(words, transaction.filter(|_| may_reverse))));
         }
         Meaning::Other(ReportedStatus::Unknown(words)) => {

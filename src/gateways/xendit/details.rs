@@ -13,7 +13,7 @@ use stampede_domain::{
 };
 use stampede_input::gateway::xendit_method;
 
-use super::Fields;
+use super::{Fields, VOID_REFERENCE};
 use crate::fields::{Field, check_currency, payment_of, whole_rupiah};
 use crate::{ForeignIds, ReportedReversal, Source};
 
@@ -91,6 +91,27 @@ pub(super) fn transfer_reference(
     SettlementReference::new(own.payment_id.as_str()).ok()
 }
 
+/// Whether the payment's request is a code that can be paid many times. A saved card or wallet is
+/// for multiple use too, but each of its payments has its own request.
+fn is_of_reusable_code(fields: &Fields) -> bool {
+    const CODES: [&str; 3] = ["VIRTUAL_ACCOUNT", "QR_CODE", "OVER_THE_COUNTER"];
+    if fields.request_type.as_ref().is_some_and(|kind| kind == "REUSABLE_PAYMENT_CODE") {
+        return true;
+    }
+    let Some(method) = &fields.payment_method else { return false };
+    method["reusability"] == "MULTIPLE_USE" && CODES.iter().any(|code| method["type"] == *code)
+}
+
+/// Returns the payment's request if other payments may have it too.
+pub(super) fn shared_request(
+    fields: &Fields,
+    order: Field<'_>,
+    foreign: &ForeignIds,
+) -> Option<PaymentName> {
+    let request = fields.payment_request_id.as_ref().filter(|_| is_of_reusable_code(fields));
+    names(&[request], order, foreign).pop()
+}
+
 pub(super) fn of_payment(
     fields: &Fields,
     name: &PaymentName,
@@ -104,14 +125,12 @@ pub(super) fn of_payment(
         .unwrap_or_default();
     // A statement names a virtual account's payment by its `id`, and an invoice's by its
     // `payment_id`. A refund may name the payment request, unless that has many payments.
-    let is_reusable =
-        fields.request_type.as_ref().is_some_and(|kind| kind == "REUSABLE_PAYMENT_CODE");
     let account_payment =
         fields.id.as_ref().filter(|_| fields.callback_virtual_account_id.is_some());
     let ids = [
         account_payment,
         fields.payment_id.as_ref(),
-        fields.payment_request_id.as_ref().filter(|_| !is_reusable),
+        fields.payment_request_id.as_ref().filter(|_| !is_of_reusable_code(fields)),
     ];
     let other_ids = names(&ids, order, foreign)
         .into_iter()
@@ -133,7 +152,7 @@ pub(super) fn reversal(
         || data.void_status.as_ref().is_some_and(|void| void == "SUCCEEDED")
     {
         let names = names(&[data.payment_id.as_ref(), data.id.as_ref()], order, foreign);
-        let reference = SettlementReference::new("void").ok()?;
+        let reference = SettlementReference::new(VOID_REFERENCE).ok()?;
         return Some(ReportedReversal { names, reference, kind, amount: ReversedAmount::Whole });
     }
     let idr = match (event, data.status.as_deref()) {

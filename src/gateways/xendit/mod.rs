@@ -42,6 +42,8 @@ use super::{
 };
 
 pub const TOKEN_HEADER: &str = "x-callback-token";
+/// The reference of the reversal that a void makes. A void has no id of its own.
+pub(crate) const VOID_REFERENCE: &str = "void";
 
 /// Events that report a completed payment. The status is not enough: a refund also says SUCCEEDED.
 const PAID_EVENTS: [&str; 5] =
@@ -121,6 +123,7 @@ struct Fields {
     items: Option<Value>,
     #[serde(rename = "type")]
     request_type: Option<Value>,
+    payment_method: Option<Value>,
     refund_amount: Option<Value>,
     void_status: Option<Value>,
 }
@@ -215,9 +218,10 @@ fn read_payment(body: &[u8], json: &Value, foreign: &ForeignIds) -> Result<Recei
     let may_hide_fee = is_of_session
         && matches!(event, Some("payment.capture" | "payment.succeeded"))
         && details.fee.as_idr() == 0;
+    let shared_request = details::shared_request(fields, order, foreign);
     let notification =
         Notification { about, told: reported, charge: None, extends, details, reversal };
-    Ok(Received { notification, transfer: None, may_hide_fee })
+    Ok(Received { notification, transfer: None, may_hide_fee, shared_request })
 }
 
 /// Notification whose format has been recognised.

@@ -5,7 +5,8 @@
 //! | dispute, flat or in `data` | `dispute.*` | `id` | `payment_id` |
 //! | failed refund | `refund.*`, `ewallet.refund`, `qr.refund` | `refund_id`, else `id` | as a refund's |
 //! | payout | `payout.*`, `v3_payout.*` | `payout_id`, else `id` | `reference_id`, as `gateway/id` |
-//! | disbursement, payout link | no `event`, and a field of theirs | `id` | `external_id`, as `gateway/id` or a link's key |
+//! | disbursement | `disbursement.*`, or no `event` and a field of its own | `id` | `external_id`, as `gateway/id` |
+//! | payout link | a link's key as `external_id` or `reference_id` | the link's id, or its disbursement's | in the key |
 //!
 //! A payout that names no payment is other business. One that succeeded settles nothing, because
 //! the token does not prove the body.
@@ -19,6 +20,7 @@ use stampede_input::gateway::parse_own_order;
 
 use super::details::{names, signed_rupiah, transfer_reference};
 use crate::fields::{Field, check_currency};
+use crate::link_checker::NotifiedLink;
 use crate::{ForeignIds, Notification, NotificationIds, Received, ReportedStatus};
 
 /// The fields by which a refund or a dispute may name its payment, the most specific first.
@@ -40,7 +42,9 @@ pub(crate) enum TransferKind {
     PayoutFailed,
     /// A payout came back after it had succeeded.
     PayoutReversed,
-    PayoutLink,
+    PayoutLink {
+        has_failed: bool,
+    },
 }
 
 #[derive(Debug, Clone)]
@@ -49,85 +53,142 @@ pub(crate) struct Transfer {
     /// The ids by which it may name its payment, the most specific first.
     pub(crate) names: Vec<PaymentName>,
     pub(crate) reference: SettlementReference,
+    /// The merchant's own id of it, which may be personal data.
+    pub(crate) merchant_id: String,
     /// The event, its status and its failure code.
     pub(crate) words: String,
+}
+
+impl Transfer {
+    pub(crate) const fn is_dispute(&self) -> bool {
+        matches!(
+            self.kind,
+            TransferKind::DisputeOpened | TransferKind::DisputeWon | TransferKind::DisputeLost(_)
+        )
+    }
+
+    /// Returns the payout link whose key it has.
+    pub(crate) fn link(&self) -> Option<NotifiedLink> {
+        let TransferKind::PayoutLink { has_failed } = self.kind else { return None };
+        let (payment, number) = link_of_key(&self.merchant_id)?;
+        let id = self.reference.clone();
+        Some(NotifiedLink { payment, number: Some(number), id, has_failed })
+    }
 }
 
 fn text<'a>(object: &'a Value, name: &str) -> Option<&'a str> {
     object.get(name).and_then(Value::as_str).filter(|text| !text.is_empty())
 }
 
+/// The parts that all these formats have.
+struct Notice<'a> {
+    /// Empty if it has none.
+    event: &'a str,
+    status: &'a str,
+    data: &'a Value,
+}
+
+impl<'a> Notice<'a> {
+    fn of(body: &'a Value) -> Self {
+        let event = text(body, "event").unwrap_or_default();
+        let data = body.get("data").filter(|data| data.is_object()).unwrap_or(body);
+        Self { event, status: text(data, "status").unwrap_or("missing"), data }
+    }
+
+    /// Returns the values of those of `fields` that it has.
+    fn values(&self, fields: &[&str]) -> Vec<&'a str> {
+        fields.iter().filter_map(|field| text(self.data, field)).collect()
+    }
+
+    fn first(&self, fields: &[&str]) -> Option<&'a str> {
+        self.values(fields).first().copied()
+    }
+
+    /// A link's key counts in either field.
+    fn merchant_id(&self) -> &'a str {
+        let ids = self.values(&["reference_id", "external_id"]);
+        let key = ids.iter().find(|id| link_of_key(id).is_some());
+        key.or(ids.first()).copied().unwrap_or_default()
+    }
+
+    fn is_payout(&self) -> bool {
+        if self.event.is_empty() {
+            let is_paid_invoice = ["PAID", "SETTLED"].contains(&self.status);
+            return self.first(&PAYOUT_FIELDS).is_some() && !is_paid_invoice;
+        }
+        ["payout", "v3_payout", "disbursement"].iter().any(|kind| self.event.starts_with(kind))
+    }
+
+    fn has_failed(&self) -> bool {
+        let is_failure_event = self.event.ends_with(".failed");
+        FAILED.contains(&self.status) || (is_failure_event && self.status == "missing")
+    }
+
+    /// Returns `None` unless the payout's money is the seller's again.
+    fn payout_stage(&self) -> Option<TransferKind> {
+        if self.status == "REVERSED" {
+            return Some(TransferKind::PayoutReversed);
+        }
+        self.has_failed().then_some(TransferKind::PayoutFailed)
+    }
+
+    /// Returns the names that a refund or a dispute gives its payment.
+    fn payment_names(&self, foreign: &ForeignIds) -> Vec<PaymentName> {
+        let ids = PAYMENT_FIELDS.map(|name| text(self.data, name).map(str::to_owned));
+        let no_order = Field { name: "reference_id", text: "" };
+        names(&ids.each_ref().map(Option::as_ref), no_order, foreign)
+    }
+
+    fn words(&self) -> String {
+        let event = if self.event.is_empty() { "a payout" } else { self.event };
+        let status = self.status;
+        match self.first(&["failure_code", "failure_reason"]) {
+            Some(code) => format!("{event} with status {status} and failure code {code}"),
+            None => format!("{event} with status {status}"),
+        }
+    }
+}
+
 /// Returns `None` if the body has none of these formats.
 pub(super) fn read(body: &Value, foreign: &ForeignIds) -> Option<Received> {
-    let event = text(body, "event");
-    let data = body.get("data").filter(|data| data.is_object()).unwrap_or(body);
-    let status = text(data, "status").unwrap_or("missing");
-    let merchant_id =
-        text(data, "reference_id").or_else(|| text(data, "external_id")).unwrap_or_default();
-    let link = link_of_key(merchant_id).map(|(payment, _)| payment);
-    let is_payout = event.map_or_else(
-        || {
-            link.is_some()
-                || (PAYOUT_FIELDS.iter().any(|name| text(data, name).is_some())
-                    && !["PAID", "SETTLED"].contains(&status))
-        },
-        |event| event.trim_start_matches("v3_").starts_with("payout"),
-    );
-    let paid_by = || {
-        let ids = PAYMENT_FIELDS.map(|name| text(data, name).map(str::to_owned));
-        names(
-            &ids.each_ref().map(Option::as_ref),
-            Field { name: "reference_id", text: "" },
-            foreign,
-        )
+    let notice = Notice::of(body);
+    let merchant_id = notice.merchant_id();
+    let (kind, names) = if let Some((payment, _)) = link_of_key(merchant_id) {
+        let has_failed = notice.has_failed() || notice.status == "VOIDED";
+        (Some(TransferKind::PayoutLink { has_failed }), vec![payment])
+    } else if notice.is_payout() {
+        match named_payment(merchant_id) {
+            Some(payment) => (notice.payout_stage(), vec![payment]),
+            None => (None, Vec::new()),
+        }
+    } else if notice.event.starts_with("dispute.") {
+        (dispute_stage(notice.event, notice.status, notice.data), notice.payment_names(foreign))
+    } else if super::is_refund(notice.event) && notice.has_failed() {
+        (Some(TransferKind::RefundFailed), notice.payment_names(foreign))
+    } else {
+        return None;
     };
-    let (kind, names) = match event.unwrap_or_default() {
-        // The link's own callback has its id. Its payout's does not.
-        _ if is_payout && link.is_some() && event.is_none() => {
-            (Some(TransferKind::PayoutLink), link.into_iter().collect())
-        }
-        _ if is_payout => {
-            let kind = if status == "REVERSED" {
-                TransferKind::PayoutReversed
-            } else {
-                TransferKind::PayoutFailed
-            };
-            let named = link.or_else(|| named_payment(merchant_id));
-            (
-                Some(kind).filter(|_| FAILED.contains(&status) && named.is_some()),
-                named.into_iter().collect(),
-            )
-        }
-        event if event.starts_with("dispute.") => (dispute_stage(event, status, data), paid_by()),
-        event
-            if super::is_refund(event)
-                && (FAILED.contains(&status)
-                    || (event, status) == ("refund.failed", "missing")) =>
-        {
-            (Some(TransferKind::RefundFailed), paid_by())
-        }
-        _ => return None,
-    };
-    let code = text(data, "failure_code").or_else(|| text(data, "failure_reason"));
-    let code = code.map(|code| format!(" and failure code {code}")).unwrap_or_default();
-    let words = format!("{} with status {status}{code}", event.unwrap_or("a payout"));
-    let id = ["refund_id", "payout_id", "id"]
-        .into_iter()
-        .find_map(|name| text(data, name))
-        .map(str::to_owned);
     let about = NotificationIds {
         payment: names.first().cloned(),
         order: parse_own_order(merchant_id),
         transaction: None,
     };
-    let reported = if is_payout && kind.is_none() {
+    let words = notice.words();
+    let reported = if notice.is_payout() && kind.is_none() {
         ReportedStatus::NotYet
     } else {
         ReportedStatus::Reversed(words.clone())
     };
+    let id = notice.first(&["refund_id", "payout_id", "id"]).map(str::to_owned);
     let reference = transfer_reference(id.as_ref(), foreign);
-    let transfer =
-        kind.zip(reference).map(|(kind, reference)| Transfer { kind, names, reference, words });
+    let merchant_id = merchant_id.to_owned();
+    let transfer = kind.zip(reference).map(|(kind, reference)| Transfer {
+        kind,
+        names,
+        reference,
+        merchant_id,
+        words,
+    });
     let notification = Notification {
         about,
         told: reported,
@@ -163,5 +224,41 @@ fn dispute_stage(event: &str, status: &str, data: &Value) -> Option<TransferKind
         }
         (_, "WON" | "LOST") => None,
         _ => is_open.then_some(TransferKind::DisputeOpened),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use stampede_domain::refund::key::link_key;
+    use stampede_domain::serial_code::SerialKey;
+
+    use super::*;
+
+    #[test]
+    fn every_notification_with_the_key_of_a_link_names_that_link() {
+        let foreign = ForeignIds::of(&SerialKey::from_bytes([7; 32]));
+        let payment = named_payment("xendit/qrpy_1").unwrap();
+        for (event, field, status, has_failed) in [
+            (None, "external_id", Some("COMPLETED"), false),
+            (None, "external_id", Some("FAILED"), true),
+            (None, "external_id", Some("VOIDED"), true),
+            (Some("disbursement.completed"), "external_id", Some("COMPLETED"), false),
+            (Some("disbursement.failed"), "external_id", None, true),
+            (Some("payout.succeeded"), "reference_id", Some("SUCCEEDED"), false),
+            (Some("payout.reversed"), "reference_id", Some("REVERSED"), true),
+        ] {
+            let mut flat = json!({"event": event, "id": "d-7", "status": status});
+            flat["reference_id"] = json!("of-the-bank");
+            flat[field] = json!(link_key(&payment, 2));
+            let wrapped = json!({"event": event, "data": flat});
+            for body in [flat, wrapped] {
+                let link = read(&body, &foreign).unwrap().transfer.unwrap().link().unwrap();
+                assert_eq!(link.payment, payment);
+                assert_eq!(link.number, Some(2));
+                assert_eq!(link.id.as_str(), "d-7");
+                assert_eq!(link.has_failed, has_failed, "{body}");
+            }
+        }
     }
 }

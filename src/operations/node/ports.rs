@@ -143,6 +143,7 @@ impl Ports {
                 secrets: protection.gateway_secrets.clone(),
                 snap_keys: protection.snap_keys.clone(),
                 midtrans: midtrans_settings(config, running, secrets.midtrans_status),
+                status_lag: config.refunds.status_lag,
                 links: Some(refunder),
                 metrics: notices,
             };

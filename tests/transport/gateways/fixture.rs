@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use axum::extract::State;
-use axum::http::Uri;
+use axum::http::{HeaderMap, Uri};
 use axum::{Json, Router};
 use serde_json::{Value, json};
 use stampede_consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted};
@@ -14,8 +14,10 @@ use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::{
     Command, FeatureLevel, Gateway, PaymentId, PaymentName, Rupiah, SettlementReference,
 };
-use stampede_gateways::testing::serve_with_snap_keys;
-use stampede_gateways::{MidtransSettings, Outcome, SharedSecrets, Source, StatusClient};
+use stampede_gateways::http::{WebhookServer, serve};
+use stampede_gateways::{
+    MidtransSettings, Outcome, SharedSecrets, SharedSnapKeys, SnapKey, Source, StatusClient,
+};
 use stampede_proto::v1;
 use stampede_transport::{ClusterNode, Handler, LedgerNode};
 use tokio::net::TcpListener;
@@ -24,6 +26,10 @@ use tokio::sync::{Barrier, watch};
 use super::money::{merged, notice, sums};
 use super::{ORDER, payment, place, send_to, snap};
 use crate::support::{TOKEN, TestNode, key, secrets, start_with_series};
+
+/// Ids in the form that Midtrans gives transactions of DANA and BI-SNAP.
+pub(super) const SNAP_IDS: [&str; 2] =
+    ["A120260314091500kQ7mZp2RxWID", "A120260314093000Lw4nTb9HcYID"];
 
 /// The node as the webhook port sees it.
 #[derive(Clone)]
@@ -86,6 +92,8 @@ impl LedgerNode for Observed {
 pub(super) struct Midtrans {
     /// The status of each transaction, by the id under which it is found.
     pub(super) statuses: BTreeMap<String, Value>,
+    /// The same for requests with BI-SNAP's header.
+    pub(super) snap_statuses: BTreeMap<String, Value>,
     /// The next responses, whatever is asked.
     pub(super) stale: VecDeque<Value>,
 }
@@ -97,9 +105,15 @@ pub(super) struct Shop {
     _stop: watch::Sender<bool>,
 }
 
-async fn answer(State(midtrans): State<Arc<Mutex<Midtrans>>>, uri: Uri) -> Json<Value> {
+async fn answer(
+    State(midtrans): State<Arc<Mutex<Midtrans>>>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Json<Value> {
     let mut midtrans = midtrans.lock().unwrap();
-    let current = midtrans.statuses.get(uri.path().split('/').nth(2).unwrap()).cloned();
+    let is_snap = headers.get("transaction-source").is_some_and(|source| source == "SNAP_API");
+    let statuses = if is_snap { &midtrans.snap_statuses } else { &midtrans.statuses };
+    let current = statuses.get(uri.path().split('/').nth(2).unwrap()).cloned();
     Json(midtrans.stale.pop_front().or(current).unwrap_or(json!({"status_code": "404"})))
 }
 
@@ -129,6 +143,10 @@ pub(super) fn summary((status, body): (u16, Value)) -> String {
 
 impl Shop {
     pub(super) async fn start(has_status_check: bool) -> Self {
+        Self::start_with_lag(has_status_check, Duration::ZERO).await
+    }
+
+    pub(super) async fn start_with_lag(has_status_check: bool, status_lag: Duration) -> Self {
         let mut node = start_with_series().await;
         place(&mut node, ORDER).await;
         let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -154,17 +172,17 @@ impl Shop {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (stop, stopped) = watch::channel(false);
         node.webhook_address = listener.local_addr().unwrap().to_string();
-        let keys = (SharedSecrets::new(Arc::new(secrets()).into()), snap::PUBLIC_KEYS.to_owned());
-        let settings =
-            MidtransSettings { status, unconfirmed_fee_max: Rupiah::ZERO, polling: None };
-        tokio::spawn(serve_with_snap_keys(
-            listener,
+        let snap_keys = SnapKey::from_pem(snap::PUBLIC_KEYS).unwrap();
+        let server = WebhookServer {
             handler,
-            keys,
-            settings,
-            node.notices.clone(),
-            stopped,
-        ));
+            secrets: SharedSecrets::new(Arc::new(secrets()).into()),
+            snap_keys: SharedSnapKeys::new(Arc::new(snap_keys).into()),
+            midtrans: MidtransSettings { status, unconfirmed_fee_max: Rupiah::ZERO, polling: None },
+            status_lag,
+            links: None,
+            metrics: node.notices.clone(),
+        };
+        tokio::spawn(serve(listener, server, stopped));
         Self { node, port, midtrans, _stop: stop }
     }
 
@@ -173,6 +191,12 @@ impl Shop {
         let ids = ["transaction_id", "order_id"]
             .map(|id| (status[id].as_str().unwrap().to_owned(), status.clone()));
         self.midtrans.lock().unwrap().statuses.extend(ids);
+    }
+
+    /// Makes this the status of a transaction that is found by its id and BI-SNAP's header.
+    pub(super) fn set_snap(&self, status: &Value) {
+        let id = status["transaction_id"].as_str().unwrap().to_owned();
+        self.midtrans.lock().unwrap().snap_statuses.insert(id, status.clone());
     }
 
     pub(super) async fn send(&self, gateway: &str, body: &Value) -> (u16, Value) {

@@ -2,6 +2,7 @@
 
 mod after_write;
 mod fixture;
+mod lag;
 mod money;
 mod returns;
 mod snap;

@@ -255,13 +255,9 @@ async fn status_decides_a_reversal_and_its_amount() {
     set("settlement", json!({}));
     assert_eq!(midtrans(&node, notification("settlement")).await, recorded());
     assert_eq!(midtrans(&node, notification("refund")).await, answer(422, "unknown"));
-    assert_eq!(
-        midtrans(&node, notification("cancel")).await,
-        answer(200, "ignored"),
-        "an earlier attempt"
-    );
+    assert_eq!(midtrans(&node, notification("cancel")).await, answer(422, "unknown"));
     set("partial_refund", json!({"refund_amount": "10000.00"}));
-    assert_eq!(midtrans(&node, notification("refund")).await, answer(200, "reversed"));
+    assert_eq!(midtrans(&node, notification("refund")).await, answer(422, "unknown"));
     assert_eq!(sums(&mut node).await, [10_000, 0, 0, 0, 10_000, 0]);
     set("cancel", json!({}));
     assert_eq!(midtrans(&node, notification("cancel")).await, answer(200, "reversed"));

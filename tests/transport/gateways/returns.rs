@@ -10,12 +10,12 @@ use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount};
 use super::ORDER;
 use super::fixture::{Shop, name, reference, transaction};
 
-fn status(word: &str) -> Value {
+pub(super) fn status(word: &str) -> Value {
     transaction("T1", word, json!({}))
 }
 
 /// Each refund has a key, an amount, and whether its bank has confirmed it.
-fn refunded(refunds: &[(&str, u64, bool)]) -> Value {
+pub(super) fn refunded(refunds: &[(&str, u64, bool)]) -> Value {
     let total: u64 = refunds.iter().map(|(_, idr, _)| idr).sum();
     let listed = refunds.iter().map(|(key, idr, is_confirmed)| {
         let confirmed_at = is_confirmed.then_some("2026-12-28 10:00:00");
@@ -26,13 +26,13 @@ fn refunded(refunds: &[(&str, u64, bool)]) -> Value {
     transaction("T1", if total == 20_000 { "refund" } else { "partial_refund" }, more)
 }
 
-async fn paid() -> Shop {
+pub(super) async fn paid() -> Shop {
     let shop = Shop::start(true).await;
     assert_eq!(shop.change(&status("settlement")).await, "200 recorded");
     shop
 }
 
-async fn due(has_status_check: bool) -> Shop {
+pub(super) async fn due(has_status_check: bool) -> Shop {
     let shop = Shop::start(has_status_check).await;
     shop.enter(Command::CancelOrder { order: OrderId::parse(ORDER).unwrap() }).await;
     assert_eq!(shop.change(&status("settlement")).await, "200 refund_due");
@@ -55,8 +55,8 @@ async fn chargeback_that_is_gone_is_due_and_a_later_one_counts() {
         assert_eq!(shop.change(&status("chargeback")).await, "200 reversal");
         assert_eq!(
             shop.notify(&status("settlement")).await,
-            "200 reversal",
-            "a late notification undoes nothing"
+            "422 unknown",
+            "it undoes nothing until the status agrees"
         );
         assert_eq!(references(&mut shop).await, [reference]);
         assert_eq!(shop.books().await[..2], [0, 0]);
@@ -64,7 +64,7 @@ async fn chargeback_that_is_gone_is_due_and_a_later_one_counts() {
         assert_eq!(shop.notify(&status("settlement")).await, "200 replayed");
         assert_eq!(shop.books().await, [0, 20_000, 0, 0]);
     }
-    assert_eq!(shop.alerts(), 0);
+    assert_eq!(shop.alerts(), 3);
     shop.stop().await;
 }
 
@@ -191,12 +191,11 @@ async fn unconfirmed_refund_voids_stamps_at_once() {
 }
 
 #[tokio::test]
-async fn automatic_refund_keeps_its_key_and_is_not_undone_while_young() {
+async fn automatic_refund_keeps_its_key() {
     let mut shop = due(true).await;
     let key = refund_key(&name("midtrans", ORDER), 1).to_string();
     assert_eq!(shop.change(&refunded(&[(&key, 20_000, false)])).await, "200 ignored");
     assert_eq!(shop.change(&refunded(&[(&key, 20_000, true)])).await, "200 reversal");
-    assert_eq!(shop.change(&status("settlement")).await, "503 unavailable");
     assert_eq!(references(&mut shop).await, [key]);
     shop.stop().await;
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use stampede_domain::{Command, OrderId};
 
-use super::fixture::{Shop, summary, transaction};
+use super::fixture::{SNAP_IDS, Shop, summary, transaction};
 use super::money::merged;
 use super::transactions::by_hand;
 use super::{ORDER, post, replay_lines};
@@ -118,7 +118,7 @@ fn refunded(refunds: &[(&str, u64, &str)]) -> Value {
 #[tokio::test]
 async fn each_service_records_its_payment_and_answers_with_its_code() {
     for (path, [pending, paid], code, method) in [
-        (DEBIT, ["03", "00"].map(|status| charge("T1", status)), "2005600", "gopay"),
+        (DEBIT, ["03", "00"].map(|status| charge("T1", status)), "2005600", ""),
         (QRIS, ["03", "00"].map(|status| charge("T1", status)), "2005200", "qris"),
         ("/v1.0/transfer-va/payment", ["03", "00"].map(account), "2002500", "virtual_account"),
         ("/v1.0/transfer-va/notify", ["01", "00"].map(account), "2002500", "virtual_account"),
@@ -319,5 +319,73 @@ async fn saved_notification_can_be_replayed() {
         (0, &json!("recorded"), &json!("replayed")),
         "{rows}"
     );
+    shop.stop().await;
+}
+
+#[tokio::test]
+async fn debit_is_recorded_with_its_wallet() {
+    let mut shop = Shop::start(false).await;
+    for (nth, wallet) in ["gopay", "SHOPEEPAY", "dana"].into_iter().enumerate() {
+        let id = format!("{ORDER}-{nth}");
+        let mut body = charge(&format!("T{nth}"), "00");
+        body["originalPartnerReferenceNo"] = json!(id);
+        body["additionalInfo"] = json!({"userPaymentDetails": [{"payMethod": wallet}]});
+        assert_eq!(send(&shop, DEBIT, &body).await.0, 200);
+        assert_eq!(shop.payment("midtrans", &id).await.method, wallet.to_lowercase());
+    }
+    shop.stop().await;
+}
+
+#[tokio::test]
+async fn qris_refund_needs_no_status() {
+    let mut shop = Shop::start(false).await;
+    assert_eq!(summary(send(&shop, QRIS, &charge("T1", "00")).await), "200 recorded");
+    let refund = json!({"refundNo": "R1", "partnerReferenceNo": "k1", "refundAmount": idr(10_000)});
+    let body = merged(charge("T1", "04"), json!({"additionalInfo": {"refundHistory": [refund]}}));
+    for _ in 0..2 {
+        assert_eq!(summary(send(&shop, QRIS, &body).await), "200 reversal");
+    }
+    assert_eq!(shop.books().await, [10_000, 0, 0, 10_000]);
+    shop.stop().await;
+}
+
+async fn pay_account(shop: &Shop, trx_id: &str, request_id: Option<&str>) -> String {
+    let body = merged(account("00"), json!({"trxId": trx_id, "paymentRequestId": request_id}));
+    summary(send(shop, "/v1.0/transfer-va/payment", &body).await)
+}
+
+#[tokio::test]
+async fn each_payment_of_an_account_is_found_by_its_own_id() {
+    let mut shop = Shop::start(false).await;
+    let suffixed = format!("{ORDER}-140326093000");
+    for (trx_id, id, expected) in
+        [(ORDER, SNAP_IDS[0], "200 recorded"), (suffixed.as_str(), SNAP_IDS[1], "200 refund_due")]
+    {
+        assert_eq!(pay_account(&shop, trx_id, Some(id)).await, expected);
+        assert_eq!(pay_account(&shop, trx_id, Some(id)).await, "200 replayed");
+        assert_eq!(shop.payment("midtrans", id).await.aliases, [id]);
+    }
+    shop.stop().await;
+}
+
+/// Earlier releases did not store the id.
+#[tokio::test]
+async fn account_payment_that_is_recorded_without_its_id_keeps_its_name() {
+    for trx_id in [ORDER.to_owned(), format!("{ORDER}-140326093000")] {
+        let shop = Shop::start(true).await;
+        shop.set_snap(&transaction(SNAP_IDS[0], "settlement", json!({"order_id": trx_id})));
+        assert_eq!(pay_account(&shop, &trx_id, None).await, "200 recorded");
+        assert_eq!(pay_account(&shop, &trx_id, Some(SNAP_IDS[0])).await, "200 replayed");
+        shop.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn second_payment_of_one_trx_id_needs_the_status() {
+    let shop = Shop::start(true).await;
+    assert_eq!(shop.change(&transaction("T1", "settlement", json!({}))).await, "200 recorded");
+    assert_eq!(pay_account(&shop, ORDER, Some(SNAP_IDS[0])).await, "422 unknown");
+    shop.set_snap(&transaction(SNAP_IDS[0], "settlement", json!({})));
+    assert_eq!(pay_account(&shop, ORDER, Some(SNAP_IDS[0])).await, "200 refund_due");
     shop.stop().await;
 }

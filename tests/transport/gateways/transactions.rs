@@ -8,7 +8,8 @@ use stampede_domain::{
 };
 
 use super::ORDER;
-use super::fixture::{Shop, name, reference, transaction};
+use super::fixture::{SNAP_IDS, Shop, name, reference, transaction};
+use super::money::notice;
 
 fn settled(id: &str) -> Value {
     transaction(id, "settlement", json!({}))
@@ -56,7 +57,7 @@ async fn payment_after_a_denied_one_is_due() {
 #[tokio::test]
 async fn second_transaction_issues_stamps_if_the_first_had_the_wrong_amount() {
     let mut shop = Shop::start(true).await;
-    let short = super::money::notice(ORDER, 15_000, "settlement", json!({"transaction_id": "T1"}));
+    let short = notice(ORDER, 15_000, "settlement", json!({"transaction_id": "T1"}));
     assert_eq!(shop.change(&short).await, "200 refund_due");
     assert_eq!(shop.change(&settled("T2")).await, "200 recorded");
     assert_eq!(shop.notify(&short).await, "200 replayed");
@@ -247,5 +248,40 @@ async fn status_decides_the_method_and_a_capture_needs_no_fraud_status() {
         "200 recorded"
     );
     assert_eq!(shop.payment("midtrans", ORDER).await.method, "card");
+    shop.stop().await;
+}
+
+#[tokio::test]
+async fn transaction_that_needs_the_snap_header_is_checked_with_it() {
+    for is_found_without in [false, true] {
+        let mut shop = Shop::start(true).await;
+        for (id, order, expected) in [
+            ("of-a-stranger", "another-order", "422 unknown"),
+            (SNAP_IDS[0], ORDER, "200 recorded"),
+            (SNAP_IDS[1], ORDER, "200 refund_due"),
+        ] {
+            shop.set_snap(&transaction(id, "settlement", json!({"order_id": order})));
+            if is_found_without {
+                shop.set(&transaction(id, "settlement", json!({"order_id": id})));
+            }
+            assert_eq!(shop.notify(&settled(id)).await, expected, "{id}");
+        }
+        assert_eq!(shop.books().await, [20_000, 20_000, 0, 0]);
+        shop.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn foreign_payment_names_its_transaction_unless_that_is_personal() {
+    let shop = Shop::start(false).await;
+    let phone = "081355500017";
+    for (id, is_named) in [(SNAP_IDS[0], true), ("7700019", true), (phone, false)] {
+        for currency in ["IDR", "USD"] {
+            let more = json!({"transaction_id": id, "currency": currency});
+            let body = notice(phone, 20_000, "settlement", more);
+            let (_, response) = shop.send("midtrans", &body).await;
+            assert_eq!(response.to_string().contains(id), is_named, "{response}");
+        }
+    }
     shop.stop().await;
 }

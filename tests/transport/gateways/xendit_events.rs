@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use serde_json::{Value, json};
 use stampede_domain::refund::key::link_key;
-use stampede_domain::{Command, OrderId, Rupiah};
+use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount, Rupiah};
 
 use super::ORDER;
 use super::fixture::{Shop, name, reference, transaction};
@@ -286,6 +286,7 @@ async fn payout_that_settled_a_refund_can_bounce() {
     };
     for bounce in [
         payout("payout.reversed", "disb-1", "REVERSED"),
+        payout("disbursement.failed", "disb-1", "FAILED"),
         event(
             "v3_payout.failed",
             json!({"payout_id": "disb-1", "reference_id": named, "status": "FAILED"}),
@@ -352,6 +353,96 @@ async fn other_business_is_acknowledged_and_a_link_is_never_taken_on_trust() {
     }
     let link = json!({"id": "l", "external_id": link_key(&name("xendit", "py-1"), 1), "status": "COMPLETED", "amount": 20_000});
     assert_eq!(shop.xendit(&link).await, "503 unavailable", "this node cannot ask Xendit");
+    assert_eq!(shop.xendit(&event("disbursement.completed", link)).await, "503 unavailable");
     assert_eq!((shop.books().await, shop.alerts()), ([0; 4], 0));
     shop.stop().await;
+}
+
+/// A payment of `/payment_requests`, whose request is `pr-ID`.
+fn requested(id: &str, kind: &str, reusability: &str) -> Value {
+    let data = json!({
+        "id": id, "payment_request_id": format!("pr-{id}"), "reference_id": ORDER, "amount": 20_000,
+        "payment_method": {"type": kind, "reusability": reusability},
+    });
+    event("payment.succeeded", data)
+}
+
+#[tokio::test]
+async fn payment_request_is_an_alias_unless_payments_share_it() {
+    let mut shop = Shop::start(false).await;
+    for (id, kind, reusability, method, is_alias) in [
+        ("qrpy_1", "QR_CODE", "ONE_TIME_USE", "qris", true),
+        ("qrpy_2", "QR_CODE", "MULTIPLE_USE", "qris", false),
+        ("pymt-1", "VIRTUAL_ACCOUNT", "ONE_TIME_USE", "virtual_account", true),
+        ("pymt-2", "VIRTUAL_ACCOUNT", "MULTIPLE_USE", "virtual_account", false),
+        ("pymt-3", "OVER_THE_COUNTER", "MULTIPLE_USE", "retail_outlet", false),
+        ("ddpy-1", "DIRECT_DEBIT", "MULTIPLE_USE", "other", true),
+        ("card-1", "CARD", "MULTIPLE_USE", "card", true),
+    ] {
+        assert_eq!(shop.send("xendit", &requested(id, kind, reusability)).await.0, 200);
+        let payment = shop.payment("xendit", id).await;
+        assert_eq!(payment.method, method);
+        assert_eq!(payment.aliases.contains(&format!("pr-{id}")), is_alias, "{id}");
+    }
+    shop.stop().await;
+}
+
+#[tokio::test]
+async fn payment_that_is_named_by_a_shared_request_is_not_doubled() {
+    let mut shop = Shop::start(false).await;
+    let payment = name("xendit", "pr-qrpy_1");
+    let order = OrderId::parse(ORDER).unwrap();
+    shop.enter(Command::RecordPayment { payment, order, amount: Rupiah::from_idr(20_000) }).await;
+    assert_eq!(shop.xendit(&requested("qrpy_1", "QR_CODE", "MULTIPLE_USE")).await, "200 reversed");
+    assert_eq!(shop.books().await, [20_000, 0, 0, 0]);
+    shop.stop().await;
+}
+
+#[tokio::test]
+async fn refund_that_is_notified_in_two_forms_counts_once() {
+    let refund = |name: &str, prefix: &str, nth: u8, idr: u64| {
+        let id = format!("{prefix}3c9e51d0-64ab-4f27-8d13-7be20a5c900{nth}");
+        event(name, json!({"id": id, "payment_id": "py-1", "amount": idr, "refund_amount": idr}))
+    };
+    let unified = |nth, idr| refund("refund.succeeded", "rfd-", nth, idr);
+    let of_wallet = |idr| refund("ewallet.refund", "ewr_", 0, idr);
+    let void = || event("ewallet.void", json!({"id": "py-1", "status": "VOIDED"}));
+    for (first, second, expected, refunded) in [
+        (void(), unified(1, 20_000), "200 replayed", 20_000),
+        (unified(1, 20_000), void(), "200 reversal", 20_000),
+        (of_wallet(15_000), unified(1, 15_000), "200 replayed", 15_000),
+        (unified(1, 5_000), of_wallet(5_000), "200 reversed", 5_000),
+        (unified(1, 5_000), unified(2, 5_000), "200 reversal", 10_000),
+    ] {
+        let mut shop = cancelled().await;
+        assert_eq!(shop.xendit(&capture(json!({}))).await, "200 refund_due");
+        assert_eq!(shop.xendit(&first).await, "200 reversal");
+        assert_eq!(shop.xendit(&second).await, expected, "{second} after {first}");
+        assert_eq!(shop.books().await, [0, 20_000 - refunded, refunded, 0]);
+        shop.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn end_of_a_transfer_that_a_clerk_may_have_recorded_needs_review() {
+    let failed = json!({"id": "r-1", "payment_id": "py-1", "status": "FAILED"});
+    for (kind, body) in [
+        (ReversalKind::Chargeback, dispute("won")),
+        (ReversalKind::Chargeback, merged(dispute("lost"), json!({"amount": 10_000}))),
+        (ReversalKind::Refund, event("refund.failed", failed)),
+    ] {
+        let mut shop = paid().await;
+        let by_clerk = Command::ReversePayment {
+            payment: name("xendit", "py-1"),
+            reference: reference("letter-7"),
+            kind,
+            amount: ReversedAmount::Part(Rupiah::from_idr(10_000)),
+        };
+        shop.enter(by_clerk).await;
+        let (_, response) = shop.send("xendit", &body).await;
+        assert!(response["message"].as_str().unwrap().contains("letter-7"), "{response}");
+        assert_eq!(shop.books().await, [10_000, 0, 0, 10_000]);
+        assert_eq!(shop.alerts(), 1);
+        shop.stop().await;
+    }
 }
