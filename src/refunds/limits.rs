@@ -26,8 +26,6 @@ pub(crate) const REFUND_RESCAN_PAUSE: Duration = Duration::from_secs(1);
 pub(crate) const REFUNDS_SCHEDULED_MAX: usize = 20_000;
 /// Refunds of one gateway that are examined at once: 500 a second if each takes half a second.
 pub(crate) const REFUNDS_IN_FLIGHT_MAX: usize = 256;
-/// Requests with one key. The next attempt has a new key, in case the gateway has blocked this one.
-pub(crate) const REFUND_SENDS_MAX: u32 = 3;
 /// The first wait for the result of an open attempt. Wallets mostly pay at once.
 pub(crate) const REFUND_POLL_DELAY_MIN: Duration = Duration::from_secs(1);
 /// The longest wait of one refund, in retry intervals.

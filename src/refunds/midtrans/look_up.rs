@@ -1,0 +1,152 @@
+//! Look-up of a payment at Midtrans, by every id that the ledger has for it.
+//!
+//! A payment is usually named by its `order_id`, and has its transaction's id as an alias. An
+//! `order_id` may lead to another payment's transaction, so the aliases come first.
+
+use reqwest::StatusCode;
+use serde_json::Value;
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::{Payment, PaymentId};
+use stampede_gateways::Secret;
+use stampede_input::gateway::parse_own_order;
+use tokio::time::Instant;
+
+use super::{Midtrans, Route, status};
+use crate::metrics::RequestResult;
+use crate::statement::{LookUp, Statement, call, code, is_usable_id};
+
+/// The reason why a status could not be read.
+enum ReadError {
+    /// Another key may still find the transaction.
+    KeyRejected,
+    Other(String),
+}
+
+impl Midtrans {
+    /// # Errors
+    /// It is unknown whether Midtrans has the payment, or which refunds it has.
+    pub(crate) async fn inspect(
+        &self,
+        payment: &Payment,
+        deadline: Instant,
+    ) -> Result<LookUp<Route>, String> {
+        let secrets = self.secrets.load_full();
+        if secrets.midtrans.is_empty() {
+            return Err("there is no server key".to_owned());
+        }
+        let mut is_key_rejected = false;
+        for key in &secrets.midtrans {
+            match self.find_payment(payment, key, deadline).await {
+                Ok(Some((statement, route))) => return Ok(LookUp::Found(statement, route)),
+                Ok(None) => {}
+                Err(ReadError::KeyRejected) => is_key_rejected = true,
+                Err(ReadError::Other(why)) => return Err(why),
+            }
+        }
+        if is_key_rejected {
+            return Err("a server key was not accepted".to_owned());
+        }
+        Ok(if is_traceable(payment) { LookUp::NotFound } else { LookUp::NotTraceable })
+    }
+
+    /// The first transaction of the payment confirms it. Any other adds its refunds.
+    async fn find_payment(
+        &self,
+        payment: &Payment,
+        key: &Secret,
+        deadline: Instant,
+    ) -> Result<Option<(Statement, Route)>, ReadError> {
+        let mut found: Vec<(Statement, Route)> = Vec::new();
+        for id in ids_of(payment) {
+            if found.iter().any(|(known, _)| has_id(known, &id)) {
+                continue;
+            }
+            let Some((body, route)) = self.find_status(id, key, deadline).await? else { continue };
+            let statement = status::parse(payment, &body).map_err(ReadError::Other)?;
+            let is_new = found.iter().all(|(known, _)| known.id != statement.id);
+            if is_new && is_transaction_of(payment, &statement.id) {
+                let route = Route { id: statement.id.clone(), ..route };
+                found.push((statement, route));
+            }
+        }
+        let mut found = found.into_iter();
+        let Some((mut statement, route)) = found.next() else { return Ok(None) };
+        for (other, _) in found {
+            statement.returned = statement.returned.plus(other.returned);
+            statement.transfers.extend(other.transfers);
+        }
+        Ok(Some((statement, route)))
+    }
+
+    /// Reads a status, and finds out whether its transaction needs the SNAP header.
+    async fn find_status(
+        &self,
+        id: PaymentId,
+        key: &Secret,
+        deadline: Instant,
+    ) -> Result<Option<(Value, Route)>, ReadError> {
+        let mut route = Route { id, key: key.clone(), is_snap: false };
+        let mut body = self.get_status(&route, deadline).await?;
+        if body.as_ref().is_none_or(status::is_snap) {
+            // Only the call with the header is documented, so its answer takes precedence.
+            route.is_snap = true;
+            body = self.get_status(&route, deadline).await?.or(body);
+        }
+        Ok(body.map(|body| (body, route)))
+    }
+
+    async fn get_status(
+        &self,
+        route: &Route,
+        deadline: Instant,
+    ) -> Result<Option<Value>, ReadError> {
+        let get = self.endpoint.get(&route.path("status"), &route.key);
+        let body = match call(route.add_header(get), deadline).await {
+            Ok((http, body)) => status_in(http, body),
+            Err(why) => Err(ReadError::Other(why)),
+        };
+        self.count(if body.is_ok() { RequestResult::Ok } else { RequestResult::Failed });
+        body
+    }
+}
+
+/// Returns the body if it is a status, and `None` if it says that there is no such transaction.
+fn status_in(http: StatusCode, body: Value) -> Result<Option<Value>, ReadError> {
+    let status_code = code(&body["status_code"]).unwrap_or("missing");
+    match (http.as_u16(), status_code) {
+        // The transaction is paid, pending, denied or expired.
+        (200, "200" | "201" | "202" | "407") => Ok(Some(body)),
+        (200 | 404, "404") => Ok(None),
+        (401, _) | (_, "401") => Err(ReadError::KeyRejected),
+        _ => Err(ReadError::Other(format!("HTTP {http} with status_code {status_code}"))),
+    }
+}
+
+fn ids_of(payment: &Payment) -> Vec<PaymentId> {
+    let mut ids = payment.aliases.clone();
+    ids.push(payment.name.payment_id.clone());
+    ids.retain(|id| is_usable_id(id.as_str()));
+    ids
+}
+
+fn has_id(statement: &Statement, id: &PaymentId) -> bool {
+    statement.id == *id || statement.merchant_id.as_deref() == Some(id.as_str())
+}
+
+/// A payment without an alias may be any transaction of its `order_id`.
+fn is_transaction_of(payment: &Payment, transaction: &PaymentId) -> bool {
+    payment.aliases.is_empty()
+        || payment.aliases.contains(transaction)
+        || payment.name.payment_id == *transaction
+}
+
+/// Whether Midtrans would find the payment if it had it. It finds DANA only by the transaction.
+fn is_traceable(payment: &Payment) -> bool {
+    let is_named_by_order =
+        parse_own_order(payment.name.payment_id.as_str()) == Some(payment.order);
+    let lacks_transaction = is_named_by_order && payment.aliases.is_empty();
+    if lacks_transaction && payment.method == Some(PaymentMethod::Dana) {
+        return false;
+    }
+    !ids_of(payment).is_empty()
+}

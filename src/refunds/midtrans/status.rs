@@ -1,0 +1,94 @@
+//! Conversion of a transaction's status at Midtrans into a [`Statement`].
+
+use serde_json::Value;
+use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::refund::key::{attempt_of_key, refund_key};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::{Payment, Rupiah, limits};
+use stampede_gateways::midtrans::returns::refund_reference;
+use stampede_input::gateway::midtrans_method;
+
+use crate::statement::{Statement, Transfer, TransferState, id, is_in_rupiah, rupiah, text};
+
+/// Whether the status is that of a DANA or BI-SNAP transaction. Midtrans finds those without their
+/// header too, but then shows the transaction's id as `order_id`.
+pub(super) fn is_snap(body: &Value) -> bool {
+    body["order_id"] == body["transaction_id"] || method(body) == Some(PaymentMethod::Dana)
+}
+
+fn method(body: &Value) -> Option<PaymentMethod> {
+    text(&body["payment_type"]).and_then(midtrans_method)
+}
+
+pub(super) fn parse(payment: &Payment, body: &Value) -> Result<Statement, String> {
+    let transaction = id(&body["transaction_id"]).ok_or("the status has no transaction_id")?;
+    let order_id = text(&body["order_id"]).ok_or("the status has no order_id")?;
+    let status = text(&body["transaction_status"]).ok_or("the status has no transaction_status")?;
+    let gross = rupiah(&body["gross_amount"]).filter(|_| is_in_rupiah(body));
+
+    let is_all_returned = matches!(status, "refund" | "chargeback");
+    let is_part_returned = matches!(status, "partial_refund" | "partial_chargeback");
+    let is_accepted = text(&body["fraud_status"]).is_none_or(|fraud| fraud == "accept");
+    let is_kept = matches!(status, "settlement" | "capture") && is_accepted;
+    let is_paid = is_kept || is_all_returned || is_part_returned;
+
+    let (listed, transfers) = parse_refunds(payment, body)?;
+    let stated = rupiah(&body["refund_amount"]).unwrap_or_default();
+    let mut returned = listed.max(stated);
+    // A part without an amount may be of any size.
+    if is_all_returned || (is_part_returned && returned == Rupiah::ZERO) {
+        returned = returned.max(gross.unwrap_or_default());
+    }
+
+    // A payment that is named by this id has nothing else that ties it to its order.
+    let hides_order = order_id == transaction.as_str() && payment.name.payment_id != transaction;
+    Ok(Statement {
+        id: transaction,
+        other_id: None,
+        merchant_id: (!hides_order).then(|| order_id.to_owned()),
+        received: gross.filter(|_| is_paid),
+        method: method(body),
+        obstacle: (status == "capture").then_some(Obstacle::NotSettled),
+        returned,
+        transfers,
+    })
+}
+
+/// Returns the sum of all listed refunds, and those that have one of our keys. A refund is paid
+/// once it has `bank_confirmed_at`.
+fn parse_refunds(payment: &Payment, body: &Value) -> Result<(Rupiah, Vec<Transfer>), String> {
+    let mut listed = Rupiah::ZERO;
+    let mut confirmed = Rupiah::ZERO;
+    let mut transfers = Vec::new();
+    for refund in body["refunds"].as_array().into_iter().flatten() {
+        let amount = rupiah(&refund["refund_amount"]).ok_or("a refund has no refund_amount")?;
+        let key = text(&refund["refund_key"]).unwrap_or_default();
+        let is_confirmed = text(&refund["bank_confirmed_at"]).is_some();
+        listed = listed.plus(amount);
+        // The ledger's total has no refund that came back.
+        if is_confirmed && !has_come_back(payment, key) {
+            confirmed = confirmed.plus(amount);
+        }
+        if let Some(number) = attempt_of_key(&payment.name, key)
+            && amount > Rupiah::ZERO
+        {
+            transfers.push(Transfer {
+                number,
+                reference: refund_key(&payment.name, number),
+                amount,
+                total: Some(if is_confirmed { confirmed } else { listed }),
+                state: if is_confirmed { TransferState::Paid } else { TransferState::Pending },
+                cause: Obstacle::TransferFailed,
+            });
+        }
+    }
+    if listed.as_idr() > limits::PAYMENT_AMOUNT_IDR_MAX {
+        return Err("the sum of the refunds is too large".to_owned());
+    }
+    Ok((listed, transfers))
+}
+
+fn has_come_back(payment: &Payment, key: &str) -> bool {
+    let reference = refund_reference(&payment.name, key);
+    reference.is_some_and(|reference| payment.failure(&reference).is_some())
+}

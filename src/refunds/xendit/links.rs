@@ -1,0 +1,162 @@
+//! Xendit's payout links, and the disbursements that pay them.
+//!
+//! A claimed link is paid by a disbursement, which has an id of its own. Xendit finds a link only
+//! by its id, but it finds a disbursement also by its `external_id`.
+
+use std::time::UNIX_EPOCH;
+
+use serde_json::{Value, json};
+use stampede_domain::refund::key::{link_key, link_of_key};
+use stampede_domain::{PaymentName, Rupiah, SettlementReference};
+use stampede_gateways::endpoint::escape;
+use tokio::time::Instant;
+
+use super::codes::{self, Read};
+use super::{Post, Xendit};
+use crate::statement::{RefundRequest, Sent, TransferState, id, is_usable_id, rupiah, text};
+
+/// One of our payout links.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Link {
+    pub(crate) payment: PaymentName,
+    pub(crate) number: u32,
+    /// The id of the link, or of the disbursement from which it was read.
+    pub(crate) reference: SettlementReference,
+    pub(crate) amount: Rupiah,
+    pub(crate) state: TransferState,
+    /// The buyer has not entered an account yet, so it can be voided.
+    pub(crate) is_unclaimed: bool,
+    /// Empty if Xendit does not state it.
+    pub(crate) url: String,
+    /// 0 if Xendit does not state it.
+    pub(crate) expires_at_ms: u64,
+    /// The address to which it was sent, if Xendit states it. It is personal data.
+    pub(crate) email: Option<String>,
+}
+
+impl Xendit {
+    /// Sends one request for a link, which Xendit mails to `email`.
+    pub(crate) async fn create_link(&self, request: RefundRequest<'_>, email: &str) -> Sent<Link> {
+        let key = link_key(request.payment, request.number);
+        let post = Post {
+            path: "/payouts",
+            body: json!({"external_id": key, "amount": request.amount.as_idr(), "email": email}),
+            idempotency_key: None,
+            class_of: codes::link_error,
+            deadline: request.deadline,
+        };
+        self.post(post, |body| parse_link(body).filter(|_| body["external_id"] == key.as_str()))
+            .await
+    }
+
+    pub(crate) async fn void_link(&self, link: &Link, deadline: Instant) -> Sent<Link> {
+        let path = format!("/payouts/{}/void", escape(link.reference.as_str()));
+        let post = Post {
+            path: &path,
+            body: json!({}),
+            idempotency_key: None,
+            class_of: codes::link_error,
+            deadline,
+        };
+        self.post(post, |body| parse_link(body).filter(|voided| voided.reference == link.reference))
+            .await
+    }
+
+    /// Reads a link by its own id, or else by its disbursement's. Returns `None` if Xendit has
+    /// neither, or if it is not one of our links.
+    pub(crate) async fn link(&self, id: &str, deadline: Instant) -> Result<Option<Link>, String> {
+        if !is_usable_id(id) {
+            return Ok(None);
+        }
+        let link_path = format!("/payouts/{}", escape(id));
+        if let Some(body) = self.get_object(&link_path, deadline).await? {
+            return parse_if_ours(&body, parse_link);
+        }
+        let disbursement_path = format!("/disbursements/{}", escape(id));
+        match self.get_object(&disbursement_path, deadline).await? {
+            Some(body) => parse_if_ours(&body, parse_disbursement),
+            None => Ok(None),
+        }
+    }
+
+    /// Reads a link from its disbursements. `None` proves nothing: an unclaimed link has none.
+    pub(crate) async fn link_by_key(
+        &self,
+        payment: &PaymentName,
+        number: u32,
+        deadline: Instant,
+    ) -> Result<Option<Link>, String> {
+        let key = link_key(payment, number);
+        let path = format!("/disbursements?external_id={}", escape(&key));
+        let disbursements = match self.get(&path, deadline).await? {
+            Read::Found(Value::Array(disbursements)) => disbursements,
+            Read::NotFound => return Ok(None),
+            Read::Found(_) | Read::Invalid | Read::NotRefundable => {
+                return Err("the response is not a list of disbursements".to_owned());
+            }
+        };
+        let mut links: Vec<Link> = Vec::new();
+        for body in &disbursements {
+            if body["external_id"] == key.as_str() {
+                links.extend(parse_if_ours(body, parse_disbursement)?);
+            }
+        }
+        // The link has failed only if all of its disbursements have.
+        Ok(links.into_iter().min_by_key(|link| match link.state {
+            TransferState::Paid => 0,
+            TransferState::Pending => 1,
+            TransferState::Failed => 2,
+        }))
+    }
+}
+
+/// A payout that has one of our keys but cannot be read is an error, because it may have paid.
+fn parse_if_ours(body: &Value, parse: fn(&Value) -> Option<Link>) -> Result<Option<Link>, String> {
+    let key = text(&body["external_id"]).ok_or("a payout has no external_id")?;
+    if link_of_key(key).is_none() {
+        return Ok(None);
+    }
+    let link = parse(body).ok_or("a payout has no id, amount or status")?;
+    Ok(Some(link))
+}
+
+/// Reads the fields that a disbursement shares with its link.
+fn parse_disbursement(body: &Value) -> Option<Link> {
+    let (payment, number) = link_of_key(text(&body["external_id"])?)?;
+    let payout_id = id(&body["id"])?;
+    let state = match text(&body["status"])? {
+        "COMPLETED" => TransferState::Paid,
+        "FAILED" | "VOIDED" | "EXPIRED" => TransferState::Failed,
+        _ => TransferState::Pending,
+    };
+    Some(Link {
+        payment,
+        number,
+        reference: SettlementReference::new(payout_id.as_str()).ok()?,
+        amount: rupiah(&body["amount"]).filter(|amount| *amount > Rupiah::ZERO)?,
+        state,
+        is_unclaimed: false,
+        url: String::new(),
+        expires_at_ms: 0,
+        email: None,
+    })
+}
+
+fn parse_link(body: &Value) -> Option<Link> {
+    let shared = parse_disbursement(body)?;
+    let is_open = matches!(text(&body["status"]), Some("PENDING" | "ISSUED"));
+    let claim = text(&body["claimed_timestamp"]).or(text(&body["disbursement_id"]));
+    Some(Link {
+        is_unclaimed: is_open && claim.is_none(),
+        url: text(&body["payout_url"]).unwrap_or_default().to_owned(),
+        expires_at_ms: unix_ms(&body["expiration_timestamp"]).unwrap_or(0),
+        email: text(&body["email"]).map(str::to_owned),
+        ..shared
+    })
+}
+
+fn unix_ms(timestamp: &Value) -> Option<u64> {
+    let time = humantime::parse_rfc3339(text(timestamp)?).ok()?;
+    let since_epoch = time.duration_since(UNIX_EPOCH).ok()?;
+    since_epoch.as_millis().try_into().ok()
+}

@@ -1,0 +1,196 @@
+//! Refunds at Xendit: the lists of a payment's refunds, and the request for a new one.
+//!
+//! The v3 API documents no idempotency, so the list is the only sure guard against paying twice.
+//! A refund is therefore sent only where a list will show its key, which a wallet's list does not.
+
+use serde_json::{Value, json};
+use stampede_domain::refund::key::{attempt_of_key, refund_key};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::{PaymentId, PaymentName, Rupiah, SettlementReference};
+use stampede_gateways::endpoint::escape;
+use tokio::time::Instant;
+
+use super::codes::{self, Read};
+use super::products::{Product, Resource};
+use super::{Post, Xendit};
+use crate::limits;
+use crate::statement::{RefundRequest, Sent, Transfer, TransferState, rupiah, text};
+
+/// The way in which Xendit refunds a payment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Route {
+    /// A POST to `path`, which names the payment by `id` in `field`.
+    Api { path: &'static str, field: &'static str, id: PaymentId },
+    /// Only a payout link or a clerk can pay.
+    NoApi,
+}
+
+impl Route {
+    pub(super) fn of(resource: &Resource) -> Self {
+        let id = resource.id.clone();
+        match resource.product {
+            Product::Invoice => Self::Api { path: "/refunds", field: "invoice_id", id },
+            Product::Payment => Self::Api { path: "/v3/refunds", field: "payment_id", id },
+            Product::PaymentRequest => {
+                Self::Api { path: "/refunds", field: "payment_request_id", id }
+            }
+            Product::WalletCharge | Product::VirtualAccount => Self::NoApi,
+        }
+    }
+}
+
+/// One refund, at anyone's request.
+#[derive(Debug)]
+pub(super) struct Refund {
+    id: SettlementReference,
+    /// The merchant's reference, or nothing.
+    key: String,
+    amount: Rupiah,
+    state: TransferState,
+    cause: Obstacle,
+}
+
+impl Refund {
+    fn parse(body: &Value) -> Option<Self> {
+        let id = text(&body["refund_id"]).or(text(&body["id"]))?;
+        let amount = rupiah(&body["amount"]).or(rupiah(&body["refund_amount"]));
+        let state = match text(&body["status"]) {
+            Some("SUCCEEDED") => TransferState::Paid,
+            Some("FAILED" | "CANCELLED" | "CANCELED") => TransferState::Failed,
+            _ => TransferState::Pending,
+        };
+        Some(Self {
+            id: SettlementReference::new(id).ok()?,
+            key: text(&body["reference_id"]).unwrap_or_default().to_owned(),
+            amount: amount.filter(|amount| *amount > Rupiah::ZERO)?,
+            state,
+            cause: codes::failure_cause(text(&body["failure_code"]).unwrap_or_default()),
+        })
+    }
+
+    fn to_transfer(&self, number: u32) -> Transfer {
+        Transfer {
+            number,
+            reference: self.id.clone(),
+            amount: self.amount,
+            total: None,
+            state: self.state,
+            cause: self.cause,
+        }
+    }
+}
+
+/// The union of several lists, in which each refund appears once.
+#[derive(Debug, Default)]
+pub(super) struct RefundSet(Vec<Refund>);
+
+impl RefundSet {
+    pub(super) fn add_all(&mut self, list: Vec<Refund>) {
+        for refund in list {
+            match self.0.iter_mut().find(|known| known.id == refund.id) {
+                None => self.0.push(refund),
+                // One list is behind, so the refund has ended only when both say so.
+                Some(known) if known.state != refund.state => known.state = TransferState::Pending,
+                Some(_) => {}
+            }
+        }
+    }
+
+    /// Returns the sum of the refunds that have not failed.
+    pub(super) fn total(&self) -> Rupiah {
+        let counted = self.0.iter().filter(|refund| refund.state != TransferState::Failed);
+        counted.fold(Rupiah::ZERO, |sum, refund| sum.plus(refund.amount))
+    }
+
+    /// Returns the refunds that have one of the payment's keys.
+    pub(super) fn transfers(&self, payment: &PaymentName) -> Vec<Transfer> {
+        let transfer = |refund: &Refund| {
+            let number = attempt_of_key(payment, &refund.key)?;
+            Some(refund.to_transfer(number))
+        };
+        self.0.iter().filter_map(transfer).collect()
+    }
+}
+
+/// The answer to a request for a resource's refunds.
+pub(super) enum List {
+    Refunds(Vec<Refund>),
+    /// The product or the channel has no refunds.
+    NotRefundable,
+    /// The API does not know the id.
+    NotFound,
+}
+
+impl Xendit {
+    /// Sends one request for a refund.
+    pub(crate) async fn refund(&self, route: &Route, request: RefundRequest<'_>) -> Sent<Transfer> {
+        let Route::Api { path, field, id } = route.clone() else {
+            // This is not Xendit's answer, so it says nothing about an earlier request.
+            return Sent::Rejected(Obstacle::NotReceived, "no API refunds this payment".to_owned());
+        };
+        let key = refund_key(request.payment, request.number);
+        let post = Post {
+            path,
+            body: json!({
+                field: id.as_str(),
+                "reference_id": key.as_str(),
+                "amount": request.amount.as_idr(),
+                "reason": "CANCELLATION",
+            }),
+            idempotency_key: Some(key.as_str()),
+            class_of: codes::refund_error,
+            deadline: request.deadline,
+        };
+        self.post(post, |body| Some(Refund::parse(body)?.to_transfer(request.number))).await
+    }
+
+    /// Reads every page of a resource's refunds.
+    pub(super) async fn list_refunds(
+        &self,
+        resource: &Resource,
+        deadline: Instant,
+    ) -> Result<List, String> {
+        let Some(first_page) = resource.refunds_path() else { return Ok(List::NotRefundable) };
+        let separator = if first_page.contains('?') { '&' } else { '?' };
+        let mut path = first_page.clone();
+        let mut refunds: Vec<Refund> = Vec::new();
+        for _ in 0..limits::XENDIT_REFUND_PAGES_MAX {
+            let page = match self.get(&path, deadline).await? {
+                Read::Found(page) => page,
+                _ if !refunds.is_empty() => return Err("the list of refunds breaks off".to_owned()),
+                Read::NotRefundable => return Ok(List::NotRefundable),
+                Read::NotFound | Read::Invalid => return Ok(List::NotFound),
+            };
+            let count_before = refunds.len();
+            add_page(&mut refunds, resource, &page)?;
+            if page["has_more"] != true {
+                return Ok(List::Refunds(refunds));
+            }
+            let last = refunds[count_before..].last().ok_or("a page of refunds is empty")?;
+            path = format!("{first_page}{separator}after_id={}", escape(last.id.as_str()));
+        }
+        Err("the list of refunds is too long".to_owned())
+    }
+}
+
+fn add_page(refunds: &mut Vec<Refund>, resource: &Resource, page: &Value) -> Result<(), String> {
+    // The v3 API returns a bare array.
+    let entries = page.as_array().or(page["data"].as_array());
+    for entry in entries.ok_or("the list of refunds has no data")? {
+        if is_of_another_payment(entry, resource) {
+            return Err("the list has a refund of another payment".to_owned());
+        }
+        let refund = Refund::parse(entry).ok_or("a refund has no id or amount")?;
+        if refunds.iter().any(|known| known.id == refund.id) {
+            return Err("the list of refunds repeats itself".to_owned());
+        }
+        refunds.push(refund);
+    }
+    Ok(())
+}
+
+/// Whether the API has ignored the filter in the query.
+fn is_of_another_payment(entry: &Value, resource: &Resource) -> bool {
+    let Route::Api { field, id, .. } = Route::of(resource) else { return false };
+    text(&entry[field]).is_some_and(|named| named != id.as_str())
+}
