@@ -3,6 +3,8 @@
 use serde_json::{Value, json};
 use stampede_domain::refund::approval::ManualEntry;
 use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::AttemptNote;
 use stampede_domain::{Rupiah, SettlementReference};
 
 use super::money::with_amount;
@@ -67,6 +69,15 @@ fn step(step: &RefundStep) -> Value {
             "obstacle": obstacle.name(),
             "reference": reference.as_ref().map(SettlementReference::as_str),
         }),
+        RefundStep::Note { number, note: AttemptNote::Obstacle(obstacle) } => {
+            let obstacle = obstacle.map(Obstacle::name);
+            json!({"command": "NOTE_ATTEMPT", "attempt": number, "obstacle": obstacle})
+        }
+        RefundStep::Note { number, note: AttemptNote::Recipient(digest) } => {
+            // It is text, because many readers of JSON round large integers.
+            let digest = format!("{digest:016x}");
+            json!({"command": "NOTE_ATTEMPT", "attempt": number, "recipient_digest": digest})
+        }
         RefundStep::RecordPayout { number, paid, reference } => {
             let (link, amount) = paid.link_and_amount();
             with_amount(

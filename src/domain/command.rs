@@ -294,6 +294,7 @@ impl Command {
                     | RefundStep::Start { .. }
                     | RefundStep::Resend { .. }
                     | RefundStep::Accept { .. }
+                    | RefundStep::Note { .. }
                     | RefundStep::Fail { .. } => None,
                 },
                 RefundCommand::SetPolicy(_) => None,
@@ -416,9 +417,8 @@ impl Command {
     pub const fn level(&self) -> FeatureLevel {
         // No wildcard, so that a new command has to declare its level.
         match self {
-            Self::Recovery(_) | Self::Refund(_) | Self::Document(_) | Self::Portal(_) => {
-                FeatureLevel::TWO
-            }
+            Self::Refund(command) => command.level(),
+            Self::Recovery(_) | Self::Document(_) | Self::Portal(_) => FeatureLevel::TWO,
             Self::Attributed(attributed) => {
                 attributed.0.level().at_least(attributed.1.level()).at_least(FeatureLevel::ONE)
             }
@@ -501,6 +501,7 @@ impl Command {
                     | RefundStep::Start { .. }
                     | RefundStep::Resend { .. }
                     | RefundStep::Accept { .. }
+                    | RefundStep::Note { .. }
                     | RefundStep::Fail { .. }
                     | RefundStep::RecordPayout { .. } => return None,
                 },
@@ -555,6 +556,7 @@ impl Command {
                     | RefundStep::FailTransfer { .. }
                     | RefundStep::Resend { .. }
                     | RefundStep::Accept { .. }
+                    | RefundStep::Note { .. }
                     | RefundStep::Fail { .. }
                     | RefundStep::RecordPayout { .. } => true,
                 },
@@ -670,6 +672,7 @@ impl Caller {
             RefundStep::Start { .. }
             | RefundStep::Defer { .. }
             | RefundStep::Accept { .. }
+            | RefundStep::Note { .. }
             | RefundStep::Fail { .. }
             | RefundStep::RecordPayout { .. } => false,
         }

@@ -319,6 +319,7 @@ impl Evidence {
                     | RefundStep::Start { .. }
                     | RefundStep::Resend { .. }
                     | RefundStep::Accept { .. }
+                    | RefundStep::Note { .. }
                     | RefundStep::Fail { .. } => {}
                 },
                 RefundCommand::SetPolicy(_) => {}

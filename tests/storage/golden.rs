@@ -1,6 +1,7 @@
 //! Golden tests of the bytes on disk. Any change here is a format change: old directories must
 //! remain readable, and bytes that an older program could misread need a new feature level.
 
+mod attempt_notes;
 mod credentials;
 pub(crate) mod endpoints;
 mod level_one;
@@ -407,6 +408,7 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.extend(level_one::encodings());
     all.extend(level_two::encodings());
     all.extend(credentials::encodings());
+    all.extend(attempt_notes::encodings());
     all
 }
 

@@ -13,6 +13,7 @@ use stampede_operations::telemetry::escape;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::ledger_event::Event;
 use stampede_proto::admin::refund_command::Command as Step;
+use stampede_proto::admin::refund_command::note::Fact;
 use stampede_proto::admin::{LedgerEntry, RefundCommand, WatchLedgerRequest, WatchLedgerResponse};
 use tokio::time::timeout;
 use tonic::Streaming;
@@ -262,6 +263,13 @@ fn refund_step(step: &RefundCommand) -> (&'static str, Value) {
         Some(Step::Fail(it)) => {
             ("attempt_failed", json!({"attempt": it.number, "obstacle": it.obstacle}))
         }
+        Some(Step::Note(it)) => match &it.fact {
+            Some(Fact::Obstacle(obstacle)) => {
+                ("attempt_noted", json!({"attempt": it.number, "obstacle": obstacle}))
+            }
+            Some(Fact::Recipient(_)) => ("link_addressed", json!({"attempt": it.number})),
+            None => ("unknown", json!({})),
+        },
         Some(Step::Abandon(number)) => ("attempt_abandoned", json!({"attempt": number})),
         Some(Step::RecordPayout(it)) => {
             ("attempt_paid", json!({"attempt": it.number, "reference": it.reference}))

@@ -156,6 +156,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         for refund in page.payments.iter().flat_map(|payment| &payment.refund) {
             is_any_due |= refund.settled.is_none();
             is_any_taken |= payment::status::is_not_for_a_clerk(refund);
+            is_any_taken |= payment::status::is_in_doubt(refund);
         }
         // A node of an earlier release ignores this filter.
         let wanted = page
@@ -169,8 +170,8 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
     list.print_summary("payment", printed.as_ref());
     if is_any_taken {
         note!(
-            "warning: some of these refunds are claimed, held or paid automatically. Pay only \
-             from `stampede refund list`"
+            "warning: some of these refunds are in doubt, claimed, held or paid automatically. \
+             Pay only from `stampede refund list`"
         );
     }
     if is_any_due {

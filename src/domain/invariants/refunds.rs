@@ -10,6 +10,7 @@ use crate::names::Place;
 use crate::order::{Order, OrderState};
 use crate::payment::Payment;
 use crate::policy::{Policy, PolicyTerms};
+use crate::refund::payout::AttemptNotes;
 use crate::refund::{Refund, RefundReason};
 
 /// Checks every payment against its refund, and every refund against its payment.
@@ -29,10 +30,15 @@ pub(super) fn check_payment(
 }
 
 pub(super) fn check_refund(refund: &Refund, payment: Option<&Payment>) -> Option<Violation> {
-    let conflict = "has a refund but was never recorded";
-    payment
-        .is_none()
-        .then(|| Violation::RefundMisplaced { payment: refund.payment.clone(), conflict })
+    let has_notes = refund.payout.notes != AttemptNotes::default();
+    let conflict = if payment.is_none() {
+        "has a refund but was never recorded"
+    } else if has_notes && refund.payout.open_attempt().is_none() {
+        "has a refund with notes but no open attempt"
+    } else {
+        return None;
+    };
+    Some(Violation::RefundMisplaced { payment: refund.payment.clone(), conflict })
 }
 
 fn conflict(
@@ -320,6 +326,12 @@ mod tests {
             refund.due = Place { log_index: 99, offset: 0 };
         });
         assert_eq!(found, named("p9", "has a refund but was never recorded"));
+    }
+
+    #[test]
+    fn note_without_an_open_attempt_is_detected() {
+        let found = damaged("p4", |refund| refund.payout.notes.recipient = Some(7));
+        assert_eq!(found, named("p4", "has a refund with notes but no open attempt"));
     }
 
     #[test]

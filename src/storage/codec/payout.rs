@@ -4,7 +4,9 @@
 use prost::Message;
 use stampede_domain::refund::approval::{Approval, ManualEntry};
 use stampede_domain::refund::obstacle::Obstacle;
-use stampede_domain::refund::payout::{Attempt, AttemptState, Channel, Claim, PaidPart, Payout};
+use stampede_domain::refund::payout::{
+    Attempt, AttemptNotes, AttemptState, Channel, Claim, PaidPart, Payout,
+};
 use stampede_domain::refund::policy::{Payouts, RefundPolicy};
 use stampede_domain::refund::waits::Waits;
 use stampede_domain::{
@@ -35,6 +37,14 @@ pub(super) fn optional_reference(
 
 pub(super) fn obstacle(what: &str, name: &str) -> Result<Obstacle, StorageError> {
     Obstacle::named(name).ok_or_else(|| corrupt(what, format_args!("obstacle {name:?} is unknown")))
+}
+
+pub(super) fn optional_obstacle(what: &str, name: &str) -> Result<Option<Obstacle>, StorageError> {
+    (!name.is_empty()).then(|| obstacle(what, name)).transpose()
+}
+
+pub(super) fn obstacle_to_proto(obstacle: Option<Obstacle>) -> String {
+    obstacle.map_or("", Obstacle::name).to_owned()
 }
 
 pub(super) fn settlement_to_proto(settled: &Settlement) -> proto::Settlement {
@@ -85,13 +95,15 @@ pub(super) fn payout_to_proto(payout: &Payout) -> Option<proto::Payout> {
     (*payout != Payout::default()).then(|| proto::Payout {
         attempt: payout.attempt.as_ref().map(attempt),
         claim: payout.claim.as_ref().map(claim),
-        obstacle: payout.obstacle.map(Obstacle::name).unwrap_or_default().to_owned(),
+        obstacle: obstacle_to_proto(payout.obstacle),
         failures: payout.failures,
         links: payout.links,
         is_released: payout.is_released,
         has_bounced: payout.has_bounced,
         revisions: payout.revisions,
         parts: payout.parts.iter().map(part).collect(),
+        noted_obstacle: obstacle_to_proto(payout.notes.obstacle),
+        noted_recipient: payout.notes.recipient,
     })
 }
 
@@ -114,15 +126,17 @@ pub(super) fn payout_from_proto(payout: &proto::Payout) -> Result<Payout, Storag
     Ok(Payout {
         attempt: payout.attempt.as_ref().map(attempt_from_proto).transpose()?,
         claim: payout.claim.as_ref().map(claim).transpose()?,
-        obstacle: (!payout.obstacle.is_empty())
-            .then(|| obstacle(what, &payout.obstacle))
-            .transpose()?,
+        obstacle: optional_obstacle(what, &payout.obstacle)?,
         failures: payout.failures,
         links: payout.links,
         is_released: payout.is_released,
         has_bounced: payout.has_bounced,
         revisions: payout.revisions,
         parts: payout.parts.iter().map(part).collect::<Result<_, _>>()?,
+        notes: AttemptNotes {
+            obstacle: optional_obstacle(what, &payout.noted_obstacle)?,
+            recipient: payout.noted_recipient,
+        },
     })
 }
 

@@ -2,18 +2,20 @@
 
 use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::refund::failure::FailedTransferOf;
-use stampede_domain::refund::payout::Channel;
+use stampede_domain::refund::payout::{AttemptNote, Channel};
 use stampede_domain::{ReversedAmount, Rupiah};
 
 use super::command::paid_amount;
 use super::payment::{failure_from_proto, failure_to_proto};
 use super::payout::{
-    entry_from_proto, entry_to_proto, obstacle, optional_reference, policy_from_proto,
-    policy_to_proto, reference, stated_from_proto, stated_to_proto,
+    entry_from_proto, entry_to_proto, obstacle, obstacle_to_proto, optional_obstacle,
+    optional_reference, policy_from_proto, policy_to_proto, reference, stated_from_proto,
+    stated_to_proto,
 };
 use super::{corrupt, order_id, order_id_bytes, payment_name, required};
 use crate::proto::refund_command as step;
 use crate::proto::refund_command::Command as Kind;
+use crate::proto::refund_command::note::Fact;
 use crate::{StorageError, proto};
 
 const WHAT: &str = "refund command";
@@ -65,6 +67,13 @@ fn step_to_proto(action: &RefundStep) -> Kind {
             obstacle: obstacle.name().to_owned(),
             reference: reference.as_ref().map(ToString::to_string).unwrap_or_default(),
         }),
+        RefundStep::Note { number, note } => {
+            let fact = match *note {
+                AttemptNote::Obstacle(obstacle) => Fact::Obstacle(obstacle_to_proto(obstacle)),
+                AttemptNote::Recipient(recipient) => Fact::Recipient(recipient),
+            };
+            Kind::Note(step::Note { number: *number, fact: Some(fact) })
+        }
         RefundStep::RecordPayout { number, paid, reference } => {
             let (link, amount) = paid.link_and_amount();
             let number = *number;
@@ -108,6 +117,13 @@ pub(super) fn command_from_proto(
             obstacle: obstacle(WHAT, &it.obstacle)?,
             reference: optional_reference(WHAT, &it.reference)?,
         },
+        Kind::Note(it) => {
+            let note = match required(WHAT, "note.fact", it.fact.as_ref())? {
+                Fact::Obstacle(name) => AttemptNote::Obstacle(optional_obstacle(WHAT, name)?),
+                Fact::Recipient(recipient) => AttemptNote::Recipient(*recipient),
+            };
+            RefundStep::Note { number: it.number, note }
+        }
         Kind::RecordPayout(it) => {
             let paid = match (it.link, stated_from_proto(WHAT, it.amount)?) {
                 (0, amount) => PaidOut::Refund(amount),

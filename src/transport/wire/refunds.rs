@@ -7,7 +7,7 @@ use stampede_domain::refund::command::{RefundCommand, RefundStep};
 use stampede_domain::refund::failure::{FailedTransfer, FailedTransferOf};
 use stampede_domain::refund::key::{link_key, refund_key};
 use stampede_domain::refund::obstacle::Obstacle;
-use stampede_domain::refund::payout::{Attempt, Channel, Claim, PaidPart};
+use stampede_domain::refund::payout::{Attempt, AttemptNote, Channel, Claim, PaidPart};
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{Payer, RefundContext, RefundState};
 use stampede_domain::{
@@ -226,6 +226,7 @@ pub(super) fn logged(command: &RefundCommand) -> admin::RefundCommand {
 }
 
 fn logged_step(step: &RefundStep) -> Logged {
+    use logged::note::Fact;
     use logged::record_payout::Amount;
     match step {
         RefundStep::Approve(entry) => Logged::Approve(manual_entry(entry)),
@@ -261,6 +262,15 @@ fn logged_step(step: &RefundStep) -> Logged {
             obstacle: obstacle.name().to_owned(),
             reference: reference.as_ref().map(ToString::to_string).unwrap_or_default(),
         }),
+        RefundStep::Note { number, note } => {
+            let fact = match *note {
+                AttemptNote::Obstacle(obstacle) => {
+                    Fact::Obstacle(obstacle.map_or("", Obstacle::name).to_owned())
+                }
+                AttemptNote::Recipient(recipient) => Fact::Recipient(recipient),
+            };
+            Logged::Note(logged::Note { number: *number, fact: Some(fact) })
+        }
         RefundStep::RecordPayout { number, paid, reference } => {
             let (link, amount) = paid.link_and_amount();
             let amount = stated(amount, Amount::AmountIdr, Amount::TotalIdr);

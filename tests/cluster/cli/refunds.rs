@@ -247,6 +247,7 @@ fn turning_automatic_refunds_on_shows_their_sum_and_asks() {
     assert_says(&cluster, "refund retry bank/d", 0, "automatic refunds are off for this gateway");
     assert_says(&cluster, "refund abandon xendit/a", 7, "no such open attempt");
     assert_says(&cluster, "refund abandon xendit/a --attempt 1 --yes", 1, "ATTEMPT_STALE");
+    assert_says(&cluster, "refund abandon xendit/a --attempt 1 --yes", 1, "may have the money");
 
     ok(&cluster, "settings set --automatic-refunds off");
     assert_says(&cluster, "refund list", 0, "refunds due: 5,");

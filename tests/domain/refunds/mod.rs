@@ -3,6 +3,7 @@
 
 mod attempts;
 mod clerks;
+mod doubts;
 mod failed_transfers;
 
 use stampede_domain::ReversedAmount::{self, Whole};

@@ -5,7 +5,7 @@ use stampede_domain as domain;
 use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::key::{link_key, refund_key};
 use stampede_domain::refund::obstacle::Obstacle;
-use stampede_domain::refund::payout::Channel;
+use stampede_domain::refund::payout::{AttemptNote, Channel};
 use stampede_domain::{Gateway, OrderId, PaymentId, PaymentName, Rupiah, SettlementReference};
 use stampede_proto::admin::ledger_event::Event;
 use stampede_proto::admin::manual_entry::{self, Entry};
@@ -121,6 +121,28 @@ async fn start_with_every_kind() -> (TestNode, Refunds) {
     }
     refunds.fail_transfer(transfer("bounced", "t-1")).await.unwrap();
     (node, refunds)
+}
+
+#[tokio::test]
+async fn refunds_in_doubt_are_not_offered_once_automatic_refunds_are_off() {
+    let (mut node, mut service) = start(&["sent", "lagging", "untraceable"]).await;
+    service.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap();
+    let note = AttemptNote::Obstacle(Some(Obstacle::OutcomeUnknown));
+    node.execute(vec![
+        RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }.of(name("sent")),
+        RefundStep::Note { number: 1, note }.of(name("sent")),
+        RefundStep::Defer { attempts: 0, obstacle: Obstacle::StatusLagging }.of(name("lagging")),
+        RefundStep::Defer { attempts: 0, obstacle: Obstacle::NotTraceable }.of(name("untraceable")),
+    ])
+    .await;
+    let off = RefundPolicy { version: 2, ..RefundPolicy::default() };
+    service.set_refund_policy(SetRefundPolicyRequest { policy: Some(off) }).await.unwrap();
+
+    let unpaid = service.list_refunds(ListRefundsRequest::default()).await.unwrap().into_inner();
+    let obstacles: Vec<_> = unpaid.refunds.iter().map(|refund| refund.obstacle.as_str()).collect();
+    assert_eq!(obstacles, ["outcome_unknown", "status_lagging", "not_traceable"]);
+    let by_hand = node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap();
+    assert_eq!(ids(&by_hand.get_ref().refunds), ["untraceable"]);
 }
 
 #[tokio::test]

@@ -182,7 +182,8 @@ fn reference_of(command: &Command) -> Option<(MentionKind, &SettlementReference)
                 | RefundStep::Abandon { .. }
                 | RefundStep::Defer { .. }
                 | RefundStep::Start { .. }
-                | RefundStep::Resend { .. } => None,
+                | RefundStep::Resend { .. }
+                | RefundStep::Note { .. } => None,
             },
             RefundCommand::SetPolicy(_) => None,
         },

@@ -2,6 +2,7 @@
 //! them empty.
 
 use serde_json::{Value, json};
+use stampede_domain::refund::obstacle::Obstacle;
 use stampede_proto::v1::{FailedTransfer, Payment, Refund, RefundPayer, RefundState};
 
 use crate::output::{Record, rupiah, short_name};
@@ -28,6 +29,11 @@ pub(crate) fn payer_name(refund: &Refund) -> Value {
 pub(crate) fn is_not_for_a_clerk(refund: &Refund) -> bool {
     let has_other_payer = !matches!(refund.payer(), RefundPayer::Unspecified | RefundPayer::Clerk);
     refund.settled.is_none() && (has_other_payer || refund.state() == RefundState::InFlight)
+}
+
+/// Whether the gateway may have paid the refund. An obstacle of a later release may mean that too.
+pub(crate) fn is_in_doubt(refund: &Refund) -> bool {
+    !refund.obstacle.is_empty() && Obstacle::named(&refund.obstacle).is_none_or(Obstacle::is_doubt)
 }
 
 /// The fields that a list of payments has.
@@ -65,4 +71,19 @@ pub(crate) fn details(payment: &Payment) -> Record {
         ("open_disputes", json!(payment.open_disputes)),
         ("failed_transfers", payment.failed_transfers.iter().map(failed).collect()),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_obstacle_counts_as_a_doubt() {
+        let table =
+            [("", false), ("not_traceable", false), ("status_lagging", true), ("newer", true)];
+        for (obstacle, expected) in table {
+            let refund = Refund { obstacle: obstacle.to_owned(), ..Refund::default() };
+            assert_eq!(is_in_doubt(&refund), expected, "{obstacle}");
+        }
+    }
 }

@@ -51,6 +51,9 @@ pub(super) async fn retry(global: &Global, args: &PaymentArgs) -> Result<(), Fai
             if refund.explanation.is_empty() { "the dry run is on" } else { &refund.explanation }
         );
     }
+    if refund.as_ref().is_some_and(|refund| refund.payer() == RefundPayer::Clerk) {
+        note!("warning: check it at the gateway before anyone pays it by hand");
+    }
     let record = [
         vec![("payment", json!(name))],
         status::summary(refund.as_ref()),
@@ -61,18 +64,25 @@ pub(super) async fn retry(global: &Global, args: &PaymentArgs) -> Result<(), Fai
 }
 
 async fn open_attempt(global: &Global, args: &AbandonArgs) -> Result<RefundAttempt, Failure> {
-    let latest =
-        payment::fetch(global, args.payment.name()).await?.refund.and_then(|refund| refund.attempt);
+    let refund = payment::fetch(global, args.payment.name()).await?.refund.unwrap_or_default();
     let is_meant = |it: &RefundAttempt| {
         it.state == AttemptState::Open.name() && args.attempt.is_none_or(|asked| asked == it.number)
     };
-    let message = "the refund has no such open attempt: nothing was changed";
-    latest
-        .filter(is_meant)
-        .ok_or_else(|| Failure::new(Code::NotFound, message, "see `stampede payment get`"))
+    let Some(attempt) = refund.attempt.filter(is_meant) else {
+        let message = "the refund has no such open attempt: nothing was changed";
+        return Err(Failure::new(Code::NotFound, message, "see `stampede payment get`"));
+    };
+    if !refund.explanation.is_empty() {
+        note!("the attempt is still open: {}", refund.explanation);
+    }
+    Ok(attempt)
 }
 
 pub(super) async fn abandon(global: &Global, args: AbandonArgs) -> Result<(), Failure> {
+    note!(
+        "warning: the buyer may have the money even if the gateway shows nothing yet. Pay this \
+         refund in another way only if the gateway confirms that it will never pay the attempt"
+    );
     let number = match args.attempt.filter(|_| args.yes) {
         Some(number) => number,
         None => {

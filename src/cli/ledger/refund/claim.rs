@@ -7,7 +7,6 @@ use clap::Args;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::SettlementReference;
-use stampede_domain::refund::obstacle::Obstacle;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
 use stampede_proto::admin::{ClaimRefundRequest, ListRefundsRequest};
 use stampede_proto::v1::{Refund, RefundPayer, RefundState};
@@ -116,9 +115,7 @@ async fn claim_many(
         ..ListRefundsRequest::default()
     };
     let take = |refund: Refund| {
-        if filter.matches(&refund)
-            && Obstacle::named(&refund.obstacle).is_some_and(Obstacle::is_doubt)
-        {
+        if filter.matches(&refund) && payment::status::is_in_doubt(&refund) {
             let name = refund.payment.unwrap_or_default();
             note!(
                 "left out {}/{}: {}; claim it by name once you have checked",

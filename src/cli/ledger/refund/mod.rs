@@ -27,8 +27,8 @@ use crate::output::{self, Record};
 pub(crate) enum RefundCommand {
     /// List the refunds to pay by hand, oldest first, with their reasons and total
     ///
-    /// It leaves out those that are claimed, disputed or paid automatically. --from and --until
-    /// select by the time at which a refund became due.
+    /// It leaves out those that are claimed, disputed, in doubt or paid automatically. --from and
+    /// --until select by the time at which a refund became due.
     ///
     /// Before refunding a payment whose order does not exist, confirm the payment and its amount in
     /// the gateway's books. A signed notification can be altered to name such an order, although no
@@ -62,12 +62,14 @@ pub(crate) enum RefundCommand {
     /// Hand a refund to the leader, which checks it at its gateway and pays it automatically
     ///
     /// Use it once the obstacle is gone, or to release the refund of an unknown order. Never use it
-    /// for a refund that was paid by hand.
+    /// for a refund that was paid by hand. It clears a doubt too, so check such a refund at its
+    /// gateway first.
     #[command(after_help = examples!("stampede refund retry xendit/inv-1"))]
     Retry(PaymentArgs),
     /// Give up an automatic attempt that its gateway will never pay
     ///
-    /// First search the gateway's dashboard for the attempt's key, which `payment get` shows. The
+    /// The buyer may have the money even if the gateway's dashboard shows nothing yet. First have
+    /// the gateway confirm that it will never pay the attempt's key, which `payment get` shows. The
     /// refund then waits for a clerk. The attempt's last request must be ten minutes old.
     #[command(after_help = examples!("stampede refund abandon xendit/inv-1 --attempt 1"))]
     Abandon(attempt::AbandonArgs),

@@ -70,6 +70,7 @@ pub(super) fn refusal<V: LedgerView>(
                 | RefundStep::Start { .. }
                 | RefundStep::Resend { .. }
                 | RefundStep::Accept { .. }
+                | RefundStep::Note { .. }
                 | RefundStep::Fail { .. }
                 | RefundStep::RecordPayout { .. } => false,
             },

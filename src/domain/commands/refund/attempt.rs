@@ -1,4 +1,4 @@
-//! The life of an attempt: `Defer`, `Start`, `Resend`, `Accept` and `Fail`.
+//! The life of an attempt: `Defer`, `Start`, `Resend`, `Accept`, `Note` and `Fail`.
 //!
 //! Each names the state that its proposer saw, and is refused if another proposer has moved on. So
 //! a leader that was deposed can neither send a request nor end its successor's attempt.
@@ -9,7 +9,7 @@ use crate::limits;
 use crate::names::{Rupiah, SettlementReference};
 use crate::payment::Payment;
 use crate::refund::obstacle::{Obstacle, Remedy};
-use crate::refund::payout::{Attempt, AttemptState, Channel};
+use crate::refund::payout::{Attempt, AttemptNote, AttemptNotes, AttemptState, Channel};
 use crate::refund::policy::day_of;
 use crate::refund::status::Payer;
 
@@ -105,6 +105,23 @@ impl Owed {
 
         attempt.reference = Some(reference.clone());
         self.refund.payout.attempt = Some(attempt);
+        self.refund.payout.notes.obstacle = None;
+        Ok(self.commit())
+    }
+
+    pub(super) fn note(mut self, number: u32, note: AttemptNote) -> Result<Decision, Refusal> {
+        let mut notes = self.refund.payout.notes;
+        match note {
+            AttemptNote::Obstacle(obstacle) => notes.obstacle = obstacle,
+            AttemptNote::Recipient(recipient) => notes.recipient = Some(recipient),
+        }
+        stale_unless(self.refund.payout.has_attempt(number, AttemptState::Open))?;
+        stale_unless(notes.obstacle.is_none_or(Obstacle::is_stored))?;
+        if notes == self.refund.payout.notes {
+            return Ok(Self::replayed(self.step.place));
+        }
+
+        self.refund.payout.notes = notes;
         Ok(self.commit())
     }
 
@@ -127,7 +144,7 @@ impl Owed {
         self.totals.payouts.give_back(attempt.amount, attempt.sent_at);
         attempt.reference = reference.cloned();
         self.refund.payout.attempt = Some(attempt);
-        self.refund.payout.fail_attempt(obstacle);
+        self.refund.payout.fail_attempt(self.step.level, obstacle);
 
         let payment = reference.and_then(|reference| self.payment_with_failure(reference));
         let mut decision = self.commit();
@@ -206,6 +223,7 @@ impl Owed {
     ) {
         assert!(self.is_waiting(), "a refund has one open attempt at most");
         self.totals.payouts.spend(amount, self.step.now);
+        self.refund.payout.notes = AttemptNotes::default();
         self.refund.payout.attempt = Some(Attempt {
             number,
             channel,
@@ -224,9 +242,13 @@ const fn stale_unless(is_current: bool) -> Result<(), Refusal> {
     if is_current { Ok(()) } else { Err(Refusal::AttemptStale) }
 }
 
-/// Only a clerk's `Retry` takes a refund back from a clerk or a portal that may be paying it.
 fn may_replace(stored: Option<Obstacle>, new: Obstacle) -> bool {
     let Some(stored) = stored else { return true };
+    // A look-up that fails resolves no doubt.
+    if stored.is_doubt() && new == Obstacle::LookUpFailing {
+        return false;
+    }
+    // Only a clerk's `Retry` takes a refund back from a clerk or a portal that may be paying it.
     match stored.remedy() {
         Remedy::Clerk => false,
         Remedy::Destination => new.remedy() != Remedy::Retry,

@@ -57,6 +57,7 @@ pub(super) fn decide<V: LedgerView>(
         | RefundStep::Start { .. }
         | RefundStep::Resend { .. }
         | RefundStep::Accept { .. }
+        | RefundStep::Note { .. }
         | RefundStep::Fail { .. } => {}
     }
     let Some(refund) = view.refund(&payment.name)? else {
@@ -77,6 +78,7 @@ pub(super) fn decide<V: LedgerView>(
         RefundStep::Fail { number, sends, obstacle, reference } => {
             owed.fail(*number, *sends, *obstacle, reference.as_ref())
         }
+        RefundStep::Note { number, note } => owed.note(*number, *note),
         RefundStep::Approve(_)
         | RefundStep::OpenDispute { .. }
         | RefundStep::FailTransfer { .. }

@@ -75,7 +75,7 @@ pub(super) fn undo<V: LedgerView>(
         } else {
             refund.reopen(due, paid, by_hand, step.place);
             refund.payout.has_bounced |= was_payout;
-            refund.payout.fail_transfer(reference);
+            refund.payout.fail_transfer(step.level, reference);
             if loses_settlement || !is_verifiable {
                 refund.payout.obstacle = Some(Obstacle::PayoutBounced);
             }

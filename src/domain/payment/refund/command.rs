@@ -3,7 +3,8 @@
 use super::approval::ManualEntry;
 use super::failure::FailedTransferOf;
 use super::obstacle::Obstacle;
-use super::payout::Channel;
+use super::payout::{AttemptNote, Channel};
+use crate::level::FeatureLevel;
 use crate::names::{PaymentName, Rupiah, SettlementReference};
 use crate::payment::ReversedAmount;
 use crate::refund::policy::RefundPolicy;
@@ -45,6 +46,35 @@ pub enum RefundStep {
     Fail { number: u32, sends: u32, obstacle: Obstacle, reference: Option<SettlementReference> },
     /// Records what the gateway has paid, and ends the attempt with this number if it is open.
     RecordPayout { number: u32, paid: PaidOut, reference: SettlementReference },
+    /// Records a fact about the open attempt, and leaves it open.
+    Note { number: u32, note: AttemptNote },
+}
+
+impl RefundCommand {
+    /// The lowest feature level that has this command.
+    pub(crate) const fn level(&self) -> FeatureLevel {
+        let step = match self {
+            Self::SetPolicy(_) => return FeatureLevel::TWO,
+            Self::Of(_, step) => step,
+        };
+        match step {
+            RefundStep::Note { .. } => FeatureLevel::THREE,
+            RefundStep::Defer { obstacle, .. } | RefundStep::Fail { obstacle, .. } => {
+                obstacle.level()
+            }
+            RefundStep::Approve(_)
+            | RefundStep::Claim { .. }
+            | RefundStep::Unclaim { .. }
+            | RefundStep::Retry
+            | RefundStep::Abandon { .. }
+            | RefundStep::OpenDispute { .. }
+            | RefundStep::FailTransfer { .. }
+            | RefundStep::Start { .. }
+            | RefundStep::Resend { .. }
+            | RefundStep::Accept { .. }
+            | RefundStep::RecordPayout { .. } => FeatureLevel::TWO,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

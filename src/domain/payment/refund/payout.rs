@@ -6,6 +6,7 @@
 use super::obstacle::{Obstacle, Remedy};
 use super::settlement::Settlement;
 use crate::caller::Caller;
+use crate::level::FeatureLevel;
 use crate::limits;
 use crate::names::{LedgerTime, Place, Rupiah, SettlementReference};
 
@@ -18,6 +19,7 @@ pub struct Payout {
     /// Why the last try did not pay it. Only an obstacle that [`Obstacle::is_stored`].
     pub obstacle: Option<Obstacle>,
     /// Attempts that the gateway accepted and then failed, since a clerk last asked for a retry.
+    /// From feature level 3, this leaves out refunds that failed for a temporary cause.
     pub failures: u32,
     /// Payout links that may exist. Their keys cannot be used again.
     pub links: u32,
@@ -29,6 +31,8 @@ pub struct Payout {
     pub revisions: u32,
     /// Settlements that paid only a part of it. They are included in the refund's `returned`.
     pub parts: Vec<PaidPart>,
+    /// They are empty unless an attempt is open.
+    pub notes: AttemptNotes,
 }
 
 impl Payout {
@@ -61,6 +65,7 @@ impl Payout {
             return;
         }
         attempt.state = state;
+        self.notes = AttemptNotes::default();
         // A link's key that the gateway never saw is used again. So a restored ledger cannot find
         // an unused key below one that its lost history has paid.
         let is_key_unused = state == AttemptState::Failed && attempt.reference.is_none();
@@ -70,11 +75,15 @@ impl Payout {
     }
 
     /// Ends the open attempt as failed. Its `reference` shows whether the gateway had accepted it.
-    pub(crate) fn fail_attempt(&mut self, cause: Obstacle) {
+    pub(crate) fn fail_attempt(&mut self, level: FeatureLevel, cause: Obstacle) {
         self.end_attempt(AttemptState::Failed);
         let Some(attempt) = &self.attempt else { return };
         let was_accepted = attempt.reference.is_some();
-        if was_accepted {
+        // The refund window bounds the retries after a temporary cause, so they need no count.
+        let is_temporary = matches!(cause, Obstacle::LowBalance | Obstacle::TemporarilyRefused);
+        let is_refund_api = attempt.channel == Channel::Refund;
+        let is_exempt = level >= FeatureLevel::THREE && is_refund_api && is_temporary;
+        if was_accepted && !is_exempt {
             self.failures += 1;
         }
         let obstacle = match attempt.channel {
@@ -105,11 +114,11 @@ impl Payout {
     }
 
     /// Fails the latest attempt if it started this transfer, even if it has ended as paid.
-    pub(crate) fn fail_transfer(&mut self, reference: &SettlementReference) {
+    pub(crate) fn fail_transfer(&mut self, level: FeatureLevel, reference: &SettlementReference) {
         let Some(attempt) = &mut self.attempt else { return };
         if attempt.has_reference(reference) {
             attempt.state = AttemptState::Open;
-            self.fail_attempt(Obstacle::TransferFailed);
+            self.fail_attempt(level, Obstacle::TransferFailed);
         }
     }
 }
@@ -126,7 +135,8 @@ pub struct Attempt {
     /// How often its request may have been sent, and when the last time was committed.
     pub sends: u32,
     pub sent_at: LedgerTime,
-    /// The gateway's id of the transfer, once it has accepted the request.
+    /// The gateway's id of the transfer, once it has accepted the request. It is the attempt's own
+    /// key if the gateway has only said that the request is a duplicate.
     pub reference: Option<SettlementReference>,
 }
 
@@ -134,6 +144,22 @@ impl Attempt {
     pub(crate) fn has_reference(&self, reference: &SettlementReference) -> bool {
         self.reference.as_ref() == Some(reference)
     }
+}
+
+/// Facts about the open attempt that move no money. They need feature level 3.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct AttemptNotes {
+    /// Why the attempt has not ended. Only an obstacle that [`Obstacle::is_stored`].
+    pub obstacle: Option<Obstacle>,
+    /// A keyed digest of the address to which its link was sent. No portal is shown it.
+    pub recipient: Option<u64>,
+}
+
+/// A new value for one of the [`AttemptNotes`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AttemptNote {
+    Obstacle(Option<Obstacle>),
+    Recipient(u64),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

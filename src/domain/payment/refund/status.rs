@@ -97,8 +97,13 @@ impl RefundContext {
             status.state = waiting_state(refund);
             status.payer = Payer::Clerk;
         }
-        if !is_dry_run && status.obstacle == Some(Obstacle::DryRun) {
+        if !is_dry_run && is_waiting && status.obstacle == Some(Obstacle::DryRun) {
             status.obstacle = None;
+        }
+        // The reason why a refund goes to a clerk must not hide that it may have been paid.
+        let stored = refund.payout.obstacle;
+        if status.is_payable_by_hand() && stored.is_some_and(Obstacle::is_doubt) {
+            status.obstacle = stored;
         }
         status
     }
@@ -111,7 +116,8 @@ impl RefundContext {
         }
         if let Some(attempt) = refund.payout.open_attempt() {
             let payer = payer_in_flight(attempt);
-            return RefundStatus { state: RefundState::InFlight, payer, obstacle: None };
+            let obstacle = refund.payout.notes.obstacle;
+            return RefundStatus { state: RefundState::InFlight, payer, obstacle };
         }
         if refund.payout.claim.is_some() {
             let obstacle = Some(Obstacle::Claimed);

@@ -9,6 +9,8 @@ export const INDONESIAN = {
   ...LEDGER,
   "A clerk has abandoned the last attempt": "Petugas menghentikan percobaan terakhir",
   "A clerk is paying it by hand": "Petugas sedang membayarnya secara manual",
+  "A request had no clear answer, and the gateway may have paid it":
+    "Permintaan tidak mendapat jawaban yang jelas, dan gateway mungkin sudah membayarnya",
   "A reversal voided the stamps, and was undone":
     "Meterai dicabut karena penarikan dana yang kemudian dibatalkan",
   "about {amount}": "sekitar {amount}",
@@ -68,12 +70,20 @@ export const INDONESIAN = {
   "The gateway does not confirm that it received this payment":
     "Gateway tidak mengonfirmasi telah menerima pembayaran ini",
   "The gateway does not refund this payment method": "Gateway tidak melayani pengembalian untuk metode ini",
+  "The gateway has no API that finds this payment by the ids in the ledger":
+    "Gateway tidak memiliki API untuk menemukan pembayaran ini dengan ID di buku besar",
   "The gateway has not settled the payment yet": "Gateway belum menyelesaikan settlement pembayaran ini",
   "The gateway has returned money that the ledger does not know: reconcile first":
     "Gateway telah mengembalikan dana yang belum tercatat di buku besar: lakukan rekonsiliasi dahulu",
+  "The gateway or the wallet refuses refunds for now":
+    "Gateway atau dompet digital menolak pengembalian dana untuk sementara",
   "The gateway refunds this payment method only in full":
     "Untuk metode ini, gateway hanya melayani pengembalian penuh",
   "The gateway rejected the refund": "Gateway menolak pengembalian dana",
+  "The gateway says that it has this request, but does not show its result yet":
+    "Gateway menyatakan sudah menerima permintaan ini, tetapi belum menampilkan hasilnya",
+  "The gateway's status may not show the latest transfer yet":
+    "Status di gateway mungkin belum menampilkan transfer terakhir",
   "The gateway's time for refunding this payment method has passed":
     "Batas waktu pengembalian untuk metode ini di gateway sudah lewat",
   "The gateway's transfers for this refund keep failing":
@@ -88,6 +98,8 @@ export const INDONESIAN = {
   "The payment may belong to another system, so a clerk must check it first":
     "Pembayaran ini mungkin milik sistem lain, sehingga harus diperiksa petugas dahulu",
   "The payment names no known order": "Pembayaran merujuk pesanan yang tidak dikenal",
+  "The payment or its refunds cannot be read at the gateway":
+    "Pembayaran atau pengembalian dananya tidak dapat dibaca di gateway",
   "The request was refused:": "Permintaan ditolak:",
   "The seller voided the stamps": "Penjual mencabut meterai",
   "The seller's balance at the gateway is too low": "Saldo penjual di gateway tidak cukup",

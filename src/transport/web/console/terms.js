@@ -104,6 +104,12 @@ export const obstacleText = namer({
   order_unknown: t("The payment may belong to another system, so a clerk must check it first"),
   above_daily_cap: t("It is larger than the daily cap of automatic refunds"),
   daily_cap_reached: t("Today's automatic refunds have reached their cap"),
+  temporarily_refused: t("The gateway or the wallet refuses refunds for now"),
+  look_up_failing: t("The payment or its refunds cannot be read at the gateway"),
+  status_lagging: t("The gateway's status may not show the latest transfer yet"),
+  not_traceable: t("The gateway has no API that finds this payment by the ids in the ledger"),
+  outcome_unknown: t("A request had no clear answer, and the gateway may have paid it"),
+  duplicate_request: t("The gateway says that it has this request, but does not show its result yet"),
 });
 
 /** @param {string} portal */

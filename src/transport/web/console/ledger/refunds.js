@@ -24,7 +24,17 @@ import {
 /** The alert StampedeRefundWindowClosing has the same margin. */
 const WINDOW_CLOSING_MS = 2 * DAY_MS;
 /** With these obstacles, the money may never have come, or may already have gone back. */
-const DOUBTFUL = ["order_unknown", "not_confirmed", "books_differ", "abandoned"];
+const DOUBTFUL = [
+  "order_unknown",
+  "not_confirmed",
+  "books_differ",
+  "abandoned",
+  "look_up_failing",
+  "status_lagging",
+  "not_traceable",
+  "outcome_unknown",
+  "duplicate_request",
+];
 
 const attemptState = namer({
   open: t("open"),

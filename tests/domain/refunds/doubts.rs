@@ -1,0 +1,149 @@
+//! Rules of feature level 3: notes on open attempts, doubts, and temporary failures.
+
+use stampede_domain::refund::payout::{AttemptNote, AttemptNotes, Payout};
+
+use super::*;
+
+fn note(number: u32, obstacle: Option<Obstacle>) -> Command {
+    of_p(RefundStep::Note { number, note: AttemptNote::Obstacle(obstacle) })
+}
+
+fn recipient(number: u32, digest: u64) -> Command {
+    of_p(RefundStep::Note { number, note: AttemptNote::Recipient(digest) })
+}
+
+fn payout(books: &Books) -> &Payout {
+    &books.ledger.peek_refund(&payment_name("p")).unwrap().payout
+}
+
+fn is_offered_to_clerks(books: &Books) -> bool {
+    let Ok(totals) = books.ledger.totals();
+    let refund = books.ledger.peek_refund(&payment_name("p")).unwrap();
+    let payment = books.ledger.peek_payment(&payment_name("p")).unwrap();
+    totals.refund_context(LedgerTime(books.now_ms)).status(refund, payment).is_payable_by_hand()
+}
+
+fn run_at(books: &mut Books, level: FeatureLevel, command: &Command) -> Outcome {
+    let place = Place { log_index: books.next_index, offset: 0 };
+    let now = LedgerTime(books.now_ms);
+    let Ok(decision) = apply_at_level(&books.ledger, level, place, now, command);
+    decision.changes.into_iter().for_each(|change| books.ledger.absorb(change));
+    books.next_index += 1;
+    decision.reply.outcome
+}
+
+#[test]
+fn note_needs_a_node_an_open_attempt_and_a_stored_obstacle() {
+    let unknown = Some(Obstacle::OutcomeUnknown);
+    let mut books = Books::automatic();
+    books.refuses(&note(1, None), Refusal::AttemptStale);
+    books.does([start(1)]);
+    books.refuses(&note(2, unknown), Refusal::AttemptStale);
+    books.refuses(&note(1, Some(Obstacle::Disputed)), Refusal::AttemptStale);
+    books.refuses(&by(Role::Admin, "root", note(1, unknown)), Refusal::NotPermitted);
+    books.refuses(&by(Role::Portal, "toko", recipient(1, 7)), Refusal::NotPermitted);
+
+    books.does([note(1, unknown)]);
+    books.replays(&note(1, unknown));
+    assert_eq!(books.status("p"), (RefundState::InFlight, Payer::Leader, unknown));
+    books.refuses(&claim("b"), Refusal::AttemptOpen);
+    books.does([note(1, None)]);
+    assert_eq!(books.status("p"), (RefundState::InFlight, Payer::Leader, None));
+}
+
+#[test]
+fn first_acceptance_clears_the_obstacle_and_keeps_the_recipient() {
+    let mut books = Books::automatic();
+    books.does([start(1), recipient(1, 7), note(1, Some(Obstacle::OutcomeUnknown))]);
+    books.does([accept(1, Channel::Refund, "r")]);
+    assert_eq!(payout(&books).notes, AttemptNotes { obstacle: None, recipient: Some(7) });
+
+    books.does([note(1, Some(Obstacle::DuplicateRequest))]);
+    books.replays(&accept(1, Channel::Refund, "r"));
+    assert_eq!(payout(&books).notes.obstacle, Some(Obstacle::DuplicateRequest));
+}
+
+#[test]
+fn every_end_of_an_attempt_clears_its_notes() {
+    let ends = [
+        fail_attempt(1, Obstacle::TransferFailed, Some("r")),
+        paid_out(1, PaidOut::Refund(part(15_000)), "gateway-id"),
+        reverse("p", "r", Whole),
+        of_p(RefundStep::Abandon { number: 1 }),
+    ];
+    for end in ends {
+        let mut books = Books::automatic();
+        books.does([start(1), accept(1, Channel::Refund, "r")]);
+        books.does([recipient(1, 7), note(1, Some(Obstacle::DuplicateRequest))]);
+        books.now_ms += DAY_MS;
+        books.does([end.clone()]);
+        assert_eq!(payout(&books).notes, AttemptNotes::default(), "{end:?}");
+    }
+}
+
+#[test]
+fn no_policy_offers_clerks_a_refund_in_doubt() {
+    let dry_run_at_the_cap = |policy: &mut RefundPolicy| {
+        policy.is_dry_run = true;
+        policy.daily_cap = idr(15_000);
+    };
+    let policies = [
+        policy(2, |policy| policy.midtrans = false),
+        policy(3, |policy| policy.daily_cap = idr(14_999)),
+        policy(4, |policy| policy.is_dry_run = true),
+        policy(5, dry_run_at_the_cap),
+    ];
+    let spend = RefundStep::Start { number: 1, channel: Channel::Refund, amount: idr(1) };
+    for &obstacle in Obstacle::ALL.iter().filter(|obstacle| obstacle.is_stored()) {
+        // Order 9 is unknown.
+        for order in [1, 9] {
+            let mut books = Books::of([pay("p", order, 15_000), pay("q", 2, 1), policy(1, |_| {})]);
+            books.does([spend.clone().of(payment_name("q")), defer(obstacle)]);
+            for command in &policies {
+                books.does([command.clone()]);
+                let is_offered = is_offered_to_clerks(&books);
+                assert_eq!(is_offered, !obstacle.is_doubt(), "{obstacle:?} after {command:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn only_a_look_up_that_succeeds_ends_a_doubt() {
+    let mut books = Books::automatic();
+    books.does([defer(Obstacle::LookUpFailing), defer(Obstacle::StatusLagging)]);
+    books.refuses(&defer(Obstacle::LookUpFailing), Refusal::AttemptStale);
+    books.does([start(1)]);
+    assert_eq!(books.status("p"), (RefundState::InFlight, Payer::Leader, None));
+}
+
+#[test]
+fn temporary_failure_of_the_refund_api_is_not_counted_from_level_three() {
+    let table = [
+        (FeatureLevel::TWO, Channel::Refund, Obstacle::LowBalance, 1),
+        (FeatureLevel::THREE, Channel::Refund, Obstacle::LowBalance, 0),
+        (FeatureLevel::THREE, Channel::Refund, Obstacle::TemporarilyRefused, 0),
+        (FeatureLevel::THREE, Channel::Refund, Obstacle::TransferFailed, 1),
+        (FeatureLevel::THREE, Channel::Link(1), Obstacle::LowBalance, 1),
+    ];
+    for (level, channel, cause, failures) in table {
+        let mut books = Books::automatic();
+        books.does([accept(1, channel, "r")]);
+        run_at(&mut books, level, &fail_attempt(1, cause, Some("r")));
+        assert_eq!(payout(&books).open_attempt(), None);
+        assert_eq!(payout(&books).failures, failures, "level {level}, {channel:?}, {cause:?}");
+    }
+}
+
+#[test]
+fn level_two_has_neither_notes_nor_the_later_obstacles() {
+    let mut commands = vec![note(1, None), recipient(1, 7)];
+    for &obstacle in Obstacle::ALL.iter().filter(|it| **it > Obstacle::DailyCapReached) {
+        commands.extend([defer(obstacle), fail_attempt(1, obstacle, None)]);
+    }
+    let mut books = Books::automatic();
+    for command in commands {
+        let outcome = run_at(&mut books, FeatureLevel::TWO, &command);
+        assert_eq!(outcome, Outcome::Refused(Refusal::LevelTooLow), "{command:?}");
+    }
+}
