@@ -152,6 +152,7 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
             | RefundStep::Defer(..)
             | RefundStep::Start(..)
             | RefundStep::Resend(..)
+            | RefundStep::Note(..)
             | RefundStep::Accept(..)
             | RefundStep::Fail(..)
             | RefundStep::RecordPayout(..) => return None,

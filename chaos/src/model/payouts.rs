@@ -42,6 +42,10 @@ pub struct Progress {
     pub(crate) is_released: bool,
     pub has_bounced: bool,
     pub parts: Vec<PartSeen>,
+    /// Why the open attempt has not ended, or empty.
+    pub(crate) noted_obstacle: Text,
+    /// The digest of the address of the open attempt's link.
+    pub(crate) recipient: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,6 +65,8 @@ pub(crate) static UNTRIED: Progress = Progress {
     is_released: false,
     has_bounced: false,
     parts: Vec::new(),
+    noted_obstacle: Text::new(),
+    recipient: None,
 };
 
 impl Progress {

@@ -12,6 +12,7 @@ impl refund_command::Command {
                 | Self::Start(_)
                 | Self::Resend(_)
                 | Self::Accept(_)
+                | Self::Note(_)
                 | Self::Fail(_)
                 | Self::RecordPayout(_)
         )

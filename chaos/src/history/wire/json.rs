@@ -10,9 +10,10 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 use stampede_chaos_proto::admin::ManualEntry;
 use stampede_chaos_proto::admin::manual_entry::reversal::Amount as ApprovedAmount;
 use stampede_chaos_proto::admin::manual_entry::{Entry, Payment, Reversal, Settlement};
+use stampede_chaos_proto::admin::refund_command::note::Fact;
 use stampede_chaos_proto::admin::refund_command::record_payout::Amount as PaidAmount;
 use stampede_chaos_proto::admin::refund_command::{
-    Accept, Defer, Fail, RecordPayout, Resend, Retry, Start,
+    Accept, Defer, Fail, Note, RecordPayout, Resend, Retry, Start,
 };
 use stampede_chaos_proto::v1::{
     OrderState, Position, PresentOrder, PresentPayment, PresentRefund, PresentStamp, PresentState,
@@ -240,13 +241,16 @@ json_struct! {
     Accept { number, link, amount_idr, reference }
     Fail { number, sends, obstacle, reference }
     RecordPayout { number, link, reference, amount }
+    Note { number, fact }
 }
 
 json_enum! {
     RefundStep {
         SetPolicy(policy), Approve(entry), Claim(batch), Unclaim(batch), Retry(retry), Abandon(number), OpenDispute(reference),
         FailTransfer(reference), Defer(step), Start(step), Resend(step), Accept(step), Fail(step), RecordPayout(step),
+        Note(step),
     }
+    Fact { Obstacle(name), Recipient(digest) }
     Entry {
         Payment(payment), Settlement(settlement), Correction(position), Reversal(reversal), FailedTransfer(reference),
         AbandonedAttempt(number),

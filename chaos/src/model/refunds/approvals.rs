@@ -64,6 +64,7 @@ pub fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEntry)> {
             | RefundStep::Defer(..)
             | RefundStep::Start(..)
             | RefundStep::Resend(..)
+            | RefundStep::Note(..)
             | RefundStep::Accept(..)
             | RefundStep::Fail(..)
             | RefundStep::RecordPayout(..) => return None,

@@ -1,19 +1,23 @@
 //! Model rules for attempts to pay a refund through a gateway, and for the daily cap.
 
 use stampede_chaos_history::{AttemptSeen, PaymentName, Place, ReversalKind, ReversedAmount, Text};
+use stampede_chaos_proto::admin::refund_command::note::Fact;
 use stampede_chaos_proto::admin::refund_command::record_payout::Amount;
 use stampede_chaos_proto::admin::refund_command::{
-    Accept, Defer, Fail, RecordPayout, Resend, Start,
+    Accept, Defer, Fail, Note, RecordPayout, Resend, Start,
 };
 use stampede_chaos_proto::v1::RefundPayer;
 
-use super::{Decided, FOR_A_CLERK, FOR_A_LINK, PASSING, Progress};
+use super::{DOUBTS, Decided, FOR_A_CLERK, FOR_A_LINK, PASSING, Progress};
 use crate::ledger::Ledger;
 use crate::reply::{Answer, Reply, executed, replay};
 
 const STALE: &str = "ATTEMPT_STALE";
 /// After this many failed transfers, the refund API is given up. After twice as many, so are links.
 const FAILURES_MAX: u32 = 5;
+/// From feature level 3, a refund that fails with one of these is not counted. The log does not
+/// show the level, but no drill has such a failure below it.
+const UNCOUNTED: [&str; 2] = ["low_balance", "temporarily_refused"];
 /// It begins the key of every request to a refund API.
 const KEY_PREFIX: &str = "stp-";
 const ABANDON_AFTER_MS: i64 = 10 * 60 * 1_000;
@@ -56,6 +60,8 @@ impl Progress {
 
     /// A link that the gateway never accepted leaves its number to the next one.
     fn end_attempt(&mut self, state: &str) {
+        self.noted_obstacle = Text::new();
+        self.recipient = None;
         let (attempt, _) = self.attempt.as_mut().expect("looked up by the caller");
         attempt.state = state.into();
         if state != "failed" || !attempt.reference.is_empty() {
@@ -81,7 +87,8 @@ impl Progress {
         self.end_attempt("failed");
         let (is_link, was_accepted) =
             self.latest().map_or((false, false), |it| (it.link > 0, !it.reference.is_empty()));
-        self.failures += u32::from(was_accepted);
+        let is_counted = is_link || !UNCOUNTED.contains(&obstacle);
+        self.failures += u32::from(was_accepted && is_counted);
         self.obstacle = match (PASSING.contains(&obstacle), is_link) {
             (_, true) if self.failures >= 2 * FAILURES_MAX && !FOR_A_CLERK.contains(&obstacle) => {
                 "payout_bounced".into()
@@ -147,7 +154,12 @@ impl Ledger {
         // A refund moves only away from the leader, until a clerk asks for a retry.
         let goes_back = FOR_A_CLERK.contains(&stored)
             || (FOR_A_LINK.contains(&stored) && PASSING.contains(&obstacle));
-        if goes_back || !is_stored(obstacle) || self.ended_attempts(name) != Some(defer.attempts) {
+        let hides_doubt = DOUBTS.contains(&stored) && obstacle == "look_up_failing";
+        if goes_back
+            || hides_doubt
+            || !is_stored(obstacle)
+            || self.ended_attempts(name) != Some(defer.attempts)
+        {
             return Err(STALE);
         }
         Ok(self.step(place, name, |it| it.obstacle = obstacle.into()))
@@ -238,9 +250,32 @@ impl Ledger {
         {
             return Err(STALE);
         }
-        Ok(self.step_unless_repeated(place, name, |it| {
-            it.change_attempt(|attempt| attempt.reference = reference)
+        if attempt.reference == reference {
+            return Ok(replay(place, Answer::StepTaken));
+        }
+        Ok(self.step(place, name, |it| {
+            it.change_attempt(|attempt| attempt.reference = reference);
+            it.noted_obstacle = Text::new();
         }))
+    }
+
+    pub(super) fn note_attempt(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        note: &Note,
+    ) -> Decided {
+        self.progress(name).attempt_in("open", note.number).ok_or(STALE)?;
+        match note.fact.as_ref().ok_or("INVALID_FIELD")? {
+            Fact::Obstacle(obstacle) if !obstacle.is_empty() && !is_stored(obstacle) => Err(STALE),
+            Fact::Obstacle(obstacle) => {
+                let obstacle = Text::from(obstacle.as_str());
+                Ok(self.step_unless_repeated(place, name, |it| it.noted_obstacle = obstacle))
+            }
+            Fact::Recipient(digest) => {
+                Ok(self.step_unless_repeated(place, name, |it| it.recipient = Some(*digest)))
+            }
+        }
     }
 
     pub(super) fn fail_attempt(

@@ -22,8 +22,16 @@ use super::payouts::{Claim, Progress, UNTRIED};
 use super::reply::{Answer, Reply, executed, refused, replay};
 
 /// The leader tries again after these obstacles.
-const PASSING: [&str; 5] =
-    ["low_balance", "not_settled", "not_received", "transfer_failed", "dry_run"];
+const PASSING: [&str; 8] = [
+    "low_balance",
+    "not_settled",
+    "not_received",
+    "transfer_failed",
+    "dry_run",
+    "temporarily_refused",
+    "look_up_failing",
+    "status_lagging",
+];
 /// After these, the refund needs a payout link.
 const FOR_A_LINK: [&str; 6] = [
     "method_not_refundable",
@@ -34,7 +42,24 @@ const FOR_A_LINK: [&str; 6] = [
     "link_failed",
 ];
 /// After these, it needs a clerk.
-const FOR_A_CLERK: [&str; 4] = ["not_confirmed", "books_differ", "payout_bounced", "abandoned"];
+const FOR_A_CLERK: [&str; 7] = [
+    "not_confirmed",
+    "books_differ",
+    "payout_bounced",
+    "abandoned",
+    "not_traceable",
+    "outcome_unknown",
+    "duplicate_request",
+];
+/// With these, the gateway may have paid the refund, or may never have had the money.
+const DOUBTS: [&str; 6] = [
+    "not_confirmed",
+    "books_differ",
+    "abandoned",
+    "status_lagging",
+    "outcome_unknown",
+    "duplicate_request",
+];
 
 /// A step's reply, or the reason of its refusal.
 type Decided = Result<Reply, &'static str>;
@@ -110,6 +135,7 @@ impl Ledger {
             RefundStep::Start(start) => self.start(place, name, start),
             RefundStep::Resend(resend) => self.resend(place, name, *resend),
             RefundStep::Accept(accept) => self.accept(place, name, accept),
+            RefundStep::Note(note) => self.note_attempt(place, name, note),
             RefundStep::Fail(fail) => self.fail_attempt(place, name, fail),
             RefundStep::RecordPayout(paid) => Ok(self.record_payout(place, name, paid)),
             RefundStep::SetPolicy(_) | RefundStep::Approve(_) => Err("INVALID_FIELD"),
@@ -202,7 +228,10 @@ impl Ledger {
         ];
         let (_, payer, obstacle) =
             rules.into_iter().find(|rule| rule.0).unwrap_or((true, RefundPayer::Automatic, stored));
-        if policy.dry_run {
+        let goes_to_clerk = policy.dry_run || payer == RefundPayer::Clerk;
+        if goes_to_clerk && DOUBTS.contains(&stored) {
+            (RefundPayer::Clerk, stored)
+        } else if policy.dry_run {
             (RefundPayer::Clerk, obstacle)
         } else {
             (payer, if obstacle == "dry_run" { "" } else { obstacle })
@@ -211,8 +240,8 @@ impl Ledger {
 
     /// Whether the list of refunds to pay by hand offers this one, which is due.
     pub fn is_payable_by_hand(&self, name: &PaymentName) -> bool {
-        let (payer, obstacle) = self.next_payer(name);
-        let is_doubtful = ["not_confirmed", "books_differ", "abandoned"].contains(&obstacle);
+        let (payer, _) = self.next_payer(name);
+        let is_doubtful = DOUBTS.contains(&self.progress(name).obstacle.as_str());
         self.progress(name).refusal_while_in_flight().is_none()
             && payer == RefundPayer::Clerk
             && !is_doubtful
@@ -225,10 +254,8 @@ impl Ledger {
             (RefundState::Paid, (RefundPayer::Nobody, ""))
         } else if let Some(attempt) = progress.open_attempt() {
             let awaits_portal = attempt.link > 0 && attempt.reference.is_empty();
-            (
-                RefundState::InFlight,
-                (if awaits_portal { RefundPayer::Portal } else { RefundPayer::Automatic }, ""),
-            )
+            let payer = if awaits_portal { RefundPayer::Portal } else { RefundPayer::Automatic };
+            (RefundState::InFlight, (payer, progress.noted_obstacle.as_str()))
         } else if progress.claim.is_some() {
             (RefundState::InFlight, (RefundPayer::Clerk, "claimed"))
         } else {

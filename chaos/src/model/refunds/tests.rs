@@ -1,9 +1,10 @@
 //! Table tests of payouts: each row is a command and its result.
 
 use stampede_chaos_history::{LedgerTotals, Request, ReversalKind, ReversedAmount};
+use stampede_chaos_proto::admin::refund_command::note::Fact;
 use stampede_chaos_proto::admin::refund_command::record_payout::Amount;
 use stampede_chaos_proto::admin::refund_command::{
-    Accept, Defer, Fail, RecordPayout, Resend, Retry, Start,
+    Accept, Defer, Fail, Note, RecordPayout, Resend, Retry, Start,
 };
 
 use super::*;
@@ -213,6 +214,56 @@ fn open_attempt_excludes_every_other_payer() {
         (reverse(ReversalKind::Refund, PRICE_IDR, "r"), "again"),
     ]);
     assert_eq!((story.status().as_str(), story.money()), ("Paid Nobody", [0, PRICE_IDR, 0, 0]));
+}
+
+#[test]
+fn notes_last_as_long_as_their_attempt() {
+    let note = |number, fact| step(RefundStep::Note(Note { number, fact: Some(fact) }));
+    let obstacle = |name: &str| note(1, Fact::Obstacle(name.into()));
+    let mut story = Story::due();
+    story.runs(&[
+        (obstacle("outcome_unknown"), "ATTEMPT_STALE"),
+        (start(1, 0), "done"),
+        (obstacle("disputed"), "ATTEMPT_STALE"),
+        (obstacle("outcome_unknown"), "done"),
+        (note(1, Fact::Recipient(7)), "done"),
+        (accept(1, 0, "r"), "done"),
+        (obstacle(""), "again"),
+        (note(1, Fact::Recipient(7)), "again"),
+        (obstacle("duplicate_request"), "done"),
+        (accept(1, 0, "r"), "again"),
+    ]);
+    assert_eq!(story.status(), "InFlight Automatic duplicate_request");
+    story.runs(&[
+        (fail(1, 1, "transfer_failed", "r"), "done"),
+        (start(2, 0), "done"),
+        (note(2, Fact::Recipient(7)), "done"),
+    ]);
+    assert_eq!(story.status(), "InFlight Automatic");
+}
+
+#[test]
+fn doubt_keeps_a_refund_from_clerks_under_every_policy() {
+    let mut story = Story::due();
+    story.runs(&[
+        (defer(0, "status_lagging"), "done"),
+        (defer(0, "look_up_failing"), "ATTEMPT_STALE"),
+    ]);
+    for request in [policy(2, |it| it.dry_run = true), policy(3, |it| it.xendit = false)] {
+        story.runs(&[(request, "done")]);
+        assert_eq!(story.status(), "Due Clerk status_lagging");
+        assert!(!story.ledger.is_payable_by_hand(&name()));
+    }
+}
+
+#[test]
+fn temporary_failures_never_lead_to_a_link() {
+    let mut story = Story::due();
+    for number in 1..=6 {
+        let failure = fail(number, 1, "temporarily_refused", &format!("r{number}"));
+        story.runs(&[(start(number, 0), "done"), (failure, "done")]);
+    }
+    assert_eq!(story.status(), "Due Automatic temporarily_refused");
 }
 
 #[test]

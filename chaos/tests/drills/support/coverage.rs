@@ -36,6 +36,7 @@ const ELSEWHERE: [(&str, &[&str]); 8] = [
             "Refund.Resend",
             "Refund.Defer",
             "Refund.Fail",
+            "Refund.Note",
         ],
     ),
     ("refund-restore", &["Refund.RecordPayout"]),
