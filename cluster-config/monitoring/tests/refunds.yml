@@ -97,6 +97,35 @@ tests:
               description: '3 refunds have the obstacle not_confirmed.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
               summary: 'Automatic refunds in c are blocked by not_confirmed'
+  - name: 'A look-up that keeps failing and an attempt in doubt fire; causes that pass by themselves do not'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_raft_has_leader{cluster="c",job="stampede",instance="1"}', values: '1x120'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="look_up_failing"}', values: '2x60'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="outcome_unknown"}', values: '2x60'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="duplicate_request"}', values: '2x60'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="temporarily_refused"}', values: '2x60'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="status_lagging"}', values: '2x60'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: StampedeRefundsBlocked, exp_alerts: []}
+      - eval_time: 35m
+        alertname: StampedeRefundsBlocked
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'look_up_failing'}
+            exp_annotations:
+              description: '2 refunds have the obstacle look_up_failing.'
+              runbook_url: 'runbooks/StampedeRefundsBlocked.md'
+              summary: 'Automatic refunds in c are blocked by look_up_failing'
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'outcome_unknown'}
+            exp_annotations:
+              description: '2 refunds have the obstacle outcome_unknown.'
+              runbook_url: 'runbooks/StampedeRefundsBlocked.md'
+              summary: 'Automatic refunds in c are blocked by outcome_unknown'
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'duplicate_request'}
+            exp_annotations:
+              description: '2 refunds have the obstacle duplicate_request.'
+              runbook_url: 'runbooks/StampedeRefundsBlocked.md'
+              summary: 'Automatic refunds in c are blocked by duplicate_request'
   - name: 'An attempt fires after an hour without an answer, and after a week once it is accepted'
     interval: 1m
     input_series:
