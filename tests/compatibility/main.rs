@@ -24,7 +24,7 @@ mod rust_paths;
 mod harness;
 
 #[cfg(feature = "drill-controls")]
-#[path = "../cluster/operating/refunds/gateways.rs"]
+#[path = "../cluster/operating/refunds/gateways/mod.rs"]
 #[expect(dead_code, reason = "the guard uses only part of the mock")]
 mod gateways;
 #[cfg(feature = "drill-controls")]

@@ -144,9 +144,9 @@ fn request_payout_link(caller: &mut Caller, cluster: &Cluster, gateways: &Gatewa
                   --daily-refund-cap-idr 900000 --yes";
     cluster.json(None, &policy.split(' ').collect::<Vec<_>>());
     let order = order_id(1, 5);
-    let mut charge = refunds::charge("BCA_VIRTUAL_ACCOUNT");
+    let mut charge = refunds::charge("py-1", "BCA_VIRTUAL_ACCOUNT");
     charge.order.clone_from(&order);
-    gateways.books().charges.insert("py-1".to_owned(), charge);
+    gateways.add(charge);
     caller.post("/v1/payments", &json!({"gateway": "xendit", "payment_id": "py-1", "order_id": order, "amount_idr": 10_000}));
     until("the refund needs a link", || {
         cluster.json(None, &["payment", "get", "xendit/py-1"])["refund_state"]

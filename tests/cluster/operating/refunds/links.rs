@@ -6,45 +6,24 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::Fate::{Error, Lost, Unanswered};
-use super::{AMOUNT, Fate, Gateways, Shop, name_of, settings, start_all};
+use super::gateways::Gateways;
+use super::gateways::books::Fate::{Error, Lost, Unanswered};
+use super::gateways::books::LinkState::{Claimed, Expired, Voided};
+use super::gateways::books::Status::{self, Failed, Pending, Succeeded};
+use super::gateways::xendit::links::disbursement;
+use super::shop::{AMOUNT, EMAIL, LONG_LAG, NO_LAG, SHORT_LAG, Shop, settings, start_all};
 use crate::harness::until;
 use crate::support::skip;
 
-const EMAIL: &str = "sri.wulandari@buyer.example";
+const MISTYPED: &str = "sri.wulandri@buyer.example";
+const BOUNCED: Status = Failed("INVALID_DESTINATION");
 
-impl Shop {
-    fn owe_by_link(&self, id: &str, fates: &[Fate]) {
-        self.owe(id, "bank_transfer", fates);
-        self.until(id, "/state", "needs_destination");
-    }
-
-    /// Returns the link's URL, or the reason of the error.
-    fn ask(&self, id: &str, email: &str) -> String {
-        let (_, body) = self.call(
-            &format!("/v1/payments/{}/payout-link", name_of(id)),
-            Some(&json!({"email": email})),
-        );
-        assert!(!body.to_string().contains(EMAIL), "{body}");
-        body["url"].as_str().or(body["reason"].as_str()).unwrap().to_owned()
-    }
-
-    /// Asks again for as long as the result is unknown, as a portal does.
-    fn link(&self, id: &str) -> String {
-        let mut result = String::new();
-        until("the result is known", || {
-            result = self.ask(id, EMAIL);
-            !["GATEWAY_UNAVAILABLE", "OUTCOME_UNKNOWN"].contains(&result.as_str())
-        });
-        result
-    }
-
-    /// Sets a link's status at Xendit, and returns its notification.
-    fn end_link(&self, nth: usize, status: &str) -> Value {
-        let link = &mut self.gateways.books().links[nth];
-        link["status"] = status.into();
-        link.clone()
-    }
+/// Gives the payment's latest link a disbursement with this status, and returns its notification.
+fn disburse(shop: &Shop, id: &str, status: Status) -> Value {
+    let mut charge = shop.gateways.charge(id);
+    let link = charge.links.last_mut().unwrap();
+    link.state = Claimed(status);
+    disbursement(link).unwrap()
 }
 
 fn contains(path: &Path, text: &str) -> bool {
@@ -60,120 +39,182 @@ fn contains(path: &Path, text: &str) -> bool {
 
 #[test]
 fn link_pays_once_and_its_address_is_not_kept() {
-    let shop = Shop::paying(3);
+    let shop = Shop::paying(3, NO_LAG);
     shop.owe_by_link("t-1", &[]);
-    assert_eq!(shop.ask("t-1", "sri.wulandari"), "INVALID_FIELD");
-    assert_eq!(shop.ask("t-none", EMAIL), "PAYMENT_UNKNOWN");
-    assert_eq!(shop.link("t-1"), "https://payout.example/link-1");
-    let repeat = shop.rest(
-        "/v1/payments/midtrans/t-1/payout-link",
-        Some(&json!({"email": "other@buyer.example"})),
-    );
-    let shown = json!([repeat["url"], repeat["expires_at_ms"], repeat["refund"]["state"]]);
-    assert_eq!(shown, json!(["https://payout.example/link-1", 1_893_456_000_500_u64, "in_flight"]));
-    assert_eq!(shop.gateways.books().links[0]["email"], EMAIL);
+    assert_eq!(shop.ask_once("t-1", "sri.wulandari"), "INVALID_FIELD");
+    assert_eq!(shop.ask_once("t-none", EMAIL), "PAYMENT_UNKNOWN");
+    let url = shop.make_link("t-1", EMAIL);
+    let repeat = shop.rest("/v1/payments/midtrans/t-1/payout-link", Some(&json!({"email": EMAIL})));
+    assert_eq!(repeat["url"], url);
+    assert_eq!(repeat["expires_at_ms"], 4_102_444_800_500_u64);
+    assert_eq!(repeat["refund"]["state"], "in_flight");
 
     // Only Xendit's own answer counts, not what a notification says.
-    let mut untrue = shop.end_link(0, "PENDING");
-    untrue["status"] = "COMPLETED".into();
-    shop.notify("xendit", &untrue);
-    assert_eq!(shop.payment("t-1")["refund"]["state"], "in_flight");
+    let mut untrue = shop.gateways.charge("t-1").links[0].clone();
+    untrue.state = Claimed(Succeeded);
+    shop.notify("xendit", &disbursement(&untrue).unwrap());
+    assert_eq!(shop.refund("t-1")["state"], "in_flight");
 
     // The leader finds a link that has expired, and then one that has paid.
-    shop.end_link(0, "VOIDED");
+    shop.gateways.charge("t-1").links[0].state = Expired;
     assert_eq!(shop.until("t-1", "/obstacle", "link_failed")["state"], "needs_destination");
-    assert_eq!(shop.link("t-1"), "https://payout.example/link-2");
-    let completed = shop.end_link(1, "COMPLETED");
+    shop.make_link("t-1", EMAIL);
+    let completed = disburse(&shop, "t-1", Succeeded);
     shop.assert_paid_once("t-1", AMOUNT);
     assert_eq!(shop.notify("xendit", &completed), "replayed");
-    assert_eq!(shop.link("t-1"), "REFUND_UNKNOWN");
+    assert_eq!(shop.ask("t-1", EMAIL), "REFUND_UNKNOWN");
 
-    shop.notify("xendit", &shop.end_link(1, "FAILED"));
-    assert_eq!(shop.payment("t-1")["refund"]["state"], "needs_destination");
-    assert_eq!(shop.link("t-1"), "https://payout.example/link-3");
-    shop.notify("xendit", &shop.end_link(2, "COMPLETED"));
+    shop.notify("xendit", &disburse(&shop, "t-1", BOUNCED));
+    assert_eq!(shop.refund("t-1")["state"], "needs_destination");
+    shop.make_link("t-1", EMAIL);
+    shop.notify("xendit", &disburse(&shop, "t-1", Succeeded));
     shop.assert_paid_once("t-1", AMOUNT);
+    let link_id = shop.gateways.charge("t-1").links[2].id.clone();
+    assert_eq!(shop.refund("t-1")["attempt"]["reference"], link_id);
     shop.assert_sound();
 
     until("every node has it all", || shop.cluster.same_digest());
     for node in shop.cluster.nodes() {
         let data = shop.cluster.data_dir(node);
-        assert!(contains(&data, "link-3"), "the search sees the entries");
-        assert!(
-            !contains(&data, "buyer.example") && !shop.cluster.log(node).contains("buyer.example")
-        );
+        assert!(contains(&data, &link_id), "the search sees the entries");
+        assert!(!contains(&data, "buyer.example"));
+        assert!(!shop.cluster.log(node).contains("buyer.example"));
     }
 }
 
 #[test]
-fn link_that_fails_before_its_creation_is_recorded_needs_no_clerk() {
-    let shop = Shop::paying(1);
-    shop.owe_by_link("t-1", &[]);
-    shop.gateways.books().holds_responses = true;
-    let address = shop.cluster.client_address(shop.node);
-    let path = format!("/v1/payments/{}/payout-link", name_of("t-1"));
-    let asking =
-        std::thread::spawn(move || super::http(&address, &path, Some(&json!({"email": EMAIL}))));
-    until("Xendit has made the link", || !shop.gateways.books().links.is_empty());
-    shop.notify("xendit", &shop.end_link(0, "VOIDED"));
-    shop.gateways.books().holds_responses = false;
-    asking.join().unwrap();
-    let refund = &shop.payment("t-1")["refund"];
-    assert_eq!(
-        json!([refund["state"], refund["obstacle"]]),
-        json!(["needs_destination", "link_failed"])
-    );
-    assert_eq!(shop.link("t-1"), "https://payout.example/link-2");
+fn mistyped_address_is_corrected_until_its_link_is_claimed() {
+    let shop = Shop::paying(1, LONG_LAG);
+    let ids = ["t-unclaimed", "t-lagging", "t-claimed", "t-just-claimed"];
+    for id in ids {
+        shop.owe_by_link(id, &[]);
+        shop.make_link(id, MISTYPED);
+    }
+
+    let url = shop.make_link("t-unclaimed", EMAIL);
+    assert_eq!(shop.gateways.charge("t-unclaimed").links[0].state, Voided);
+    assert_eq!(shop.ask("t-unclaimed", &EMAIL.to_uppercase()), url);
+
+    shop.gateways.charge("t-lagging").hold_status();
+    assert_eq!(shop.ask_once("t-lagging", EMAIL), "GATEWAY_UNAVAILABLE");
+    assert_eq!(shop.gateways.charge("t-lagging").links[0].state, Voided);
+    shop.gateways.charge("t-lagging").release_status();
+    shop.make_link("t-lagging", EMAIL);
+
+    shop.gateways.charge("t-just-claimed").hold_status();
+    for id in ["t-claimed", "t-just-claimed"] {
+        disburse(&shop, id, Pending);
+        assert_eq!(shop.ask(id, EMAIL), "ATTEMPT_OPEN", "{id}");
+    }
+    shop.gateways.charge("t-just-claimed").release_status();
+
+    for id in ids {
+        shop.notify("xendit", &disburse(&shop, id, Succeeded));
+        shop.assert_paid_once(id, AMOUNT);
+    }
+    shop.assert_sound();
+}
+
+#[test]
+fn link_that_ends_before_its_creation_is_recorded_needs_no_clerk() {
+    let shop = Shop::paying(1, NO_LAG);
+    for (id, status) in [("t-paid", Succeeded), ("t-failed", BOUNCED)] {
+        shop.owe_by_link(id, &[]);
+        shop.gateways.books().holds_responses = true;
+        std::thread::scope(|scope| {
+            scope.spawn(|| shop.ask_once(id, EMAIL));
+            until("Xendit has made the link", || shop.requests(id) > 0);
+            shop.notify("xendit", &disburse(&shop, id, status));
+            shop.gateways.books().holds_responses = false;
+        });
+    }
+    shop.assert_paid_once("t-paid", AMOUNT);
+    assert_eq!(shop.until("t-failed", "/obstacle", "link_failed")["state"], "needs_destination");
+    shop.make_link("t-failed", EMAIL);
+    shop.assert_sound();
+}
+
+#[test]
+fn link_whose_id_was_lost_is_followed_by_its_disbursement() {
+    let shop = Shop::paying(1, SHORT_LAG);
+    let ids = ["py-polled", "py-notified"];
+    for id in ids {
+        shop.owe_by_link(id, &[Unanswered(Pending)]);
+        assert_eq!(shop.ask(id, EMAIL), "ATTEMPT_OPEN");
+    }
+    assert_eq!(shop.ask("py-polled", MISTYPED), "ATTEMPT_OPEN");
+
+    // An unclaimed link has no disbursement, so the lack of one proves nothing.
+    std::thread::sleep(SHORT_LAG.repeat_after());
+    shop.until_examined(&ids);
+    for id in ids {
+        assert_eq!(shop.refund(id)["state"], "in_flight", "{id}");
+    }
+    let completed = disburse(&shop, "py-polled", Succeeded);
+    shop.assert_paid_once("py-polled", AMOUNT);
+    assert_eq!(shop.refund("py-polled")["attempt"]["reference"], completed["id"]);
+
+    // Xendit has to repeat a notification until its status shows the same.
+    for (status, state) in [(Succeeded, "paid"), (BOUNCED, "needs_destination")] {
+        shop.gateways.charge("py-notified").hold_status();
+        let notification = disburse(&shop, "py-notified", status);
+        assert_eq!(shop.notify_once("xendit", &notification).0, 503, "{status:?}");
+        shop.gateways.charge("py-notified").release_status();
+        shop.notify("xendit", &notification);
+        shop.until("py-notified", "/state", state);
+    }
+    shop.make_link("py-notified", EMAIL);
+    shop.assert_sound();
 }
 
 #[test]
 fn unknown_outcome_never_leads_to_a_second_link() {
-    let shop = Shop::paying(1);
-    shop.owe_by_link("py-1", &[Unanswered("PENDING")]);
-    assert_eq!(shop.link("py-1"), "ATTEMPT_OPEN");
-    assert_eq!(
-        (shop.gateways.books().links.len(), &shop.payment("py-1")["refund"]["state"]),
-        (1, &json!("in_flight"))
-    );
-    shop.notify("xendit", &shop.end_link(0, "COMPLETED"));
-    shop.assert_paid_once("py-1", AMOUNT);
-
+    let shop = Shop::paying(1, SHORT_LAG);
     // A rejection ends an attempt only if no earlier request can have made the link.
     let poor = Error(400, "INSUFFICIENT_BALANCE");
-    shop.owe_by_link("py-2", &[poor, Lost, poor]);
+    shop.owe_by_link("py-1", &[poor, Lost, poor]);
     for state in ["needs_destination", "in_flight"] {
-        assert_eq!(shop.link("py-2"), "GATEWAY_REJECTED");
-        assert_eq!(shop.payment("py-2")["refund"]["state"], state);
+        assert_eq!(shop.ask("py-1", EMAIL), "GATEWAY_REJECTED");
+        assert_eq!(shop.refund("py-1")["state"], state);
     }
-    assert_eq!(shop.link("py-2"), "https://payout.example/link-2");
-    assert_eq!(shop.gateways.books().keys("py-2"), ["stampede-refund-1-xendit_py-2"; 4]);
+    shop.make_link("py-1", EMAIL);
+    assert_eq!(shop.keys("py-1"), 1);
+    assert_eq!(shop.gateways.charge("py-1").links[0].key, "stampede-refund-1-xendit_py-1");
+
+    // Xendit documents no notification with a link's own id. Here one stands in for a link of
+    // feature level 2, whose address the ledger does not know.
+    shop.owe_by_link("py-2", &[Unanswered(Pending)]);
+    assert_eq!(shop.ask("py-2", EMAIL), "ATTEMPT_OPEN");
+    let link = shop.gateways.charge("py-2").links[0].clone();
+    shop.notify("xendit", &json!({"id": link.id, "external_id": link.key, "status": "PENDING"}));
+    shop.make_link("py-2", EMAIL);
+    assert_eq!(shop.gateways.charge("py-2").links[0].state, Voided);
 }
 
 #[test]
 fn link_needs_a_payment_that_the_gateway_still_holds() {
-    let shop = Shop::paying(1);
+    let shop = Shop::paying(1, NO_LAG);
     ["t-denied", "t-disputed", "t-undone"].iter().for_each(|id| shop.owe_by_link(id, &[]));
-    shop.gateways.books().charges.get_mut("t-denied").unwrap().status = Some("deny");
-    assert_eq!(shop.link("t-denied"), "REFUND_NOT_AUTOMATIC");
+    shop.gateways.charge("t-denied").status = Some("deny");
+    assert_eq!(shop.ask("t-denied", EMAIL), "REFUND_NOT_AUTOMATIC");
     shop.assert_unsent("t-denied", "not_confirmed", "clerk");
 
-    shop.link("t-disputed");
-    shop.cluster
-        .json(None, &["payment", "dispute", "midtrans/t-disputed", "--reference", "case-1"]);
+    shop.make_link("t-disputed", EMAIL);
+    shop.run("payment dispute midtrans/t-disputed --reference case-1");
     assert_eq!(shop.until("t-disputed", "/obstacle", "disputed")["attempt"]["state"], "failed");
-    assert_eq!(shop.gateways.books().links[0]["status"], "VOIDED");
-    assert_eq!(shop.link("t-disputed"), "PAYMENT_DISPUTED");
+    assert_eq!(shop.gateways.charge("t-disputed").links[0].state, Voided);
+    assert_eq!(shop.ask("t-disputed", EMAIL), "PAYMENT_DISPUTED");
 
     // A clerk's word that a link has bounced does not pay it again.
-    shop.link("t-undone");
-    shop.notify("xendit", &shop.end_link(1, "COMPLETED"));
-    shop.cluster
-        .json(None, &["refund", "bounce", "midtrans/t-undone", "--reference", "link-2", "--yes"]);
-    shop.cluster.json(None, &["refund", "retry", "midtrans/t-undone"]);
+    shop.make_link("t-undone", EMAIL);
+    shop.notify("xendit", &disburse(&shop, "t-undone", Succeeded));
+    let link_id = shop.gateways.charge("t-undone").links[0].id.clone();
+    shop.run(&format!("refund bounce midtrans/t-undone --reference {link_id} --yes"));
+    shop.run("refund retry midtrans/t-undone");
     shop.until("t-undone", "/state", "needs_destination");
-    assert_eq!(shop.link("t-undone"), "REFUND_NOT_AUTOMATIC");
+    assert_eq!(shop.ask("t-undone", EMAIL), "REFUND_NOT_AUTOMATIC");
     assert_eq!(shop.until("t-undone", "/obstacle", "books_differ")["payer"], "clerk");
-    assert_eq!(shop.gateways.books().links.len(), 2);
+    assert_eq!(shop.requests("t-undone"), 1);
 }
 
 #[test]
@@ -184,10 +225,10 @@ fn portal_gets_links_only_for_its_own_orders() {
     let (mut cluster, _ca) = crate::security::secure(1);
     let gateways = Gateways::start();
     cluster.kill(1);
-    cluster.settings.extend(settings(&cluster, &gateways));
+    cluster.settings.extend(settings(&cluster, &gateways, NO_LAG));
     start_all(&mut cluster);
     let shop = Shop { cluster, gateways, node: 1 };
-    shop.turn_on(&[]);
+    shop.turn_on();
     let placed =
         shop.cluster.json(None, &["order", "place", "--series", "CPN", "--account", "shop.buyer"]);
     let order = placed["order_id"].as_str().unwrap();
@@ -231,6 +272,7 @@ fn portal_gets_links_only_for_its_own_orders() {
         body["url"].as_str().or(body["reason"].as_str()).unwrap().to_owned()
     };
     assert_eq!([ask("portal", "rival"), ask("clerk", "ani")], ["PAYMENT_UNKNOWN", "NOT_PERMITTED"]);
-    assert_eq!(ask("portal", "shop"), "https://payout.example/link-1");
+    let url = ask("portal", "shop");
+    assert_eq!(url, shop.gateways.charge("py-1").links[0].url());
     assert_eq!(ask("portal", "latecomer"), "PAYMENT_UNKNOWN", "the open link is not shown either");
 }

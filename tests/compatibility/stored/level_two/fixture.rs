@@ -15,7 +15,7 @@ use std::fs;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::gateways::Gateways;
 use crate::harness::{Cluster, until};
@@ -88,7 +88,8 @@ fn write(folder: &Path) {
         ));
     }
     let offline = outputs(&mut client, lines);
-    let pending_refund = gateways.books().refund(refunds::PENDING, 0).clone();
+    let pending = gateways.charge(refunds::PENDING).refunds[0].clone();
+    let pending_refund = json!({"refund_id": pending.id, "reference_id": pending.key});
     let answers = Answers { reads, same_cluster, offline, backups, pending_refund };
     fs::write(folder.join("answers.json"), serde_json::to_string_pretty(&answers).unwrap())
         .unwrap();

@@ -11,13 +11,14 @@ use serde_json::{Value, json};
 use self::fixture::{Answers, Outputs};
 use super::backups::kept_by_restore;
 use crate::gateways::Gateways;
+use crate::gateways::books::{Link, LinkState, Refund, Status};
 use crate::harness::until;
 use crate::receiver::Receiver;
 use crate::support::contract::ADVICE;
 use crate::support::json::assert_same_values;
 use crate::workload::Client;
 use crate::workload::level_two::documents::{STAMPED, Sealer};
-use crate::workload::level_two::refunds::{AS_CLERK, PENDING};
+use crate::workload::level_two::refunds::{AS_CLERK, OPEN_LINK, PENDING};
 use crate::workload::level_two::{
     self, ACCOUNT, IDENTITY, credentials, portals, recovery, refunds,
 };
@@ -25,6 +26,7 @@ use crate::workload::level_two::{
 #[test]
 fn a_released_node_starts_whole_and_carries_on() {
     for (mut client, answers) in fixture::all() {
+        let _gateways = connect_gateways(&mut client, &answers);
         start(&mut client);
         check_outputs(&mut client, &answers.reads);
         check_outputs(&mut client, &answers.same_cluster);
@@ -41,15 +43,11 @@ fn a_released_node_starts_whole_and_carries_on() {
 #[test]
 fn a_released_refund_in_flight_is_not_paid_again() {
     for (mut client, answers) in fixture::all() {
-        let gateways = Gateways::start();
-        let mut charge = refunds::charge("DANA");
-        charge.refunds.push(answers.pending_refund);
-        charge.refunds[0]["status"] = "SUCCEEDED".into();
-        gateways.books().charges.insert(PENDING.to_owned(), charge);
-        refunds::configure(&mut client.cluster, &gateways);
+        let gateways = connect_gateways(&mut client, &answers);
+        gateways.charge(PENDING).refunds[0].status = Status::Succeeded;
         start(&mut client);
         refunds::until_state(&mut client, PENDING, "paid");
-        assert_eq!(gateways.books().requests, []);
+        assert_eq!(gateways.books().requests(), 0);
     }
 }
 
@@ -104,6 +102,7 @@ fn each_released_encrypted_backup_restores_every_record_and_skips_the_lease() {
                 &json!({"gaps": [{"basis": "lease", "end_number": ceiling}]}),
                 &restored,
             );
+            let _gateways = connect_gateways(&mut client, &answers);
             level_two::start(&mut client);
             client.run("init --wait");
             client.run("recover finish --no-payouts");
@@ -121,6 +120,37 @@ fn start(client: &mut Client) {
     client.run(&format!("member set-address --offline {}", client.node_arguments(1)));
     level_two::start(client);
     client.cluster.until_leader();
+}
+
+/// Gives the node a gateway that has the release's open attempts. Without one, they would soon get
+/// the obstacle `look_up_failing`.
+fn connect_gateways(client: &mut Client, answers: &Answers) -> Gateways {
+    let text = |value: &Value| value.as_str().unwrap().to_owned();
+    let gateways = Gateways::start();
+
+    let mut refunded = refunds::charge(PENDING, "DANA");
+    refunded.refunds.push(Refund {
+        id: text(&answers.pending_refund["refund_id"]),
+        key: text(&answers.pending_refund["reference_id"]),
+        amount: refunded.amount,
+        status: Status::Pending,
+    });
+    gateways.add(refunded);
+
+    let released = &answers.reads[&format!("payment get xendit/{OPEN_LINK}")];
+    let mut linked = refunds::charge(OPEN_LINK, "BCA_VIRTUAL_ACCOUNT");
+    linked.links.push(Link {
+        id: text(&released["attempt_reference"]),
+        disbursement_id: String::new(),
+        key: text(&released["attempt_key"]),
+        amount: linked.amount,
+        email: String::new(),
+        state: LinkState::Unclaimed,
+    });
+    gateways.add(linked);
+
+    refunds::configure(&mut client.cluster, &gateways);
+    gateways
 }
 
 fn check_outputs(client: &mut Client, outputs: &Outputs) {

@@ -6,12 +6,16 @@ use stampede::proto::v1::RequestPayoutLinkRequest;
 use stampede::proto::v1::payout_link_service_client::PayoutLinkServiceClient;
 
 use super::{Client, buy, order};
-use crate::gateways::{API_KEY, Charge, Fate, Gateways};
+use crate::gateways::Gateways;
+use crate::gateways::books::{Charge, Fate, LinkState, Product, Status};
+use crate::gateways::xendit::API_KEY;
 use crate::harness::{Cluster, until};
 use crate::workload::secure;
 
 /// The payment whose refund Xendit has accepted and not yet paid.
 pub(crate) const PENDING: &str = "py-pending";
+/// The payment whose payout link is not claimed.
+pub(crate) const OPEN_LINK: &str = "py-open-link";
 pub(crate) const AS_CLERK: &str = "--tls-dir certs/clerk-ani";
 /// The number of the order that all these payments pay a second time.
 const ORDER: u8 = 20;
@@ -20,8 +24,10 @@ pub(crate) fn configure(cluster: &mut Cluster, gateways: &Gateways) {
     fs::write(cluster.path("xendit.key"), API_KEY).unwrap();
     cluster.settings.extend([
         format!("gateways.xendit_api_key_file={}", cluster.path("xendit.key").display()),
-        format!("gateways.xendit_api_address={}", gateways.address),
+        format!("gateways.xendit_api_address={}", gateways.xendit),
         "refunds.retry_interval=200ms".to_owned(),
+        // The workload finishes a recovery, after which no attempt starts within this time.
+        "refunds.status_lag=0s".to_owned(),
     ]);
 }
 
@@ -60,17 +66,18 @@ pub(super) fn pay_automatically(client: &mut Client, gateways: &Gateways) {
         "settings set --automatic-refunds xendit --payout-links true --daily-refund-cap-idr \
          900000 --yes",
     );
-    let rejected = Fate::Error(400, "INELIGIBLE_TRANSACTION");
+    let rejected = Fate::Error(403, "INELIGIBLE_TRANSACTION");
+    let failed = Fate::Answered(Status::Failed("REFUND_FAILED"));
     for (id, method, fates, state) in [
-        (PENDING, "DANA", vec![Fate::Answered("PENDING")], "in_flight"),
-        ("py-failed-once", "DANA", vec![Fate::Answered("FAILED")], "paid"),
+        (PENDING, "DANA", vec![Fate::Answered(Status::Pending)], "in_flight"),
+        ("py-failed-once", "DANA", vec![failed], "paid"),
         ("py-rejected", "DANA", vec![rejected], "needs_destination"),
         ("py-retried", "DANA", vec![rejected], "needs_destination"),
         ("py-paid-link", "BCA_VIRTUAL_ACCOUNT", vec![], "needs_destination"),
-        ("py-open-link", "BCA_VIRTUAL_ACCOUNT", vec![], "needs_destination"),
+        (OPEN_LINK, "BCA_VIRTUAL_ACCOUNT", vec![], "needs_destination"),
     ] {
-        gateways.books().charges.insert(id.to_owned(), charge(method));
-        gateways.books().fates.insert(id.to_owned(), fates.into());
+        gateways.add(charge(id, method));
+        gateways.charge(id).fates = fates.into();
         client.run(&format!(
             "order pay {} --gateway xendit --payment-id {id} --amount-idr 10000",
             order(ORDER)
@@ -81,14 +88,14 @@ pub(super) fn pay_automatically(client: &mut Client, gateways: &Gateways) {
     until_state(client, "py-retried", "paid");
 
     request_link(&client.cluster, "py-paid-link");
-    request_link(&client.cluster, "py-open-link");
-    gateways.books().links[0]["status"] = "COMPLETED".into();
+    request_link(&client.cluster, OPEN_LINK);
+    gateways.charge("py-paid-link").links[0].state = LinkState::Claimed(Status::Succeeded);
     until_state(client, "py-paid-link", "paid");
 }
 
 /// Returns a payment as the gateway's books have it.
-pub(crate) fn charge(method: &'static str) -> Charge {
-    Charge { order: order(ORDER), amount: 10_000, method, status: None, refunds: Vec::new() }
+pub(crate) fn charge(id: &str, method: &'static str) -> Charge {
+    Charge::new(Product::Payment, id, &order(ORDER), 10_000, method)
 }
 
 pub(crate) fn until_state(client: &mut Client, id: &str, state: &str) {

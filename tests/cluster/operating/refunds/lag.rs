@@ -1,0 +1,155 @@
+//! Waits of `refunds.status_lag`, after each event that a gateway's status may not show yet.
+
+use std::process::Command;
+use std::time::Duration;
+
+use super::gateways::books::Fate::{Answered, Crashed};
+use super::gateways::books::LinkState::Claimed;
+use super::gateways::books::Status::{Pending, Succeeded};
+use super::shop::{
+    AMOUNT, EMAIL, FAILED, LONG_LAG, NO_LAG, OUTAGE, PRICE, QRIS, Shop, settings, start_all,
+};
+use crate::harness::{Cluster, until};
+use crate::operating::stderr;
+
+#[test]
+fn difference_that_lag_can_explain_is_waited_out() {
+    let shop = Shop::open(1, LONG_LAG);
+    for (id, unpaid) in [("t-new", "pending"), ("py-new", "PENDING")] {
+        shop.owe(id, QRIS, &[]);
+        let mut charge = shop.gateways.charge(id);
+        charge.status = Some(unpaid);
+        charge.hold_status();
+        charge.status = None;
+    }
+    shop.record("t-invented", &shop.place(), AMOUNT);
+    shop.owe("py-reversed", QRIS, &[]);
+    shop.gateways.charge("py-reversed").hold_status();
+    shop.gateways.charge("py-reversed").add_refund("dashboard", 5_000, Succeeded);
+    shop.notify_refund("py-reversed", Succeeded);
+    shop.turn_on();
+    for id in ["t-new", "py-new", "t-invented", "py-reversed"] {
+        shop.assert_unsent(id, "status_lagging", "automatic");
+    }
+    for id in ["py-bounced", "py-not-bounced"] {
+        shop.owe(id, "DANA", &[]);
+        shop.assert_paid_once(id, AMOUNT);
+        shop.notify_refund(id, FAILED);
+        shop.until(id, "/obstacle", "status_lagging");
+    }
+    shop.owe_by_link("t-link", &[]);
+    shop.gateways.charge("t-link").status = Some("pending");
+    assert_eq!(shop.ask_once("t-link", EMAIL), "GATEWAY_UNAVAILABLE");
+    assert_eq!(shop.clerks_list(), [""; 0]);
+
+    // The status catches up.
+    for id in ["t-new", "py-new", "py-reversed"] {
+        shop.gateways.charge(id).release_status();
+    }
+    shop.gateways.charge("py-bounced").refunds[0].status = FAILED;
+    shop.gateways.charge("t-link").status = None;
+    for id in ["t-new", "py-new", "py-bounced"] {
+        shop.assert_paid_once(id, AMOUNT);
+    }
+    shop.until("py-reversed", "/state", "paid");
+    assert_eq!(shop.gateways.charge("py-reversed").paid(), [5_000, AMOUNT - 5_000]);
+    shop.make_link("t-link", EMAIL);
+
+    // A difference that outlasts the lag is real.
+    shop.set_clock_ahead(LONG_LAG.status_lag);
+    shop.assert_unsent("t-invented", "not_confirmed", "clerk");
+    assert_eq!(shop.until("py-not-bounced", "/obstacle", "books_differ")["payer"], "clerk");
+    assert_eq!(shop.requests("py-not-bounced"), 1);
+    shop.assert_sound();
+}
+
+#[test]
+fn abandoned_attempt_is_waited_out_and_looked_up_before_the_next() {
+    let shop = Shop::paying(1, LONG_LAG);
+    shop.owe("py-lost", QRIS, &[OUTAGE]);
+    shop.until("py-lost", "/obstacle", "outcome_unknown");
+    shop.owe_by_link("py-link", &[Crashed(Pending)]);
+    assert_eq!(shop.ask_once("py-link", EMAIL), "GATEWAY_UNAVAILABLE");
+
+    // The ledger lets a clerk abandon an attempt after ten minutes.
+    shop.set_clock_ahead(Duration::from_secs(11 * 60));
+    for id in ["py-lost", "py-link"] {
+        shop.run(&format!("refund abandon xendit/{id} --attempt 1 --yes"));
+        shop.run(&format!("refund retry xendit/{id}"));
+        shop.until(id, "/obstacle", "status_lagging");
+        assert_eq!(shop.requests(id), 1, "{id}");
+    }
+
+    shop.set_clock_ahead(LONG_LAG.status_lag);
+    shop.assert_paid_once("py-lost", AMOUNT);
+    shop.until("py-link", "/state", "needs_destination");
+    shop.gateways.charge("py-link").links[0].state = Claimed(Succeeded);
+    assert_eq!(shop.ask("py-link", EMAIL), "ATTEMPT_STALE");
+    shop.assert_paid_once("py-link", AMOUNT);
+    shop.assert_sound();
+}
+
+#[test]
+fn restored_cluster_adopts_what_its_lost_history_paid() {
+    let mut shop = Shop::open(1, NO_LAG);
+    let parts = ["t-1", "py-1"].map(|id| (id, shop.owe_part(id, QRIS, &[])));
+    shop.owe("py-pending", QRIS, &[Answered(FAILED), Answered(Pending)]);
+    shop.owe("t-unseen", QRIS, &[]);
+    shop.gateways.charge("t-unseen").hold_status();
+    let folder = tempfile::tempdir().unwrap();
+    let target = folder.path().to_str().unwrap();
+    shop.cluster.json(None, &["backup", "create", target]);
+
+    shop.turn_on();
+    parts.into_iter().for_each(|(id, part)| shop.assert_paid_once(id, part));
+    let lost_part = shop.owe_part("t-lost", QRIS, &[]);
+    shop.assert_paid_once("t-lost", lost_part);
+    for id in ["py-pending", "t-unseen"] {
+        until("the gateway has the refund", || shop.gateways.charge(id).paid() == [AMOUNT]);
+    }
+    let sent = shop.gateways.books().requests();
+    restore(&mut shop, target);
+
+    // The backup is older than the policy.
+    parts.into_iter().for_each(|(id, part)| shop.assert_paid_once(id, part));
+    assert_eq!(shop.until("py-pending", "/state", "in_flight")["attempt"]["number"], 2);
+    shop.gateways.charge("py-pending").refunds[1].status = Succeeded;
+    shop.assert_paid_once("py-pending", AMOUNT);
+
+    // A payment that overtakes its lost order still issues it, although its void was refunded.
+    let order = shop.gateways.charge("t-lost").order.clone();
+    shop.record("t-lost", &order, PRICE);
+    assert_eq!(shop.until("t-lost", "/state", "due")["reason"], "order_unknown");
+    until("the leader has looked it up", || shop.cluster.log(1).contains("books_differ"));
+    shop.place_as(&order);
+    until("the payment issues its order", || shop.refund("t-lost").is_null());
+
+    // No attempt starts until the last requests of the lost history have had time to show.
+    shop.run("recover finish --no-payouts");
+    shop.turn_on();
+    shop.owe("py-unpaid", QRIS, &[]);
+    for id in ["t-unseen", "py-unpaid"] {
+        shop.until(id, "/obstacle", "status_lagging");
+    }
+    shop.gateways.charge("t-unseen").release_status();
+    shop.assert_paid_once("t-unseen", AMOUNT);
+    assert_eq!(shop.gateways.books().requests(), sent);
+    shop.set_clock_ahead(LONG_LAG.status_lag);
+    shop.assert_paid_once("py-unpaid", AMOUNT);
+}
+
+/// Replaces the shop's cluster with one that is restored from `target`.
+fn restore(shop: &mut Shop, target: &str) {
+    shop.cluster.kill(1);
+    let mut cluster = Cluster::new(1);
+    cluster.settings = settings(&cluster, &shop.gateways, LONG_LAG);
+    let restored = Command::new(env!("CARGO_BIN_EXE_stampede"))
+        .args(["backup", "restore", target, "--floor", "CPN=1000"])
+        .args(cluster.command(1).get_args().skip(1))
+        .output()
+        .unwrap();
+    assert!(restored.status.success(), "{}", stderr(&restored));
+    start_all(&mut cluster);
+    assert!(cluster.stampede_at(1, &["init"]).status.success());
+    shop.cluster = cluster;
+}
