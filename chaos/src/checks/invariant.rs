@@ -209,7 +209,8 @@ invariants! {
         "With `[refunds]`, no refund is ever paid by two transfers, and no transfer exceeds what \
          was received or is owed. Each request to a gateway had a committed attempt of its own, and \
          the daily cap holds. In the end each refund is paid, unless its order is unknown, and the \
-         ledger shows as paid exactly what the books do. The books span a restore.";
+         ledger shows as paid exactly what the books do. The books span a restore. Once a node has \
+         acknowledged a corrected address, no other address has or gets the money.";
 
     DocumentsStampedOnce, "V31", "a document ends with one stamp for each reference, and verifies",
     "With `[documents]`, each document that is sent to a sealer ends with exactly one stamp for each \

@@ -54,7 +54,7 @@ pub enum ProviderStep {
     TransferPaid {
         reference: Text,
     },
-    /// The transfer failed, expired or came back.
+    /// The transfer failed, expired, was voided or came back.
     TransferFailed {
         reference: Text,
     },
@@ -65,5 +65,15 @@ pub enum ProviderStep {
     /// Something got in the way of a refund, such as `lost_response`.
     Mishap {
         kind: Text,
+    },
+    /// The recipient at `address` claimed a payout link, which began this disbursement.
+    LinkClaimed {
+        reference: Text,
+        disbursement: Text,
+        address: Text,
+    },
+    /// A node acknowledged the portal's request for a link to this address, after a mistyped one.
+    AddressCorrected {
+        address: Text,
     },
 }

@@ -287,6 +287,7 @@ record_enum! {
         5 FeeAdded, 6 Returned { reference, kind }, 7 NoticeLost,
         8 TransferAsked { key }, 9 TransferAccepted { key, reference, is_link }, 10 TransferPaid { reference },
         11 TransferFailed { reference }, 12 TransferNotified { reference }, 13 Mishap { kind },
+        14 LinkClaimed { reference, disbursement, address }, 15 AddressCorrected { address },
     }
     Phase { 1 WarmUp, 2 Faults, 3 Heal, 4 Ask, 5 Drain, 6 Scan, 7 End }
 }

@@ -139,6 +139,7 @@ impl Terms {
             | Command::FailTransfer(..)
             | Command::Defer(..)
             | Command::Accept(..)
+            | Command::Note(..)
             | Command::Fail(..)
             | Command::RecordPayout(..) => None,
         }

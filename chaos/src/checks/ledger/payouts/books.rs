@@ -16,11 +16,25 @@ pub(super) struct Asked {
     pub(super) at_ns: u64,
 }
 
+/// The claim of a payout link.
+pub(super) struct Claim {
+    pub(super) address: Text,
+    disbursement: Text,
+}
+
+/// An address that a node acknowledged in place of a mistyped one.
+pub(super) struct Correction {
+    pub(super) payment: PaymentName,
+    pub(super) address: Text,
+    pub(super) at_ns: u64,
+}
+
 pub(super) struct Transfer {
     pub(super) payment: PaymentName,
     pub(super) key: Text,
     pub(super) reference: Text,
     pub(super) is_link: bool,
+    pub(super) claim: Option<Claim>,
     pub(super) amount_idr: i64,
     pub(super) accepted_ns: u64,
     pub(super) paid_ns: Option<u64>,
@@ -32,6 +46,12 @@ pub(super) struct Transfer {
 impl Transfer {
     pub(super) fn attempt(&self) -> Option<AttemptId> {
         AttemptId::of_key(&self.payment, &self.key)
+    }
+
+    /// A claimed link has two ids: its own, and its disbursement's.
+    pub(super) fn has_id(&self, id: &Text) -> bool {
+        let disbursement = self.claim.as_ref().map(|claim| &claim.disbursement);
+        self.reference == *id || disbursement == Some(id)
     }
 
     /// Whether the buyer has its money in the end.
@@ -59,6 +79,7 @@ pub(super) struct Books {
     pub(super) requests: Vec<Asked>,
     /// Oldest first.
     pub(super) transfers: Map<PaymentName, Vec<Transfer>>,
+    pub(super) corrections: Vec<Correction>,
     pub(super) mishaps: BTreeMap<String, u64>,
 }
 
@@ -78,46 +99,56 @@ impl Books {
     }
 
     fn enter(&mut self, ProviderEvent { at_ns, payment, amount_idr, step, .. }: ProviderEvent) {
-        let mut note = |reference: Text, time: fn(&mut Transfer) -> &mut Option<u64>| {
-            let transfers = self.transfers.get_mut(&payment).into_iter().flatten();
-            transfers
-                .filter(|transfer| transfer.reference == reference)
-                .for_each(|transfer| *time(transfer) = Some(at_ns));
-        };
         match step {
-            ProviderStep::TransferPaid { reference } => {
-                note(reference, |transfer| &mut transfer.paid_ns)
-            }
-            ProviderStep::TransferFailed { reference } => {
-                note(reference, |transfer| &mut transfer.failed_ns)
-            }
-            ProviderStep::TransferNotified { reference } => {
-                note(reference, |transfer| &mut transfer.notified_ns)
-            }
             ProviderStep::ChargeAccepted => *self.charged.entry(payment).or_default() += amount_idr,
             ProviderStep::TransferAsked { key } => {
-                self.requests.push(Asked { payment, key, amount_idr, at_ns })
+                self.requests.push(Asked { payment, key, amount_idr, at_ns });
             }
             ProviderStep::TransferAccepted { key, reference, is_link } => {
                 let transfers = self.transfers.entry(payment.clone()).or_default();
-                let accepted_ns = at_ns;
-                let paid_ns = None;
-                let failed_ns = None;
-                let notified_ns = None;
                 transfers.push(Transfer {
                     payment,
                     key,
                     reference,
                     is_link,
+                    claim: None,
                     amount_idr,
-                    accepted_ns,
-                    paid_ns,
-                    failed_ns,
-                    notified_ns,
+                    accepted_ns: at_ns,
+                    paid_ns: None,
+                    failed_ns: None,
+                    notified_ns: None,
                 });
+            }
+            ProviderStep::LinkClaimed { reference, disbursement, address } => {
+                let claim = Claim { address, disbursement };
+                self.change(&payment, &reference, |link| link.claim = Some(claim));
+            }
+            ProviderStep::TransferPaid { reference } => {
+                self.change(&payment, &reference, |transfer| transfer.paid_ns = Some(at_ns));
+            }
+            ProviderStep::TransferFailed { reference } => {
+                self.change(&payment, &reference, |transfer| transfer.failed_ns = Some(at_ns));
+            }
+            ProviderStep::TransferNotified { reference } => {
+                self.change(&payment, &reference, |transfer| transfer.notified_ns = Some(at_ns));
+            }
+            ProviderStep::AddressCorrected { address } => {
+                self.corrections.push(Correction { payment, address, at_ns });
             }
             ProviderStep::Mishap { kind } => *self.mishaps.entry(kind.into()).or_default() += 1,
             _ => {}
+        }
+    }
+
+    fn change(
+        &mut self,
+        payment: &PaymentName,
+        reference: &Text,
+        change: impl FnOnce(&mut Transfer),
+    ) {
+        let Some(transfers) = self.transfers.get_mut(payment) else { return };
+        if let Some(transfer) = transfers.iter_mut().find(|made| made.reference == *reference) {
+            change(transfer);
         }
     }
 }

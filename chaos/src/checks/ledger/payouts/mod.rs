@@ -121,6 +121,7 @@ fn check(
     }
     requests_were_committed(seen, &mut finding);
     cap_holds(seen, &mut finding);
+    corrections_hold(seen, &mut finding);
     for (payment, recorded) in &seen.ledger {
         if let Some(fault) = difference(seen, payment, recorded) {
             finding.violated(&[], None, || format!("payment {} {fault}", payment.payment_id));
@@ -222,6 +223,28 @@ fn cap_holds(seen: &Observed, finding: &mut Finding) {
     }
 }
 
+/// Once a node has acknowledged a corrected address, no other address has or gets the money. A
+/// claim that fails later counts too, because only luck kept its money.
+fn corrections_hold(seen: &Observed, finding: &mut Finding) {
+    for correction in &seen.books.corrections {
+        finding.checked += 1;
+        for link in seen.books.transfers_of(&correction.payment) {
+            let Some(claim) = &link.claim else { continue };
+            let had_failed = link.failed_ns.is_some_and(|failed_ns| failed_ns <= correction.at_ns);
+            if claim.address == correction.address || had_failed {
+                continue;
+            }
+            finding.violated(&[], None, || {
+                format!(
+                    "payment {}: {link} went to {}, although a node acknowledged the correction \
+                     to {}",
+                    correction.payment.payment_id, claim.address, correction.address
+                )
+            });
+        }
+    }
+}
+
 /// Compares the end of the ledger with the end of the books.
 fn difference(seen: &Observed, payment: &PaymentName, recorded: &Recorded) -> Option<String> {
     let paid: Vec<&Transfer> =
@@ -240,17 +263,14 @@ fn difference(seen: &Observed, payment: &PaymentName, recorded: &Recorded) -> Op
             recorded.paid_idr
         ));
     }
-    // Midtrans reports running totals, which need not name a transfer.
-    let is_named = |transfer: &&&Transfer| transfer.is_link || payment.gateway != "midtrans";
-    if let Some(unknown) = paid
-        .iter()
-        .filter(is_named)
-        .find(|transfer| !recorded.references.contains(&transfer.reference))
-    {
-        return Some(format!(
-            "was refunded by {unknown}, but the ledger names {:?}",
-            recorded.references
-        ));
+    for transfer in paid {
+        // Midtrans reports running totals, which need not name a transfer.
+        let needs_name = transfer.is_link || payment.gateway != "midtrans";
+        let is_named = recorded.references.iter().any(|id| transfer.has_id(id));
+        if needs_name && !is_named {
+            let names = &recorded.references;
+            return Some(format!("was refunded by {transfer}, but the ledger names {names:?}"));
+        }
     }
     if !recorded.is_automatic || seen.is_left_to_clerk(payment, recorded) {
         return None;

@@ -2,7 +2,7 @@
 
 use stampede_chaos_history::{ProviderEvent, ProviderStep, Record};
 use stampede_chaos_proto::admin::ledger_event::Event;
-use stampede_chaos_proto::admin::refund_command::{Command, Resend, Start};
+use stampede_chaos_proto::admin::refund_command::{Accept, Command, Resend, Start};
 use stampede_chaos_proto::admin::{LedgerEntry, LedgerEvent, RefundCommand, RefundPolicy};
 use stampede_chaos_proto::v1::{
     self, Payment, Refund, RefundPayer, RefundReason, Reversal, Settlement,
@@ -71,19 +71,30 @@ impl Run {
         self.books.push((id, OWED_IDR, ProviderStep::TransferAsked { key: key.into() }));
     }
 
-    fn pay(&mut self, id: &'static str, key: &str, reference: &str) {
+    fn accept(&mut self, id: &'static str, key: &str, reference: &str) {
         self.ask(id, key);
         let is_link = key.starts_with("stampede-refund-");
-        self.books.push((
-            id,
-            OWED_IDR,
-            ProviderStep::TransferAccepted {
-                key: key.into(),
-                reference: reference.into(),
-                is_link,
-            },
-        ));
+        let key = key.into();
+        let reference = reference.into();
+        self.books.push((id, OWED_IDR, ProviderStep::TransferAccepted { key, reference, is_link }));
+    }
+
+    fn pay(&mut self, id: &'static str, key: &str, reference: &str) {
+        self.accept(id, key, reference);
         self.books.push((id, OWED_IDR, ProviderStep::TransferPaid { reference: reference.into() }));
+    }
+
+    fn claim_link(&mut self, reference: &str, address: &str) {
+        let claimed = ProviderStep::LinkClaimed {
+            reference: reference.into(),
+            disbursement: format!("disbursement-{reference}").into(),
+            address: address.into(),
+        };
+        self.books.push(("link", OWED_IDR, claimed));
+    }
+
+    fn correct_address(&mut self) {
+        self.books.push(("link", 0, ProviderStep::AddressCorrected { address: "buyer".into() }));
     }
 
     fn bounce(&mut self, id: &'static str, reference: &str) {
@@ -231,6 +242,70 @@ fn request_needs_its_own_committed_step() {
     assert_clean(|run| {
         run.entries.push(entry("link", Command::Resend(Resend { number: 2, sends: 1 })));
         run.ask("link", "stampede-refund-1-xendit_link");
+    });
+}
+
+#[test]
+fn note_or_duplicate_permits_no_request() {
+    let duplicate = Accept { number: 1, reference: "stp-0-1".into(), ..Accept::default() };
+    for step in [Command::Note(Default::default()), Command::Accept(duplicate)] {
+        assert_clean(|run| run.entries.push(entry("api", step.clone())));
+        assert_violated("no committed attempt", |run| {
+            run.entries.push(entry("api", step));
+            run.ask("api", "stp-0-1");
+        });
+    }
+}
+
+#[test]
+fn link_is_recorded_once_under_either_of_its_ids() {
+    let record = |run: &mut Run, payment: Payment, settled_as: &str| {
+        run.claim_link("c", "buyer");
+        run.ledger.insert("link", (payment, refund(Some(settled_as))));
+    };
+    assert_clean(|run| record(run, Payment::default(), "c"));
+    assert_clean(|run| record(run, Payment::default(), "disbursement-c"));
+    assert_violated("the ledger names", |run| record(run, Payment::default(), "disbursement-b"));
+    assert_violated("but 20000 by the ledger", |run| {
+        let (payment, _) = reversed("disbursement-c");
+        record(run, payment, "c");
+    });
+}
+
+#[test]
+fn money_goes_only_to_an_address_whose_correction_was_acknowledged() {
+    assert_clean(|run| {
+        run.correct_address();
+        run.claim_link("c", "buyer");
+    });
+    // No node acknowledged a correction, so the loss is the buyer's.
+    assert_clean(|run| run.claim_link("c", "stranger"));
+    assert_violated("went to stranger", |run| {
+        run.correct_address();
+        run.claim_link("c", "stranger");
+    });
+    assert_violated("went to stranger", |run| {
+        run.claim_link("c", "stranger");
+        run.correct_address();
+    });
+}
+
+#[test]
+fn claim_by_a_stranger_must_have_failed_before_the_correction() {
+    let claim_by_stranger = |run: &mut Run| {
+        run.entries.push(start("link", 3, 2));
+        run.accept("link", "stampede-refund-2-xendit_link", "d");
+        run.claim_link("d", "stranger");
+    };
+    assert_clean(|run| {
+        claim_by_stranger(run);
+        run.bounce("link", "d");
+        run.correct_address();
+    });
+    assert_violated("went to stranger", |run| {
+        claim_by_stranger(run);
+        run.correct_address();
+        run.bounce("link", "d");
     });
 }
 
