@@ -2,6 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::Context;
 use stampede_chaos_client::{GatewaySecrets, NodeAddress};
@@ -85,18 +86,25 @@ impl SecretFiles {
 }
 
 /// The settings with which the nodes call the provider at `address` in place of both gateways.
-pub(crate) fn provider_settings(folder: &Path, address: SocketAddr) -> anyhow::Result<Table> {
+pub(crate) fn provider_settings(
+    folder: &Path,
+    address: SocketAddr,
+    status_lag: Duration,
+) -> anyhow::Result<Table> {
     let key_file = folder.join("xendit.key");
     std::fs::write(&key_file, "drill-api-key\n")
         .with_context(|| format!("writing {}", key_file.display()))?;
     let address = address.to_string();
     let key_file = key_file.display().to_string();
     let same_address = address.clone();
+    let status_lag = format!("{}ms", status_lag.as_millis());
     Ok(toml::toml! {
         [gateways]
         midtrans_status_address = address
         xendit_api_address = same_address
         xendit_api_key_file = key_file
+        [refunds]
+        status_lag = status_lag
     })
 }
 

@@ -462,10 +462,10 @@ fn shared_settings(
 ) -> anyhow::Result<toml::Table> {
     let mut settings = restore::node_settings(scenario, run)?;
     if scenario.refunds.is_some() {
-        merge(
-            &mut settings,
-            &config::provider_settings(&run.join("nodes"), claim.first.local_addr()?)?,
-        );
+        let address = claim.first.local_addr()?;
+        let status_lag = scenario.refund_times().status_lag;
+        let provider = config::provider_settings(&run.join("nodes"), address, status_lag)?;
+        merge(&mut settings, &provider);
     }
     Ok(settings)
 }

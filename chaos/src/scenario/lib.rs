@@ -51,7 +51,7 @@ pub use kinds::FaultKind;
 pub use limit::Limit;
 pub use network::{BackEnd, Network, Packets};
 pub use parameters::Parameters;
-pub use refunds::{Mishap, Refunds};
+pub use refunds::{Mishap, RefundTimes, Refunds};
 pub(crate) use traffic::calls::Calls;
 pub use traffic::merge;
 pub use traffic::portals::{Flood, Portals, Webhooks};

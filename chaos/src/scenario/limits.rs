@@ -103,6 +103,8 @@ pub const BULK_SENDERS_MAX: u32 = 10;
 pub(crate) const REFUNDS_MAX: u32 = 1_000_000;
 /// The nodes' default `refunds.request_timeout`.
 pub(crate) const REFUND_REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+/// The nodes' `refunds.status_lag` exceeds the provider's lag by this, because their clocks differ.
+pub(crate) const STATUS_LAG_MARGIN: Duration = Duration::from_millis(100);
 
 /// Sealers of a run. Their ports come from a block that is made for nodes.
 pub(crate) const SEALERS_MAX: u16 = NODES_MAX;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Cluster, Scenario, Share, Span};
+use super::{Scenario, Share, Span};
 use crate::limits;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
@@ -25,6 +25,9 @@ pub struct Refunds {
     /// How long the seller's balance is too low, once a third of `at_least` is paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub low_balance: Option<Span>,
+    /// How late look-ups show each step of a transfer in `shares.lagging_status`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status_lag: Option<Span>,
     #[serde(default)]
     pub shares: MishapShares,
 }
@@ -41,6 +44,10 @@ pub struct MishapShares {
     bounce: Share,
     expired_link: Share,
     repeated_notice: Share,
+    lagging_status: Share,
+    stalled_status: Share,
+    temporary_refusal: Share,
+    mistyped_address: Share,
 }
 
 /// Something that gets in the way of a refund.
@@ -61,10 +68,20 @@ pub enum Mishap {
     OvertakenNotice,
     LowBalance,
     DailyCap,
+    /// Look-ups show each step of a transfer late, but no later than the nodes allow for.
+    LaggingStatus,
+    /// The nodes hear nothing of a refund for longer than they allow for. Its key is remembered.
+    StalledStatus,
+    TemporaryRefusal,
+    /// A buyer gives the portal a stranger's address, and then corrects it.
+    MistypedAddress,
+    /// The repeat of a refund is refused, because its key is in use.
+    DuplicateRefund,
+    VoidedLink,
 }
 
 impl Mishap {
-    const ALL: [Self; 11] = [
+    const ALL: [Self; 17] = [
         Self::LostRequest,
         Self::SlowRequest,
         Self::LostResponse,
@@ -76,6 +93,12 @@ impl Mishap {
         Self::OvertakenNotice,
         Self::LowBalance,
         Self::DailyCap,
+        Self::LaggingStatus,
+        Self::StalledStatus,
+        Self::TemporaryRefusal,
+        Self::MistypedAddress,
+        Self::DuplicateRefund,
+        Self::VoidedLink,
     ];
 
     /// Its name in the provider's books and in the verdict.
@@ -92,6 +115,12 @@ impl Mishap {
             Self::OvertakenNotice => "overtaken_notice",
             Self::LowBalance => "low_balance",
             Self::DailyCap => "daily_cap",
+            Self::LaggingStatus => "lagging_status",
+            Self::StalledStatus => "stalled_status",
+            Self::TemporaryRefusal => "temporary_refusal",
+            Self::MistypedAddress => "mistyped_address",
+            Self::DuplicateRefund => "duplicate_refund",
+            Self::VoidedLink => "voided_link",
         }
     }
 }
@@ -109,32 +138,67 @@ impl Refunds {
             Mishap::Bounce => shares.bounce,
             Mishap::ExpiredLink => shares.expired_link,
             Mishap::RepeatedNotice => shares.repeated_notice,
-            Mishap::OvertakenNotice | Mishap::LowBalance | Mishap::DailyCap => Share::default(),
+            Mishap::LaggingStatus => shares.lagging_status,
+            Mishap::StalledStatus => shares.stalled_status,
+            Mishap::TemporaryRefusal => shares.temporary_refusal,
+            Mishap::MistypedAddress => shares.mistyped_address,
+            Mishap::OvertakenNotice
+            | Mishap::LowBalance
+            | Mishap::DailyCap
+            | Mishap::DuplicateRefund
+            | Mishap::VoidedLink => Share::default(),
         }
     }
 
-    fn asks_for(&self, mishap: Mishap) -> bool {
+    pub(crate) fn asks_for(&self, mishap: Mishap) -> bool {
         match mishap {
             Mishap::OvertakenNotice => self.notice_delay_max.get() > self.transfer_delay_max.get(),
             Mishap::LowBalance => self.low_balance.is_some(),
             Mishap::DailyCap => self.daily_cap_idr.is_some(),
+            Mishap::DuplicateRefund => self.asks_for(Mishap::StalledStatus),
+            Mishap::VoidedLink => self.asks_for(Mishap::MistypedAddress),
             _ => self.share_of(mishap) > Share::default(),
         }
     }
 }
 
-impl Cluster {
-    /// The nodes' `refunds.request_timeout`.
-    pub fn refund_request_timeout(&self) -> Duration {
-        let given =
-            self.config.get("refunds").and_then(|refunds| refunds.get("request_timeout")?.as_str());
-        given
-            .and_then(|text| humantime::parse_duration(text).ok())
-            .unwrap_or(limits::REFUND_REQUEST_TIMEOUT)
+/// The nodes' settings of the same names, under `[refunds]`.
+#[derive(Debug, Clone, Copy)]
+pub struct RefundTimes {
+    pub request_timeout: Duration,
+    pub status_lag: Duration,
+}
+
+impl RefundTimes {
+    /// The time after which a node repeats an unanswered request that no look-up shows.
+    pub fn repeat_after(self) -> Duration {
+        self.request_timeout.saturating_mul(2).saturating_add(self.status_lag)
+    }
+
+    /// The lag of a stalled status. It outlasts the repeat, and the wait that would follow that.
+    pub fn stalled_lag(self) -> Duration {
+        self.repeat_after().saturating_mul(2).saturating_add(self.request_timeout)
     }
 }
 
 impl Scenario {
+    /// The nodes allow for the provider's lag, unless `cluster.config` says otherwise.
+    pub fn refund_times(&self) -> RefundTimes {
+        let lag = self.refunds.and_then(|refunds| refunds.status_lag).unwrap_or_default();
+        let covering_lag = lag.get().saturating_add(limits::STATUS_LAG_MARGIN);
+        let request_timeout = self.refund_setting("request_timeout");
+        let status_lag = self.refund_setting("status_lag");
+        RefundTimes {
+            request_timeout: request_timeout.unwrap_or(limits::REFUND_REQUEST_TIMEOUT),
+            status_lag: status_lag.unwrap_or(covering_lag),
+        }
+    }
+
+    fn refund_setting(&self, key: &str) -> Option<Duration> {
+        let text = self.cluster.config.get("refunds")?.get(key)?.as_str()?;
+        humantime::parse_duration(text).ok()
+    }
+
     /// The least count of each kind of refund and mishap that makes V30 conclusive.
     pub fn required_refunds(&self) -> BTreeMap<String, u64> {
         let Some(refunds) = &self.refunds else { return BTreeMap::new() };

@@ -490,6 +490,9 @@ fn invalid_refunds_are_rejected() {
             "refunds.daily_cap_idr must be 60000",
         ),
         ("bounce = \"2%\"", "bounce = \"60%\"", "refunds.shares.bounce must be at most 50%"),
+        ("status_lag = \"3s\"", "", "must be set together"),
+        ("status_lag = \"3s\"", "status_lag = \"30s\"", "refunds.status_lag must be"),
+        ("request_timeout = \"1s\"", "", "stalled_status hides a refund for"),
         ("bounce = ", "bounces = ", "bounces"),
         ("settle_refund = \"0%\"", "", "traffic.shares.settle_refund; set that to \"0%\""),
         ("through_webhook = \"0%\"", "", "traffic.shares.through_webhook"),
@@ -502,13 +505,38 @@ fn invalid_refunds_are_rejected() {
 }
 
 #[test]
+fn mishaps_that_a_restore_makes_unsafe_are_rejected() {
+    let (_, text) = Scenario::load("refund-restore").unwrap();
+    for share in ["stalled_status", "mistyped_address"] {
+        let error = error_of(&text.replace("slow_request", share));
+        assert!(error.contains("cannot be combined with a disaster"), "{error}");
+    }
+}
+
+#[test]
+fn nodes_allow_for_the_lag_of_the_refund_provider() {
+    for name in ["refund-rush", "refund-restore"] {
+        let (mut scenario, _) = Scenario::load(name).unwrap();
+        let times = scenario.refund_times();
+        let lag = scenario.refunds.unwrap().status_lag.unwrap().get();
+        assert!(lag > 2 * times.request_timeout, "{name}");
+        assert!(lag < times.status_lag, "{name}");
+
+        scenario.refunds.as_mut().unwrap().status_lag = None;
+        assert_eq!(scenario.refund_times().status_lag.as_millis(), 100);
+        scenario.cluster.config = toml::from_str("refunds.status_lag = '7s'").unwrap();
+        assert_eq!(scenario.refund_times().status_lag.as_secs(), 7);
+    }
+}
+
+#[test]
 fn refund_scenarios_require_what_they_ask_for() {
     let required = |name| Scenario::load(name).unwrap().0.required_refunds();
     let rush = required("refund-rush");
     let restore = required("refund-restore");
     assert_eq!(
         (rush["due"], rush["lost_response"], rush["bounce"], rush["daily_cap"], rush.len()),
-        (10_000, 1, 1, 1, 17)
+        (10_000, 1, 1, 1, 23)
     );
     assert!(
         restore.contains_key("lost_and_looked_up") && !restore.contains_key("bounce"),

@@ -12,7 +12,7 @@ use stampede_chaos_scenario::Scenario;
 use stampede_chaos_scenario::arrivals::draw;
 
 use super::incidents::Reversal;
-use super::method::Method;
+use super::method::{Method, QRIS};
 
 /// The error in a payment with the wrong amount.
 pub(crate) const WRONG_BY_IDR: i64 = 500;
@@ -20,6 +20,10 @@ pub(crate) const WRONG_BY_IDR: i64 = 500;
 pub(crate) const GATEWAYS: [Gateway; 2] = [Gateway::Midtrans, Gateway::Xendit];
 /// Added to the number of a forged charge. Charge numbers have at most two digits.
 const FORGED_FROM: u32 = 90;
+/// The beginnings of Xendit's ids.
+pub(crate) const V3_PAYMENT_PREFIX: &str = "py-";
+pub(crate) const PAYMENT_REQUEST_PREFIX: &str = "pr-";
+const QR_PAYMENT_PREFIX: &str = "qrpy_";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Charge {
@@ -122,7 +126,18 @@ impl Charge {
         self.payment.gateway == gateway.name()
     }
 
-    /// At Midtrans, this is the id of the transaction.
+    /// Gives the charge a method, and the ids that the refund APIs take. At Xendit, QRIS is paid
+    /// through a payment request, and every other method through the v3 API.
+    pub(crate) fn make_refundable(&mut self, method: &'static Method) {
+        self.method = Some(method);
+        self.has_second_id = self.is_of(Gateway::Midtrans) || *method == QRIS;
+        if self.is_of(Gateway::Xendit) {
+            let prefix = if *method == QRIS { QR_PAYMENT_PREFIX } else { V3_PAYMENT_PREFIX };
+            self.payment.payment_id = self.payment.payment_id.replacen("p-", prefix, 1).into();
+        }
+    }
+
+    /// At Midtrans, this is the id of the transaction. A QR payment at Xendit has its request's.
     pub(crate) fn second_id(&self) -> String {
         second_id(&self.payment)
     }
@@ -183,7 +198,10 @@ impl Charge {
 }
 
 fn second_id(payment: &PaymentName) -> String {
-    format!("{}{SECOND_ID_SUFFIX}", payment.payment_id)
+    match payment.payment_id.strip_prefix(QR_PAYMENT_PREFIX) {
+        Some(number) => format!("{PAYMENT_REQUEST_PREFIX}{number}"),
+        None => format!("{}{SECOND_ID_SUFFIX}", payment.payment_id),
+    }
 }
 
 /// The gateway's name for a payment. Midtrans uses the merchant's id of the charge, here the order

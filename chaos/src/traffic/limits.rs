@@ -57,10 +57,14 @@ pub(crate) const REFUND_NOTICES_IN_FLIGHT_MAX: usize = 64;
 /// The first and the longest pause before such a notification is sent again.
 pub(crate) const REFUND_NOTICE_PAUSE_MIN: Duration = Duration::from_millis(50);
 pub(crate) const REFUND_NOTICE_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Set by Xendit: retries of a link's notification that a restored cluster refuses.
+pub(crate) const LINK_NOTICE_RETRIES_MAX: u32 = 6;
 /// Set by the protocol.
 pub(crate) const UNPAID_REFUNDS_PAGE: u32 = 1_000;
 /// Concurrent requests for payout links.
 pub(crate) const LINK_REQUESTS_IN_FLIGHT_MAX: usize = 128;
+/// Time for which a payout link outlives the slowest claim, so that its id can reach the portal.
+pub(crate) const LINK_EXPIRY_MARGIN: Duration = Duration::from_secs(1);
 /// How long the daily cap holds refunds back before the operator lifts it.
 pub(crate) const CAP_LIFTED_AFTER: Duration = Duration::from_secs(1);
 /// A daily cap that no drill reaches.

@@ -16,6 +16,7 @@ pub(crate) const VIRTUAL_ACCOUNT: Method = Method {
 pub(crate) const SHOPEEPAY: Method =
     Method { name: "shopeepay", at_midtrans: "shopeepay", at_xendit: "SHOPEEPAY" };
 pub(crate) const QRIS: Method = Method { name: "qris", at_midtrans: "qris", at_xendit: "QRIS" };
+pub(crate) const DANA: Method = Method { name: "dana", at_midtrans: "dana", at_xendit: "DANA" };
 
 /// Each is as likely as the others.
 pub(crate) const METHODS: [Method; 6] = [
@@ -23,6 +24,6 @@ pub(crate) const METHODS: [Method; 6] = [
     SHOPEEPAY,
     QRIS,
     Method { name: "gopay", at_midtrans: "gopay", at_xendit: "GOPAY" },
-    Method { name: "dana", at_midtrans: "dana", at_xendit: "DANA" },
+    DANA,
     Method { name: "card", at_midtrans: "credit_card", at_xendit: "CARDS" },
 ];

@@ -4,7 +4,6 @@
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede_chaos_client::Gateway;
 use stampede_chaos_history::{Digest, OrderId, Request, SeriesCode, Text};
 use stampede_chaos_scenario::arrivals::draw;
 use stampede_chaos_scenario::limits::{LATE_PAYMENT_MAX, STAMPS_PER_ORDER_MAX};
@@ -147,15 +146,10 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
     buyer
 }
 
-/// Gives a buyer's charges a method, and the ids that the refund APIs take.
+/// Draws the method of each of a buyer's charges.
 fn make_refundable(buyer: &mut Buyer, rng: &mut ChaCha8Rng) {
     for charge in buyer.payments.iter_mut().chain(&mut buyer.pays_after_void) {
-        charge.method = Some(&METHODS[rng.random_range(0..METHODS.len())]);
-        if charge.is_of(Gateway::Midtrans) {
-            charge.has_second_id = true;
-        } else {
-            charge.payment.payment_id = charge.payment.payment_id.replacen("p-", "py-", 1).into();
-        }
+        charge.make_refundable(&METHODS[rng.random_range(0..METHODS.len())]);
     }
 }
 

@@ -18,9 +18,13 @@ fn shortened(name: &str) -> ScenarioBuilder {
     let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
     built_in.retain(|key, _| ["cluster", "traffic", "refunds", "disaster"].contains(&key));
     let changes = "
-        cluster.config.refunds = { request_timeout = '2s', per_second = 10 }
+        cluster.config.refunds = { request_timeout = '2s', per_second = 20 }
         traffic.orders = '15/s'
-        refunds = { at_least = 60, stall_max = '90s' }
+        [refunds]
+        at_least = 60
+        status_lag = '4500ms'
+        stall_max = '90s'
+        shares.temporary_refusal = '10%'
     ";
     base().with(&built_in.to_string()).with(changes)
 }
@@ -49,7 +53,9 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
         lost_response = '10%'
         failed_transfer = '20%'
         bounce = '20%'
-        expired_link = '25%'
+        expired_link = '30%'
+        stalled_status = '12%'
+        mistyped_address = '50%'
     ";
     let scenario = shortened("refund-rush").with(mishaps).phases("2s", "12s", "2s");
     let scenario = scenario.required_fault("kill-leader", "2s", "500ms").required_fault(

@@ -52,7 +52,7 @@ impl Rehearsal<'_> {
         operator.note(RecoveryStep::RECONCILE.to_owned(), &output)?;
 
         let payouts = root.join("payouts.csv");
-        let has_payouts = restore::write_payouts(market, &payouts)?;
+        let has_payouts = restore::write_payouts(market, &payouts).await?;
         let payouts = if has_payouts { "--payouts=payouts.csv" } else { "--no-payouts" };
         // The traffic has payments for orders that nobody ever places.
         operator.recover(&["finish", payouts, "--refund-waiting"]).await?;

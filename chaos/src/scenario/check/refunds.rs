@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 
 use super::{check_range, check_span_range};
-use crate::{BackEnd, FaultEffect, Mishap, Scenario, Share, limits};
+use crate::{BackEnd, FaultEffect, Mishap, Refunds, Scenario, Share, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(refunds) = &scenario.refunds else { return Ok(()) };
@@ -28,6 +28,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         + 3 * refunds.notice_delay_max.get()
         + Duration::from_secs(1);
     check_span_range("refunds.stall_max", refunds.stall_max, slowest, limits::PHASE_MAX)?;
+    check_lag(scenario, refunds)?;
     if let Some(lasts) = refunds.low_balance {
         check_span_range(
             "refunds.low_balance",
@@ -44,13 +45,26 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             2 * u64::from(face_value_idr).max(500) * u64::from(traffic.stamps_per_order_max);
         check_range("refunds.daily_cap_idr", cap_idr.into(), least_idr, u32::MAX.into())?;
     }
-    for mishap in [Mishap::LostRequest, Mishap::FailedTransfer, Mishap::Bounce, Mishap::ExpiredLink]
-    {
+    for mishap in [
+        Mishap::LostRequest,
+        Mishap::FailedTransfer,
+        Mishap::Bounce,
+        Mishap::ExpiredLink,
+        Mishap::TemporaryRefusal,
+    ] {
         let name = mishap.name();
         let share = refunds.share_of(mishap);
         ensure!(
             share <= Share::from_percent(50),
             "refunds.shares.{name} must be at most 50%, but is {share}"
+        );
+    }
+    // A restore can lose the key of a stalled refund, and a link that is still unclaimed.
+    for mishap in [Mishap::StalledStatus, Mishap::MistypedAddress] {
+        ensure!(
+            scenario.disaster.is_none() || !refunds.asks_for(mishap),
+            "refunds.shares.{} cannot be combined with a disaster",
+            mishap.name()
         );
     }
     if let Some(key) = traffic.key_of_incidents() {
@@ -83,4 +97,24 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         ensure!(!is_set, "refunds cannot be combined with {what}");
         Ok(())
     })
+}
+
+/// The run must not stop waiting while the status hides a transfer.
+fn check_lag(scenario: &Scenario, refunds: &Refunds) -> anyhow::Result<()> {
+    ensure!(
+        refunds.status_lag.is_some() == refunds.asks_for(Mishap::LaggingStatus),
+        "refunds.status_lag and refunds.shares.lagging_status must be set together"
+    );
+    let lag_max = refunds.stall_max.get() / 2;
+    if let Some(lag) = refunds.status_lag {
+        check_span_range("refunds.status_lag", lag, Duration::from_millis(1), lag_max)?;
+    }
+    let stalled_lag = scenario.refund_times().stalled_lag();
+    ensure!(
+        stalled_lag <= lag_max || !refunds.asks_for(Mishap::StalledStatus),
+        "refunds.shares.stalled_status hides a refund for {}, so refunds.stall_max must be at \
+         least twice that",
+        humantime::format_duration(stalled_lag)
+    );
+    Ok(())
 }

@@ -5,14 +5,22 @@
 //! received, but two refunds of half a payment fit, and a payout link knows nothing of refunds.
 //! Every step enters the history before a node can learn of it, and V30 checks those books.
 //!
-//! `http` serves `midtrans` and `xendit`, which read and change the `accounts`. `transfers` moves
-//! the money, `notify` reports that, and `portal` plays the portal and the operator.
+//! `http` serves `midtrans` and `xendit`, which read and change the `accounts` unless `losses`
+//! interferes. `transfers` moves the money, `recipients` claims the payout links, and `notify`
+//! reports the results. `portal` plays the portal, and `policy` the operator.
+//!
+//! The provider follows the gateways' documents, and never the product's clients. A comment names
+//! its source as an SDK, or as a page of docs.midtrans.com or docs.xendit.co by the last part of
+//! its address, such as refund-transaction. "Assumption" marks a choice where those are silent.
 
 mod accounts;
 mod http;
+mod losses;
 mod midtrans;
 mod notify;
+mod policy;
 mod portal;
+mod recipients;
 #[cfg(test)]
 mod tests;
 mod transfers;
@@ -21,13 +29,13 @@ mod xendit;
 use std::net::TcpListener;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use stampede_chaos_client::{GatewaySecrets, NodeAddress};
-use stampede_chaos_scenario::{Refunds, Scenario};
+use stampede_chaos_scenario::{RefundTimes, Refunds, Scenario};
 use stampede_chaos_util::task_group::TaskGroup;
 
 use self::notify::Notifier;
@@ -35,14 +43,13 @@ use self::portal::Portal;
 use super::Workload;
 use crate::limits;
 
-pub(super) use self::accounts::Accounts;
+pub(super) use self::accounts::{Accounts, PaidLink};
 
 pub struct RefundProvider {
     market: Arc<Workload>,
     terms: Refunds,
     seed: u64,
-    /// The nodes' `refunds.request_timeout`.
-    request_timeout: Duration,
+    times: RefundTimes,
     secrets: GatewaySecrets,
     notifier: Notifier,
     portal: Portal,
@@ -65,7 +72,7 @@ impl RefundProvider {
             market: Arc::clone(market),
             terms: scenario.refunds?,
             seed,
-            request_timeout: scenario.cluster.refund_request_timeout(),
+            times: scenario.refund_times(),
             secrets: GatewaySecrets::default(),
             notifier: Notifier::new(nodes),
             portal: Portal::new(nodes),

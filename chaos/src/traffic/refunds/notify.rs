@@ -1,10 +1,15 @@
 //! Notifications of transfers. Each describes its transfer as it was, comes after a delay of its
 //! own, and is sent to one node after another until it gets a 2xx.
+//!
+//! Xendit retries six times within a day (webhook-behavior). A drill cannot wait for that, so the
+//! provider retries quickly and without a limit. It gives up only on a link whose refund a restore
+//! may have lost, which the nodes are right to refuse.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use http_body_util::{BodyExt, Full, Limited};
+use hyper::StatusCode;
 use hyper::body::Bytes;
 use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
@@ -38,6 +43,7 @@ struct Notice {
     /// The transfer's place in the account.
     index: usize,
     stage: Stage,
+    is_of_link: bool,
     gateway: Gateway,
     body: Bytes,
     /// The report of the charge, if a node that lacks it records it from this notification.
@@ -58,8 +64,8 @@ impl Notifier {
         Self { nodes, slots: Semaphore::new(limits::REFUND_NOTICES_IN_FLIGHT_MAX) }
     }
 
-    /// Returns whether the node whose turn it is acknowledged the notification.
-    async fn post(&self, turn: usize, notice: &Notice, token: &str) -> bool {
+    /// Returns the status with which the node whose turn it is responds.
+    async fn post(&self, turn: usize, notice: &Notice, token: &str) -> Option<StatusCode> {
         let (address, client) = &self.nodes[turn % self.nodes.len()];
         let request =
             hyper::Request::post(format!("http://{address}/v1/webhooks/{}", notice.gateway.name()))
@@ -72,7 +78,7 @@ impl Notifier {
             Limited::new(body, WEBHOOK_RESPONSE_BYTES_MAX).collect().await.ok().map(|_| head.status)
         };
         let _slot = self.slots.acquire().await;
-        matches!(timeout(WEBHOOK_TIMEOUT, exchange).await, Ok(Some(status)) if status.is_success())
+        timeout(WEBHOOK_TIMEOUT, exchange).await.ok().flatten()
     }
 }
 
@@ -87,25 +93,30 @@ impl RefundProvider {
         let mut random = account.next_random(self.seed);
         let transfer = &account.transfers[index];
         let charge = &account.charge;
-        let (gateway, body) = match !transfer.is_link && charge.is_of(Gateway::Midtrans) {
-            true => {
-                (Gateway::Midtrans, midtrans::status(account, &self.secrets.midtrans_server_key))
-            }
-            false => (Gateway::Xendit, xendit::notification(account, transfer)),
+        let is_from_midtrans = charge.is_of(Gateway::Midtrans) && !transfer.is_link();
+        let gateway = if is_from_midtrans { Gateway::Midtrans } else { Gateway::Xendit };
+        let body = match gateway {
+            Gateway::Midtrans => midtrans::notification(account, &self.secrets.midtrans_server_key),
+            Gateway::Xendit => xendit::notification(account, transfer),
         };
         // Only a restore can lose the payment of a refund.
-        let report = (gateway == Gateway::Midtrans && self.market.records.is_some())
-            .then(|| charge.notice());
+        let may_record_payment = is_from_midtrans && self.market.records.is_some();
+        let report = may_record_payment.then(|| charge.notice());
         let notice = Notice {
             account: shared.clone(),
             index,
             stage: transfer.stage,
+            is_of_link: transfer.is_link(),
             gateway,
             body: body.to_string().into(),
             report,
         };
-        for _ in 0..=u8::from(self.befalls(account, Mishap::RepeatedNotice, &mut random)) {
-            let delay = up_to(self.terms.notice_delay_max, &mut random);
+        let withheld =
+            if transfer.quirks.is_stalled { transfer.quirks.lag } else { Duration::ZERO };
+        let is_repeated = self.befalls(account, Mishap::RepeatedNotice, &mut random);
+        let copies = if is_repeated { 2 } else { 1 };
+        for _ in 0..copies {
+            let delay = withheld + up_to(self.terms.notice_delay_max, &mut random);
             let first_node = random.random::<u8>().into();
             self.begin(Arc::clone(self).deliver(notice.clone(), delay, first_node));
         }
@@ -116,16 +127,27 @@ impl RefundProvider {
         let market = &self.market;
         let mut pause = limits::REFUND_NOTICE_PAUSE_MIN;
         let mut recorded_by_node = None;
+        let mut refusals = 0;
         for turn in first_node.. {
-            if let (Some(report), None) =
-                (notice.report.as_ref().filter(|_| market.is_after_disaster()), &recorded_by_node)
+            if let Some(report) = &notice.report
+                && market.is_after_disaster()
+                && recorded_by_node.is_none()
             {
                 market.left_unknown.lock().push(report.clone());
                 recorded_by_node =
                     market.client.expect_indirect(market.provider.session(), report.clone()).ok();
             }
-            if self.notifier.post(turn, &notice, &self.secrets.xendit_callback_token).await {
+            let status =
+                self.notifier.post(turn, &notice, &self.secrets.xendit_callback_token).await;
+            if status.is_some_and(|status| status.is_success()) {
                 break;
+            }
+            if status == Some(StatusCode::UNPROCESSABLE_ENTITY) {
+                refusals += 1;
+            }
+            let may_lack_refund = notice.is_of_link && market.is_after_disaster();
+            if may_lack_refund && refusals > limits::LINK_NOTICE_RETRIES_MAX {
+                return;
             }
             sleep(pause).await;
             pause = (pause * 2).min(limits::REFUND_NOTICE_PAUSE_MAX);

@@ -1,27 +1,26 @@
-//! The portal, which asks for payout links, and the operator, who sets the refund policy.
+//! The portal, which asks for payout links at the addresses that buyers type.
 //!
-//! The portal's calls are not in the history. What they commit is the leader's own steps, which V30
-//! compares with the provider's books.
+//! The portal's calls are not in the history. They commit the leader's own steps, which V30
+//! compares with the provider's books. Those books also get each acknowledged correction.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 
-use anyhow::bail;
 use futures_util::StreamExt;
-use stampede_chaos_client::limits::{FORM_DEADLINE, STATUS_INTERVAL};
-use stampede_chaos_client::{Channel, NodeAddress, Renewing, Transport, channel};
-use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
+use stampede_chaos_client::{Channel, NodeAddress, Renewing, channel};
+use stampede_chaos_history::ProviderStep;
 use stampede_chaos_network::Role;
+use stampede_chaos_proto::admin::ListRefundsRequest;
 use stampede_chaos_proto::admin::refund_service_client::RefundServiceClient;
-use stampede_chaos_proto::admin::{ListRefundsRequest, RefundPolicy};
 use stampede_chaos_proto::v1::payout_link_service_client::PayoutLinkServiceClient;
 use stampede_chaos_proto::v1::{Refund, RefundPayer, RefundState, RequestPayoutLinkRequest};
 use stampede_chaos_scenario::Mishap;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::RefundProvider;
+use super::accounts::{AddressEntry, SharedAccount, Transfer};
 use crate::limits;
-use crate::retry::RetryableCall;
 
 type Clients = (RefundServiceClient<Channel>, PayoutLinkServiceClient<Channel>);
 
@@ -78,15 +77,19 @@ impl Portal {
             .is_some_and(|unpaid| unpaid.iter().all(|refund| refund.payer() == RefundPayer::Clerk))
     }
 
-    /// A failure needs no handling, because the next list shows that the link is still wanted.
-    async fn request_link(&self, refund: Refund) {
-        let Some(name) = refund.payment else { return };
-        let email = format!("{}@buyer.example", name.payment_id);
-        let request =
-            RequestPayoutLinkRequest { gateway: name.gateway, payment_id: name.payment_id, email };
-        drop(
-            timeout(limits::SERVER_DEADLINE, self.next_node().1.request_payout_link(request)).await,
-        );
+    /// Returns whether a node acknowledged the request.
+    async fn request_link(&self, account: &SharedAccount, email: String) -> bool {
+        let payment = account.lock().charge.payment.clone();
+        let gateway = payment.gateway.to_string();
+        let payment_id = payment.payment_id.to_string();
+        let request = RequestPayoutLinkRequest { gateway, payment_id, email };
+        let (_, mut links) = self.next_node();
+        let result = timeout(limits::SERVER_DEADLINE, links.request_payout_link(request)).await;
+        let Ok(Ok(response)) = result else { return false };
+        if let Some(attempt) = response.into_inner().refund.and_then(|refund| refund.attempt) {
+            account.lock().note_link_in_ledger(&attempt.reference);
+        }
+        true
     }
 }
 
@@ -100,67 +103,69 @@ fn wants_link(refund: &Refund) -> bool {
 }
 
 impl RefundProvider {
-    /// Retries, because a new cluster refuses the policy until it has raised its feature level.
-    pub(super) async fn turn_refunds_on(&self) -> anyhow::Result<()> {
-        let cap_idr = self.terms.daily_cap_idr.map_or(limits::LIFTED_CAP_IDR, i64::from);
-        let deadline = Instant::now() + FORM_DEADLINE;
-        loop {
-            match self.set_policy(1, cap_idr).await? {
-                Some(Outcome::Written(_)) => return Ok(()),
-                other if Instant::now() >= deadline => {
-                    bail!("the refund policy could not be set: {other:?}")
-                }
-                _ => sleep(STATUS_INTERVAL).await,
-            }
-        }
-    }
-
-    async fn set_policy(
-        &self,
-        version: u32,
-        daily_cap_idr: i64,
-    ) -> Result<Option<Outcome>, HistoryClosed> {
-        let policy = RefundPolicy {
-            version,
-            midtrans: true,
-            xendit: true,
-            payout_links: true,
-            daily_cap_idr,
-            ..Default::default()
-        };
-        let session = self.market.provider.session();
-        let intended_ns = self.market.client.recorder().now_ns();
-        let request = Request::SetRefundPolicy(policy);
-        let way = Transport::Unary { deadline_on_wire: false };
-        self.market
-            .until_known(RetryableCall {
-                session,
-                intended_ns,
-                purpose: Purpose::Traffic,
-                request,
-                first_node: 0,
-                way,
-            })
-            .await
-    }
-
+    /// Each round ends before the next begins, so a buyer has one call at a time. A failed call
+    /// needs no handling, because the next list still has its refund.
     pub(super) async fn run_portal(self: Arc<Self>) {
         loop {
             sleep(limits::REFUND_INTERVAL).await;
             let Some(unpaid) = self.portal.unpaid().await else { continue };
-            let held = unpaid.iter().find(|refund| refund.obstacle == "daily_cap_reached");
-            if let Some(account) =
-                held.and_then(|refund| self.accounts().find(&refund.payment.as_ref()?.payment_id))
-            {
-                self.note(&account.lock(), Mishap::DailyCap);
-                sleep(limits::CAP_LIFTED_AFTER).await;
-                self.market.note_closed(self.set_policy(2, limits::LIFTED_CAP_IDR).await.map(drop));
-            }
-            futures_util::stream::iter(unpaid.into_iter().filter(wants_link))
+            self.lift_cap_if_reached(&unpaid).await;
+            futures_util::stream::iter(unpaid)
                 .for_each_concurrent(limits::LINK_REQUESTS_IN_FLIGHT_MAX, |refund| {
-                    self.portal.request_link(refund)
+                    self.serve_buyer(refund)
                 })
                 .await;
+        }
+    }
+
+    pub(super) fn account_of(&self, refund: &Refund) -> Option<SharedAccount> {
+        self.accounts().find(&refund.payment.as_ref()?.payment_id)
+    }
+
+    async fn serve_buyer(&self, refund: Refund) {
+        let Some(account) = self.account_of(&refund) else { return };
+        let entry = account.lock().address_entry;
+        if let AddressEntry::Mistyped(corrected_from) = entry {
+            if Instant::now() >= corrected_from {
+                self.correct_address(&account).await;
+            }
+            return;
+        }
+        if !wants_link(&refund) {
+            return;
+        }
+        if entry == AddressEntry::NotAsked && self.draw_typo(&account) {
+            self.mistype_address(&account).await;
+            return;
+        }
+        account.lock().address_entry = AddressEntry::Right;
+        let address = account.lock().buyer_address();
+        self.portal.request_link(&account, address).await;
+    }
+
+    fn draw_typo(&self, shared: &SharedAccount) -> bool {
+        let mut account = shared.lock();
+        let mut random = account.next_random(self.seed);
+        self.befalls(&account, Mishap::MistypedAddress, &mut random)
+    }
+
+    async fn mistype_address(&self, shared: &SharedAccount) {
+        let address = shared.lock().mistyped_address();
+        self.portal.request_link(shared, address).await;
+        let mut account = shared.lock();
+        // A node that still has this call could serve it after the correction, and would be right
+        // to take it for the buyer's last word.
+        let has_taken_effect = account.transfers.iter().any(Transfer::is_link);
+        let pause = if has_taken_effect { Duration::ZERO } else { limits::SERVER_DEADLINE };
+        account.address_entry = AddressEntry::Mistyped(Instant::now() + pause);
+    }
+
+    async fn correct_address(&self, shared: &SharedAccount) {
+        let address = shared.lock().buyer_address();
+        if self.portal.request_link(shared, address.clone()).await {
+            let mut account = shared.lock();
+            account.address_entry = AddressEntry::Right;
+            self.book(&account, 0, ProviderStep::AddressCorrected { address: address.into() });
         }
     }
 }

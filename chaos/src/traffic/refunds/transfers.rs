@@ -12,30 +12,73 @@ use stampede_chaos_scenario::arrivals::draw;
 use stampede_chaos_scenario::{Mishap, Span};
 
 use super::RefundProvider;
-use super::accounts::{Account, SharedAccount, Stage, Transfer};
+use super::accounts::{Account, Link, Quirks, SharedAccount, Stage, Transfer};
 use crate::method::{SHOPEEPAY, VIRTUAL_ACCOUNT};
 
 /// A node's request for a refund or a payout link.
-#[derive(Clone)]
 pub(super) struct Instruction {
     pub(super) account: SharedAccount,
     pub(super) key: Text,
-    pub(super) is_link: bool,
     pub(super) amount_idr: i64,
+    /// The recipient of a payout link. A refund has none.
+    pub(super) address: Option<Text>,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Copy)]
 pub(super) enum Refusal {
-    /// The key has made this transfer.
-    Duplicate(Transfer),
+    Duplicate,
     Method,
     OnlyInFull,
+    NothingLeft,
     AboveWhatIsLeft,
     LowBalance,
+    NotNow,
 }
 
 pub(super) fn up_to(max: Span, random: &mut ChaCha8Rng) -> Duration {
     Duration::from_millis(random.random_range(0..=max.ms()))
+}
+
+impl Instruction {
+    /// The ids have the forms of Xendit's examples. Midtrans shows none of them.
+    fn new_transfer(&self, quirks: Quirks, random: &mut ChaCha8Rng) -> Transfer {
+        let id = uuid::Builder::from_random_bytes(random.random()).into_uuid();
+        let disbursement = Text::from(format!("{:024x}", random.random::<u128>() >> 32));
+        let address = self.address.clone();
+        let link = address.map(|address| Link { address, disbursement, is_in_ledger: false });
+        let reference = if link.is_some() { id.to_string() } else { format!("rfd-{id}") };
+        Transfer {
+            key: self.key.clone(),
+            reference: reference.into(),
+            amount_idr: self.amount_idr,
+            link,
+            quirks,
+            stage: Stage::Pending,
+            timeline: vec![(Instant::now(), Stage::Pending)],
+            notified: Stage::Pending,
+        }
+    }
+}
+
+/// Neither gateway lists virtual accounts among the methods that it refunds, and Midtrans refunds
+/// ShopeePay only in full (Midtrans: refund-transaction; Xendit: create-a-refund).
+fn check_refundable(account: &Account, amount_idr: i64) -> Result<(), Refusal> {
+    let charge = &account.charge;
+    let is_only_in_full = *account.method == SHOPEEPAY && charge.is_of(Gateway::Midtrans);
+    let left_idr = charge.amount_idr - account.refunded_idr();
+    if *account.method == VIRTUAL_ACCOUNT {
+        return Err(Refusal::Method);
+    }
+    if is_only_in_full && amount_idr < charge.amount_idr {
+        return Err(Refusal::OnlyInFull);
+    }
+    if left_idr == 0 {
+        return Err(Refusal::NothingLeft);
+    }
+    if amount_idr > left_idr {
+        return Err(Refusal::AboveWhatIsLeft);
+    }
+    Ok(())
 }
 
 impl RefundProvider {
@@ -66,115 +109,152 @@ impl RefundProvider {
         self: &Arc<Self>,
         instruction: &Instruction,
     ) -> Result<Transfer, Refusal> {
-        let Instruction { account: shared, key, is_link, amount_idr } = instruction.clone();
+        let shared = &instruction.account;
         let mut account = shared.lock();
-        self.admit(&account, instruction)?;
         let mut random = account.next_random(self.seed);
-        let id = uuid::Builder::from_random_bytes(random.random()).into_uuid();
-        let reference = Text::from(if is_link { id.to_string() } else { format!("rfd-{id}") });
-        // Xendit never forgets the key of a link.
-        let is_key_forgotten =
-            !is_link && self.befalls(&account, Mishap::ForgottenKey, &mut random);
-        let accepted = ProviderStep::TransferAccepted {
-            key: key.clone(),
-            reference: reference.clone(),
-            is_link,
-        };
-        self.book(&account, amount_idr, accepted);
-        if is_link {
-            self.accounts().add_name(reference.clone(), &shared);
-        }
+        self.admit(&account, instruction, &mut random)?;
+
+        let is_link = instruction.address.is_some();
+        let quirks = self.draw_quirks(&account, is_link, &mut random);
+        let transfer = instruction.new_transfer(quirks, &mut random);
+        let key = transfer.key.clone();
+        let reference = transfer.reference.clone();
+        let accepted = ProviderStep::TransferAccepted { key, reference, is_link };
+        self.book(&account, transfer.amount_idr, accepted);
+
         let index = account.transfers.len();
-        let stage = Stage::Pending;
-        account.transfers.push(Transfer {
-            key,
-            reference,
-            is_link,
-            amount_idr,
-            stage,
-            is_key_forgotten,
-            notified: stage,
-        });
-        let mut steps = self.plan_steps(&account, is_link, &mut random);
-        if !is_link && account.charge.is_of(Gateway::Midtrans) {
-            self.market.provider.statement.note_return(
-                &account.charge,
-                amount_idr,
-                ReversalKind::Refund,
-            );
-            self.notify(&shared, &mut account, index);
-        } else if !is_link && random.random() {
-            self.advance(&shared, &mut account, index, steps.remove(0).1);
+        account.transfers.push(transfer);
+        if is_link {
+            self.mail_link(shared, &mut account, index);
+        } else if account.charge.is_of(Gateway::Midtrans) {
+            self.begin_midtrans_refund(shared, &mut account, index);
+        } else {
+            self.begin_xendit_refund(shared, &mut account, index);
         }
-        let provider = Arc::clone(self);
-        let its = shared.clone();
-        self.begin(async move {
-            for (delay, stage) in steps {
-                tokio::time::sleep(delay).await;
-                provider.advance(&its, &mut its.lock(), index, stage);
-            }
-        });
         Ok(account.transfers[index].clone())
     }
 
-    fn admit(&self, account: &Account, instruction: &Instruction) -> Result<(), Refusal> {
-        if let Some(made) = account.made_with(&instruction.key) {
-            return Err(Refusal::Duplicate(made.clone()));
+    /// Assumption: a gateway checks the key first. A refused request leaves its key free, as
+    /// Midtrans says of a low balance (refund-transaction).
+    fn admit(
+        &self,
+        account: &Account,
+        instruction: &Instruction,
+        random: &mut ChaCha8Rng,
+    ) -> Result<(), Refusal> {
+        let is_refund = instruction.address.is_none();
+        if account.remembers_key(&instruction.key) {
+            if is_refund {
+                self.note(account, Mishap::DuplicateRefund);
+            }
+            return Err(Refusal::Duplicate);
         }
-        if !instruction.is_link {
-            let charge = &account.charge;
-            let amount_idr = instruction.amount_idr;
-            if *account.method == VIRTUAL_ACCOUNT {
-                return Err(Refusal::Method);
-            }
-            if *account.method == SHOPEEPAY
-                && charge.is_of(Gateway::Midtrans)
-                && amount_idr < charge.amount_idr
-            {
-                return Err(Refusal::OnlyInFull);
-            }
-            if amount_idr > charge.amount_idr - account.refunded_idr() {
-                return Err(Refusal::AboveWhatIsLeft);
-            }
+        if is_refund {
+            check_refundable(account, instruction.amount_idr)?;
         }
         if self.is_balance_low() {
             self.note(account, Mishap::LowBalance);
             return Err(Refusal::LowBalance);
+        }
+        if is_refund && self.befalls(account, Mishap::TemporaryRefusal, random) {
+            return Err(Refusal::NotNow);
         }
         Ok(())
     }
 
     /// The time counts from the first request that is refused, so that an election cannot hide it.
     fn is_balance_low(&self) -> bool {
-        let is_time = |_: &Span| self.paid.load(Ordering::SeqCst) >= self.terms.at_least / 3;
-        let Some(lasts) = self.terms.low_balance.filter(is_time) else { return false };
-        self.low_balance_since.lock().get_or_insert_with(Instant::now).elapsed() < lasts.get()
-    }
-
-    /// The stages that a new transfer goes through, each after a delay. Midtrans' documents know no
-    /// refund that fails.
-    fn plan_steps(
-        &self,
-        account: &Account,
-        is_link: bool,
-        random: &mut ChaCha8Rng,
-    ) -> Vec<(Duration, Stage)> {
-        let delay = up_to(self.terms.transfer_delay_max, random);
-        let may_fail = !is_link && account.charge.is_of(Gateway::Xendit);
-        if is_link && self.befalls(account, Mishap::ExpiredLink, random) {
-            vec![(self.terms.transfer_delay_max.get(), Stage::Expired)]
-        } else if is_link {
-            vec![(delay / 2, Stage::Claimed), (delay / 2, Stage::Paid)]
-        } else if may_fail && self.befalls(account, Mishap::FailedTransfer, random) {
-            vec![(delay, Stage::Failed)]
-        } else if may_fail && self.befalls(account, Mishap::Bounce, random) {
-            vec![(delay, Stage::Paid), (up_to(self.terms.notice_delay_max, random), Stage::Failed)]
-        } else {
-            vec![(delay, Stage::Paid)]
+        let Some(lasts) = self.terms.low_balance else { return false };
+        if self.paid.load(Ordering::SeqCst) < self.terms.at_least / 3 {
+            return false;
         }
+        let since = *self.low_balance_since.lock().get_or_insert_with(Instant::now);
+        since.elapsed() < lasts.get()
     }
 
-    fn advance(
+    /// Assumption: a refund's key may be forgotten. Midtrans keeps one for seven days
+    /// (refund-transaction), but Xendit promises nothing (create-a-refund). Xendit does keep the
+    /// key of a link (integration-payout-links).
+    fn draw_quirks(&self, account: &Account, is_link: bool, random: &mut ChaCha8Rng) -> Quirks {
+        let mut quirks = Quirks { is_failure_temporary: random.random(), ..Quirks::default() };
+        if !is_link && self.befalls(account, Mishap::StalledStatus, random) {
+            // Only the key keeps the node's repeat from paying twice, so it is not forgotten.
+            return Quirks { lag: self.times.stalled_lag(), is_stalled: true, ..quirks };
+        }
+        if self.befalls(account, Mishap::LaggingStatus, random) {
+            quirks.lag = self.terms.status_lag.unwrap_or_default().get();
+        }
+        quirks.is_key_forgotten = !is_link && self.befalls(account, Mishap::ForgottenKey, random);
+        quirks
+    }
+
+    /// Midtrans notifies a refund before and after the bank confirms it, and describes none that
+    /// fails (refund-transaction).
+    fn begin_midtrans_refund(
+        self: &Arc<Self>,
+        shared: &SharedAccount,
+        account: &mut Account,
+        index: usize,
+    ) {
+        let amount_idr = account.transfers[index].amount_idr;
+        let statement = &self.market.provider.statement;
+        statement.note_return(&account.charge, amount_idr, ReversalKind::Refund);
+        self.notify(shared, account, index);
+
+        let mut random = account.next_random(self.seed);
+        let delay = up_to(self.terms.transfer_delay_max, &mut random);
+        self.advance_later(shared, index, vec![(delay, Stage::Paid)]);
+    }
+
+    /// Xendit's response shows the refund as pending, paid or failed (create-a-refund).
+    ///
+    /// Assumption: a paid refund may fail later. Xendit says so only of payouts
+    /// (payout-status-lifecycle).
+    fn begin_xendit_refund(
+        self: &Arc<Self>,
+        shared: &SharedAccount,
+        account: &mut Account,
+        index: usize,
+    ) {
+        let mut random = account.next_random(self.seed);
+        let result = self.draw_result(account, &mut random);
+        let is_immediate: bool = random.random();
+        let mut steps = Vec::new();
+        if is_immediate {
+            self.advance(shared, account, index, result);
+        } else {
+            steps.push((up_to(self.terms.transfer_delay_max, &mut random), result));
+        }
+        if result == Stage::Paid && self.befalls(account, Mishap::Bounce, &mut random) {
+            steps.push((up_to(self.terms.notice_delay_max, &mut random), Stage::Failed));
+        }
+        self.advance_later(shared, index, steps);
+    }
+
+    pub(super) fn draw_result(&self, account: &Account, random: &mut ChaCha8Rng) -> Stage {
+        let fails = self.befalls(account, Mishap::FailedTransfer, random);
+        if fails { Stage::Failed } else { Stage::Paid }
+    }
+
+    /// Takes the transfer through these stages, each after its delay.
+    pub(super) fn advance_later(
+        self: &Arc<Self>,
+        shared: &SharedAccount,
+        index: usize,
+        steps: Vec<(Duration, Stage)>,
+    ) {
+        let provider = Arc::clone(self);
+        let shared = shared.clone();
+        self.begin(async move {
+            for (delay, stage) in steps {
+                tokio::time::sleep(delay).await;
+                provider.advance(&shared, &mut shared.lock(), index, stage);
+            }
+        });
+    }
+
+    /// Moves the account's transfer at `index` to this stage, and enters that in the books.
+    pub(super) fn advance(
         self: &Arc<Self>,
         shared: &SharedAccount,
         account: &mut Account,
@@ -183,15 +263,24 @@ impl RefundProvider {
     ) {
         let transfer = &mut account.transfers[index];
         transfer.stage = stage;
+        transfer.timeline.push((Instant::now(), stage));
         let reference = transfer.reference.clone();
         let amount_idr = transfer.amount_idr;
-        let step = match stage {
-            Stage::Pending | Stage::Claimed => return,
-            Stage::Paid => ProviderStep::TransferPaid { reference },
-            Stage::Failed | Stage::Expired => ProviderStep::TransferFailed { reference },
-        };
-        self.book(account, amount_idr, step);
-        self.paid.fetch_add(u32::from(stage == Stage::Paid), Ordering::SeqCst);
-        self.notify(shared, account, index);
+        match stage {
+            Stage::Pending | Stage::Claimed => {}
+            Stage::Paid => {
+                self.book(account, amount_idr, ProviderStep::TransferPaid { reference });
+                self.paid.fetch_add(1, Ordering::SeqCst);
+                self.notify(shared, account, index);
+            }
+            Stage::Failed => {
+                self.book(account, amount_idr, ProviderStep::TransferFailed { reference });
+                self.notify(shared, account, index);
+            }
+            // Xendit has no event for a link that is never claimed (integration-payout-links).
+            Stage::Expired | Stage::Voided => {
+                self.book(account, amount_idr, ProviderStep::TransferFailed { reference });
+            }
+        }
     }
 }

@@ -1,0 +1,150 @@
+//! Xendit's payout links, and the disbursements that pay them.
+//!
+//! The source is integration-payout-links, unless a comment names another. Assumption: its errors,
+//! for which it gives no HTTP status, have 400, and an unknown id has 404.
+
+use std::sync::Arc;
+
+use hyper::StatusCode;
+use serde_json::{Value, json};
+use stampede_chaos_scenario::Mishap;
+
+use super::{BUSINESS_ID, bad_request, error, invalid, not_found};
+use crate::refunds::RefundProvider;
+use crate::refunds::accounts::{Stage, Transfer};
+use crate::refunds::http::{Call, Ending, Reply, Routed};
+use crate::refunds::losses::unanswered;
+use crate::refunds::transfers::{Instruction, Refusal};
+
+/// A link expires by the provider's plan, and not by any clock.
+const EXPIRES_AT: &str = "2099-01-01T00:00:00.000Z";
+
+/// A link goes to its address, whatever its key says. A repeat does not return the link.
+pub(super) fn create(provider: &Arc<RefundProvider>, call: &Call) -> Routed {
+    let key = call.field("external_id").ok_or_else(invalid)?;
+    let amount_idr = call.amount_idr().ok_or_else(invalid)?;
+    let address = call.field("email").ok_or_else(invalid)?;
+    let account = provider.accounts().find_by_address(address).ok_or_else(invalid)?;
+    let instruction =
+        Instruction { account, key: key.into(), amount_idr, address: Some(address.into()) };
+    Ok(provider.receive(instruction, |_, result| match result {
+        Ok(transfer) => (StatusCode::OK, link(&transfer)),
+        Err(Refusal::Duplicate) => bad_request("DUPLICATE_PAYOUT_ERROR"),
+        // Every other refusal is of refunds only.
+        Err(_) => bad_request("INSUFFICIENT_BALANCE"),
+    }))
+}
+
+pub(super) fn get(provider: &RefundProvider, call: &Call, id: &str) -> Routed {
+    let account = provider.accounts().find(id).ok_or_else(not_found)?;
+    Ok(provider.look_up(call, &account, |shown| match shown.link_index(id) {
+        Some(index) => (StatusCode::OK, link(&shown.transfers[index])),
+        None => not_found(),
+    }))
+}
+
+/// Only a pending link can be voided. Assumption: any other gets a validation error, also one that
+/// is void already.
+pub(super) fn void(provider: &Arc<RefundProvider>, id: &str) -> Routed {
+    let shared = provider.accounts().find(id).ok_or_else(not_found)?;
+    let mut account = shared.lock();
+    let index = account.link_index(id).ok_or_else(not_found)?;
+    let mut random = account.next_random(provider.seed);
+    if provider.befalls(&account, Mishap::LostRequest, &mut random) {
+        return Ok(unanswered(&mut random));
+    }
+    if account.transfers[index].stage != Stage::Pending {
+        return Err(invalid());
+    }
+    provider.note(&account, Mishap::VoidedLink);
+    provider.advance(&shared, &mut account, index, Stage::Voided);
+    if provider.befalls(&account, Mishap::LostResponse, &mut random) {
+        return Ok(unanswered(&mut random));
+    }
+    let voided = link(&account.transfers[index]);
+    Ok(Ending::Reply((StatusCode::OK, voided)))
+}
+
+/// Source: `GetByID` in xendit-go's disbursement client.
+pub(super) fn get_disbursement(provider: &RefundProvider, call: &Call, id: &str) -> Routed {
+    let account = provider.accounts().find(id).ok_or_else(no_disbursement)?;
+    Ok(provider.look_up(call, &account, |shown| {
+        match shown.transfers.iter().find(|transfer| transfer.disbursement() == Some(id)) {
+            Some(transfer) => (StatusCode::OK, disbursement(transfer)),
+            None => no_disbursement(),
+        }
+    }))
+}
+
+/// Source: `GetByExternalID` in the same client, which reads a bare array.
+pub(super) fn list_disbursements(provider: &RefundProvider, call: &Call) -> Routed {
+    let key = call.parameter("external_id").ok_or_else(invalid)?;
+    let account = provider.accounts().find(key).ok_or_else(no_disbursement)?;
+    Ok(provider.look_up(call, &account, |shown| {
+        let made = shown.transfers.iter().find(|transfer| transfer.key == key);
+        match made.filter(|transfer| transfer.disbursement().is_some()) {
+            Some(transfer) => (StatusCode::OK, json!([disbursement(transfer)])),
+            None => no_disbursement(),
+        }
+    }))
+}
+
+/// Merchants' published tests against the sandbox show this error in place of an empty list.
+fn no_disbursement() -> Reply {
+    error(StatusCode::NOT_FOUND, "DIRECT_DISBURSEMENT_NOT_FOUND_ERROR")
+}
+
+/// Assumption: the names of the states after `PENDING`, of which the examples have only `VOIDED`.
+fn link(transfer: &Transfer) -> Value {
+    let status = match transfer.stage {
+        Stage::Pending => "PENDING",
+        Stage::Claimed => "CLAIMED",
+        Stage::Paid => "COMPLETED",
+        Stage::Failed => "FAILED",
+        Stage::Expired => "EXPIRED",
+        Stage::Voided => "VOIDED",
+    };
+    let mut body = json!({
+        "id": transfer.reference.as_str(),
+        "external_id": transfer.key.as_str(),
+        "amount": transfer.amount_idr,
+        "merchant_name": "Drill",
+        "status": status,
+        "expiration_timestamp": EXPIRES_AT,
+    });
+    if transfer.stage != Stage::Voided {
+        body["payout_url"] = format!("https://payout.example/{}", transfer.reference).into();
+    }
+    // `Payout` in xendit-go has this field, and `email`, as optional. Assumption: a claim adds this
+    // one, and `email` is never shown, as in the examples.
+    if let Some(id) = transfer.disbursement() {
+        body["disbursement_id"] = id.into();
+    }
+    body
+}
+
+/// The disbursement of a claimed link, as `Disbursement` in xendit-go has it. It has an id of its
+/// own. Assumption: its `external_id` is the link's, and its states are named like the events.
+pub(super) fn disbursement(transfer: &Transfer) -> Value {
+    let status = match transfer.stage {
+        Stage::Pending | Stage::Claimed => "PENDING",
+        Stage::Paid => "COMPLETED",
+        Stage::Failed | Stage::Expired | Stage::Voided => "FAILED",
+    };
+    let mut body = json!({
+        "id": transfer.disbursement(),
+        "user_id": BUSINESS_ID,
+        "external_id": transfer.key.as_str(),
+        "amount": transfer.amount_idr,
+        "bank_code": "BCA",
+        "account_holder_name": "RECIPIENT",
+        "disbursement_description": "Drill",
+        "status": status,
+    });
+    if transfer.stage == Stage::Failed {
+        let is_temporary = transfer.quirks.is_failure_temporary;
+        let cause = if is_temporary { "TEMPORARY_TRANSFER_ERROR" } else { "INVALID_DESTINATION" };
+        body["failure_code"] = cause.into();
+    }
+    body
+}
