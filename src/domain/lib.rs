@@ -59,6 +59,7 @@
 // `tests/tidy.rs` bans the float types by name. This lint catches floats whose type is inferred.
 #![deny(clippy::float_arithmetic)]
 
+pub mod books;
 pub mod caller;
 pub mod command;
 pub mod commands;

@@ -2,6 +2,7 @@
 //! this code, so they compute the same ledger time, state digest and audit records.
 
 use stampede_domain as domain;
+use stampede_domain::books::{Executed, Movement};
 use stampede_domain::ledger::Edit;
 use stampede_domain::{
     Change, FeatureLevel, LedgerView, OrderId, OrderState, Outcome, Overlay, Place, Reply,
@@ -38,7 +39,7 @@ pub fn apply_entry<V: LedgerView>(
     meta: &mut LedgerMeta,
     entry: &CommittedEntry,
 ) -> Result<AppliedEntry, V::Error> {
-    let DecidedEntry { replies, audit } = decide_entry(overlay, meta, entry)?;
+    let DecidedEntry { replies, audit, .. } = decide_entry(overlay, meta, entry)?;
     let edits = overlay.take_edits();
     let records: Vec<_> = edits.iter().map(|edit| EncodedRecord::of(&edit.after)).collect();
     for (edit, new) in edits.iter().zip(&records) {
@@ -56,6 +57,7 @@ pub fn apply_entry<V: LedgerView>(
 pub(super) struct DecidedEntry {
     pub(super) replies: Vec<Reply>,
     pub(super) audit: EncodedRecord,
+    pub(super) movements: Vec<Movement>,
 }
 
 /// Like [`apply_entry`], but the caller must update the digest with the edits.
@@ -66,12 +68,18 @@ pub(super) fn decide_entry<V: LedgerView>(
 ) -> Result<DecidedEntry, V::Error> {
     let mut replies = Vec::new();
     let mut expired = Vec::new();
+    let mut movements = Vec::new();
     let mut cluster_outcome = None;
     match &entry.body {
         EntryBody::Blank => {}
         EntryBody::Commands(batch) => {
-            (replies, expired) =
-                apply_batch(overlay, meta.cluster.level, entry.position.index, batch)?;
+            (replies, expired) = apply_batch(
+                overlay,
+                meta.cluster.level,
+                entry.position.index,
+                batch,
+                &mut movements,
+            )?;
             if replies.first().is_some_and(|reply| reply.outcome == Outcome::RestoreRecorded) {
                 // The old cluster's tokens must admit no node to the new one.
                 meta.cluster.tokens.clear();
@@ -107,7 +115,7 @@ pub(super) fn decide_entry<V: LedgerView>(
     let head = AuditHash::of(&audit.value);
     meta.digest.replace_audit_head(meta.audit_head, head);
     meta.audit_head = head;
-    Ok(DecidedEntry { replies, audit })
+    Ok(DecidedEntry { replies, audit, movements })
 }
 
 /// The offset of an `ExpireOrders` command, and the orders that it expired.
@@ -118,6 +126,7 @@ fn apply_batch<V: LedgerView>(
     level: FeatureLevel,
     log_index: u64,
     batch: &CommandBatch,
+    movements: &mut Vec<Movement>,
 ) -> Result<(Vec<Reply>, Vec<Expired>), V::Error> {
     overlay.reserve(batch.commands.len());
     let (now, clock) = domain::clamp_time(overlay, batch.proposed_at)?;
@@ -132,6 +141,10 @@ fn apply_batch<V: LedgerView>(
         let expired: Vec<OrderId> = decision.changes.iter().filter_map(expired_order).collect();
         if !expired.is_empty() {
             all_expired.push((offset, expired));
+        }
+        if let Some(executed) = Executed::new(command, &decision.reply, now) {
+            movements.extend(executed.routine_movement());
+            movements.extend(executed.measured_movement(&*overlay, &decision.changes)?);
         }
         for change in decision.changes {
             overlay.absorb(change)?;

@@ -6,7 +6,8 @@ mod rocksdb_rpath;
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     rocksdb_rpath::main();
     println!("cargo:rerun-if-changed=../../proto/stampede/storage");
-    let descriptors = protox::compile(["stampede/storage/v1/storage.proto"], ["../../proto"])?;
+    let files = ["stampede/storage/v1/storage.proto", "stampede/storage/v1/books.proto"];
+    let descriptors = protox::compile(files, ["../../proto"])?;
     let mut builder = tonic_prost_build::configure().bytes(".stampede.storage.v1");
     // These are rare and large, and would otherwise set the size of every reply.
     for field in ["payment_reversed", "entry_corrected", "recovery", "refund"] {

@@ -11,6 +11,7 @@
 //! log     00 name                       vote, committed, purged
 //!         01 index                      LogEntry
 //! ledger  00                            LedgerMeta
+//!         00 "books"                    log index(8) up to which 1c and 1d are complete
 //!         00 "groups"                   log index(8) up to which 12, 13, 1a and 1b are complete
 //!         00 "indexes"                  release 0.2.0 only: the same for tables 11 to 15
 //!         01                            TotalsRecord
@@ -38,6 +39,8 @@
 //!         19 portal                     EndpointRecord
 //!         1a account 2f [place(12)]     index of unused stamps, by account (`indexes::unused`)
 //!         1b account 2f document(32) [place(12)]    place(12) order id(16): index of stampings
+//!         1c "g" gateway or "s" code(3), 2f kind(1) day(8)    RunningSumRecord
+//!         1d place(12)                  MovementRecord
 //! ```
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
@@ -47,6 +50,7 @@
 //! document, and under its own key if a receipt put it back. The values of all its entries there
 //! end with its own key. `domain::stamping::reference` derives these keys.
 
+use stampede_domain::books::{Holder, Line, MovementKind};
 use stampede_domain::portal::{PortalName, QuotaHolder};
 use stampede_domain::{
     AccountId, DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
@@ -62,7 +66,7 @@ pub const LOG_PURGED: &[u8] = b"\x00purged";
 
 /// The first byte of a ledger key. The state digest covers `Totals` to `Policies`, `Corrections`,
 /// `Approvals` to `Endpoints`, and `Audit` through its head. The other tables, except `Meta`, are
-/// indexes derived from those. `Drills` has the same tables for each drill.
+/// indexes derived from those. `Drills` has the same tables for each drill, without the books.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Table {
@@ -94,6 +98,8 @@ pub enum Table {
     Endpoints = 25,
     UnusedOrders = 26,
     AccountDocuments = 27,
+    RunningSums = 28,
+    Movements = 29,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -103,14 +109,14 @@ pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
 pub(super) fn has_look_ups(tag: u8) -> bool {
     (tag < Table::Accounts as u8
         || tag == Table::UnappliedPayments as u8
-        || tag >= Table::Approvals as u8)
+        || (Table::Approvals as u8..=Table::AccountDocuments as u8).contains(&tag))
         && [Table::Expiry, Table::Holders, Table::RefundsDue, Table::Audit]
             .iter()
             .all(|table| *table as u8 != tag)
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::AccountDocuments;
+    pub(super) const LAST: Self = Self::Movements;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -139,6 +145,7 @@ pub const LOG_ENTRIES_END: [u8; 1] = [LOG_ENTRIES + 1];
 
 pub const META: [u8; 1] = Table::Meta.start();
 pub const TOTALS: [u8; 1] = Table::Totals.start();
+pub(super) const BOOKED_THROUGH: &[u8] = b"\x00books";
 pub(super) const INDEXED_THROUGH: &[u8] = b"\x00groups";
 pub(super) const RELEASED_INDEXED_THROUGH: &[u8] = b"\x00indexes";
 
@@ -348,6 +355,36 @@ pub(super) fn quota(holder: &QuotaHolder) -> Vec<u8> {
 
 pub(super) fn endpoint(portal: PortalName) -> Vec<u8> {
     tagged(Table::Endpoints, &[portal.as_str().as_bytes()])
+}
+
+pub(super) fn running_sum(line: &Line, day: u64) -> Vec<u8> {
+    let (book, name) = match &line.holder {
+        Holder::Gateway(gateway) => (b"g", gateway.as_str()),
+        Holder::Series(code) => (b"s", code.as_str()),
+    };
+    let kind = [line.kind as u8];
+    tagged(Table::RunningSums, &[book, name.as_bytes(), b"/", &kind, &day.to_be_bytes()])
+}
+
+/// Returns the line and the day in the key of a running sum.
+pub(super) fn decode_running_sum(key: &[u8]) -> Result<(Line, u64), StorageError> {
+    let decode = || {
+        let (line, day) = key.split_last_chunk::<8>()?;
+        let [_table, book, name @ .., b'/', kind] = line else { return None };
+        let name = str::from_utf8(name).ok()?;
+        let holder = match *book {
+            b'g' => Holder::Gateway(Gateway::new(name).ok()?),
+            b's' => Holder::Series(SeriesCode::new(name).ok()?),
+            _ => return None,
+        };
+        let kind = MovementKind::of_number(i32::from(*kind))?;
+        Some((Line { holder, kind }, u64::from_be_bytes(*day)))
+    };
+    decode().ok_or_else(|| corrupt("running sum", "its key names no line of the books"))
+}
+
+pub(super) fn movement(at: Place) -> Vec<u8> {
+    tagged(Table::Movements, &[&place(at)])
 }
 
 fn payment_key_in(table: Table, name: &PaymentName) -> Vec<u8> {

@@ -185,3 +185,7 @@ pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
 pub(crate) const LIST_IDS_SORTED_MAX: usize = 10 * LIST_RECORDS_EXAMINED_MAX;
 /// Bytes of audit records in one read. The record of a full batch is under 300 KiB.
 pub const AUDIT_PAGE_BYTES: usize = 256 * 1024;
+
+/// Commands or movements that one page of movements examines. Decoding them takes some tens of
+/// milliseconds.
+pub(crate) const MOVEMENTS_EXAMINED_MAX: usize = 20_000;

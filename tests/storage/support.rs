@@ -265,6 +265,7 @@ pub(crate) fn assert_sound(ledger: &RocksLedger) {
     assert_eq!(ledger.meta(), *scan.meta());
     assert_refunds_due_counted(ledger);
     assert_eq!(index_faults(&scan), [""; 0]);
+    assert_eq!(ledger.view().books_match_totals(), Ok(true));
 }
 
 /// The files of `dir` with this extension, in the order of their names.

@@ -16,6 +16,7 @@
 
 mod access;
 mod audit;
+mod books;
 mod cluster;
 mod command;
 mod correction;
@@ -38,6 +39,7 @@ use std::fmt::Display;
 
 pub(crate) use audit::{AuditBodyRef, encode_audit_parts};
 pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
+pub(crate) use books::{decode_movement, decode_running_sum, encode_movement, encode_running_sum};
 pub use cluster::{
     command_from_proto as cluster_command_from_proto, command_to_proto as cluster_command_to_proto,
 };

@@ -21,6 +21,7 @@
 //! The ledger has no write-ahead log of its own. Applies stay in memory until a flush
 //! (`write_behind`), and those that a crash loses are replayed from the Raft log.
 
+mod books;
 mod buffer;
 mod empty_ranges;
 mod entry_writer;
@@ -50,6 +51,7 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread::JoinHandle;
 
 use arc_swap::ArcSwap;
+pub use books::{MovementPage, MovementQuery};
 pub(super) use generation::{Generation, reject_leftover_files};
 pub(crate) use indexes::check::IndexFault;
 pub(super) use indexes::check::index_faults_of_checkpoint;

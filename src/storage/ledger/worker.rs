@@ -18,6 +18,7 @@ use stampede_base::planted::Bug;
 use stampede_domain::{Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
 use tokio::sync::oneshot;
 
+use super::books::{BookKeeper, backfill};
 use super::entry_writer::write_entry;
 use super::indexes::{read_for_sale, rebuild};
 #[cfg(feature = "planted-bugs")]
@@ -112,6 +113,7 @@ pub(super) struct Worker {
     store: WriteBehind,
     meta: LedgerMeta,
     refunds_due: RefundsDue,
+    books: BookKeeper,
     pub(super) published: Arc<ArcSwap<PublishedState>>,
     recent_digests: RecentDigests,
     snapshots: Arc<Snapshots>,
@@ -125,14 +127,17 @@ fn is_joint(entry: &CommittedEntry) -> bool {
 }
 
 /// Migrates a generation that was just opened, and loads its state.
-fn load(generation: Generation) -> Result<(WriteBehind, PublishedState), StorageError> {
+fn load(generation: Generation) -> Result<(WriteBehind, BookKeeper, PublishedState), StorageError> {
     let meta = view::stored_meta(&generation)?;
     rebuild::complete(&generation, &meta)?;
-    let store = WriteBehind::new(&Arc::new(generation));
+    let generation = Arc::new(generation);
+    backfill::complete(&generation, &meta)?;
+    let store = WriteBehind::new(&generation);
+    let books = BookKeeper::load(&store)?;
     let passed = Watermarks::default();
     let refunds_due = RefundsDue::count(&Records::real(&store), &passed)?;
     let state = PublishedState::new(store.pinned(), meta, refunds_due, passed)?;
-    Ok((store, state))
+    Ok((store, books, state))
 }
 
 impl Worker {
@@ -144,13 +149,14 @@ impl Worker {
     ) -> Result<Self, StorageError> {
         #[cfg(feature = "planted-bugs")]
         planted_losses::on_restart(&generation)?;
-        let (store, state) = load(generation)?;
+        let (store, books, state) = load(generation)?;
         reset_digests(recent_digests, &state.meta);
         Ok(Self {
             ledger_dir: ledger_dir.to_owned(),
             store,
             meta: state.meta.clone(),
             refunds_due: state.refunds_due,
+            books,
             published: Arc::new(ArcSwap::from_pointee(state)),
             recent_digests: Arc::clone(recent_digests),
             snapshots: Arc::clone(snapshots),
@@ -269,6 +275,7 @@ impl Worker {
                 &mut self.meta.digest,
                 &mut self.refunds_due,
             )?;
+            self.books.write(self.store.buffer(), &decided.movements);
             digests.push((entry.position.index, self.meta.digest));
             replies.push(decided.replies);
         }
@@ -317,6 +324,7 @@ impl Worker {
             &mut self.meta.digest,
             &mut self.refunds_due,
         );
+        self.books.write(self.store.buffer(), &decided.movements);
         self.failed = written.and_then(|()| self.publish(self.published.load().watermarks())).err();
         if let Some(error) = &self.failed {
             return Some(Err(error.clone()));
@@ -374,7 +382,7 @@ impl Worker {
     fn install(&mut self, snapshot: &RocksSnapshot) -> Result<LedgerMeta, StorageError> {
         self.unless_failed(Self::finish_flush)?;
         let number = self.store.generation().number + 1;
-        let (store, next) =
+        let (store, books, next) =
             self.build_generation(number, snapshot).and_then(load).inspect_err(|_| {
                 let _left_for_the_next_start =
                     remove_dir(&Generation::path(&self.ledger_dir, number));
@@ -389,6 +397,7 @@ impl Worker {
         std::mem::replace(&mut self.store, store).generation().retire();
         self.meta = next.meta.clone();
         self.refunds_due = next.refunds_due;
+        self.books = books;
         self.published.store(Arc::new(next));
         reset_digests(&self.recent_digests, &self.meta);
         self.snapshots.adopt(snapshot)?;

@@ -136,6 +136,9 @@ impl WriteBehind {
         if full.size_bytes() > 0 {
             full.put(&keys::META, &encode_meta(meta));
             rebuild::mark_complete(&full, meta);
+            if let Some(applied) = meta.applied {
+                full.put(keys::BOOKED_THROUGH, &applied.index.to_be_bytes());
+            }
         }
         let spare = self.spare.take().and_then(Arc::into_inner).map(WriteBuffer::recycled);
         self.layers

@@ -377,5 +377,5 @@ async fn layout_is_frozen() {
         format!("1b{shop}{document}={}{three}", at(7)),
         format!("1b{shop}{document}{}={}{six}", at(8), at(8)),
     ];
-    assert_eq!(rows(dir.path(), Table::Accounts as u8..=u8::MAX), expected);
+    assert_eq!(rows(dir.path(), Table::Accounts as u8..=Table::AccountDocuments as u8), expected);
 }

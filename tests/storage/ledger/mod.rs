@@ -1,5 +1,6 @@
 //! Parity of the RocksDB ledger with the in-memory ledger, and its recovery from faults.
 
+mod books;
 mod documents;
 mod endpoints;
 mod events;
@@ -185,6 +186,8 @@ async fn corrections_leave_records_indexes_and_digest_in_step() {
     }
     let Ok(totals) = twin.ledger.totals();
     assert!(totals.corrections > 100 && totals.reversals > 5, "{totals:?}");
+    drop(ledger);
+    books::assert_rebuilt_alike(dir.path());
 }
 
 #[tokio::test]

@@ -25,6 +25,7 @@ use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec,
 };
 
+use super::books::assert_backfill_agrees;
 use super::contents;
 use super::documents::{random_seal, random_stamp};
 use crate::support::{
@@ -296,6 +297,7 @@ async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back(
         for nth in (0..world.receipts.len()).rev() {
             world.execute(world.redeem(nth));
         }
+        assert_backfill_agrees(&world.log);
 
         let dir = tempfile::tempdir().unwrap();
         let ledger = open_ledger(dir.path()).unwrap();

@@ -22,6 +22,7 @@ use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec,
 };
 
+use super::books::assert_backfill_agrees;
 use super::contents;
 use crate::support::{
     Dice, Twin, assert_refunds_due_counted, assert_sound, entry, open_ledger, open_series,
@@ -316,6 +317,7 @@ async fn every_rupiah_is_accounted_for_and_every_record_is_stored_whole() {
             world.execute(&any_command(&mut dice, &world.twin.ledger));
         }
         world.fail_every_transfer();
+        assert_backfill_agrees(&world.log);
         seen.append(&mut world.seen);
         if seed >= SEEDS_ON_DISK {
             continue;

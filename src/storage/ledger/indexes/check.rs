@@ -156,6 +156,9 @@ mod tests {
             Table::Seals,
             Table::Quotas,
             Table::Endpoints,
+            // Every report compares the books with the totals.
+            Table::RunningSums,
+            Table::Movements,
         ]
         .map(|table| table as u8);
         let is_other = |tag: &u8| {

@@ -1,0 +1,293 @@
+//! Backfill of the movements that an earlier release did not measure.
+//!
+//! A replay would measure them, but needs a second ledger and hours for a large one. The backfill
+//! instead follows the outcomes in the audit trail, and takes from the present ledger only facts
+//! that never change. It keeps a [`Position`] for each payment that a later command touched.
+//!
+//! Those releases ran only the frozen feature levels, so new rules need nothing here.
+//! `tests/storage/ledger/books.rs` compares the result with the measured movements.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use super::amounts::signed;
+use super::executed::Executed;
+use super::movement::Movement;
+use super::position::Position;
+use crate::command::Command;
+use crate::decision::Outcome;
+use crate::ledger::{LedgerView, payment_ids};
+use crate::names::{OrderId, PaymentName, Place, Rupiah, SeriesCode};
+use crate::payment::{Correction, Undone};
+use crate::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
+use crate::refund::command::RefundOutcome;
+use crate::stamping::reference::stamping_key;
+
+pub struct Backfill<'a, V> {
+    present: &'a V,
+    positions: BTreeMap<PaymentName, Position>,
+    /// The payments that a later correction removes, so that the present ledger lacks them.
+    removed_later: BTreeSet<PaymentName>,
+    /// The numbers that each series can still issue.
+    stocks: BTreeMap<SeriesCode, Range<u64>>,
+}
+
+impl<'a, V: LedgerView> Backfill<'a, V> {
+    pub const fn new(present: &'a V) -> Self {
+        Self {
+            present,
+            positions: BTreeMap::new(),
+            removed_later: BTreeSet::new(),
+            stocks: BTreeMap::new(),
+        }
+    }
+
+    /// Returns what [`Executed::measured_movement`] would have returned. Call it for every command
+    /// of the history, in order.
+    ///
+    /// # Errors
+    /// The present ledger could not be read.
+    pub fn follow(&mut self, executed: &Executed<'_>) -> Result<Option<Movement>, V::Error> {
+        if let Some(position) = executed.new_position() {
+            if let Some(serials) = position.serials {
+                self.stock(serials.series).start += u64::from(serials.quantity.get());
+            }
+            self.keep_if_removed_later(position, executed.place)?;
+        }
+        let Some(kind) = executed.measured_kind() else { return Ok(None) };
+        let mut movement = executed.blank(kind);
+        self.follow_stock(&mut movement, executed)?;
+        self.follow_money(&mut movement, executed)?;
+        Ok(movement.trimmed())
+    }
+
+    fn follow_stock(
+        &mut self,
+        movement: &mut Movement,
+        executed: &Executed<'_>,
+    ) -> Result<(), V::Error> {
+        if let Command::OpenSeries(terms) = executed.command {
+            let first = terms.floor().unwrap_or(terms.first_number().get());
+            self.stocks.insert(terms.code(), first..terms.end_number());
+            movement.series = Some(terms.code());
+            movement.amounts.stock = (terms.end_number() - first).cast_signed();
+        }
+        if let Command::SkipSerials { series, floor } = executed.command {
+            self.take_stock_below(movement, *series, *floor);
+        }
+        // Only a replacement has a number that was still in stock.
+        if let Some((order, series, number)) = executed.stamping() {
+            movement.order = Some(order);
+            self.take_stock_below(movement, series, number.get() + 1);
+        }
+        if let Command::Recovery(command) = executed.command
+            && let RecoveryCommand::RestoreStamping(lost) = &**command
+        {
+            self.restore_stamping(movement, lost)?;
+        }
+        Ok(())
+    }
+
+    fn follow_money(
+        &mut self,
+        movement: &mut Movement,
+        executed: &Executed<'_>,
+    ) -> Result<(), V::Error> {
+        let command = executed.command;
+        match executed.outcome {
+            Outcome::OrderVoided { refund } => {
+                let Some(order) = command.as_void() else { return Ok(()) };
+                self.void(movement, order, *refund)
+            }
+            Outcome::RefundSettled => self.settle(movement, command),
+            Outcome::PaymentReversed(reversed) => {
+                self.update(movement, &reversed.payment, |it| it.reverse(&reversed.reversal))
+            }
+            Outcome::EntryCorrected(correction) => self.correct(movement, correction),
+            Outcome::Refund(outcome) => match &**outcome {
+                RefundOutcome::TransferFailed(failed) => {
+                    self.update(movement, &failed.payment, |it| it.fail_transfer(&failed.failure))
+                }
+                RefundOutcome::Done => Ok(()),
+            },
+            Outcome::Recovery(outcome) => match &**outcome {
+                RecoveryOutcome::Sold(sale) => self.restore_sale(movement, sale),
+                RecoveryOutcome::VoidedAndSettled { order } => {
+                    let Some((_, amount, _)) = command.as_settlement() else { return Ok(()) };
+                    self.void(movement, *order, amount)?;
+                    self.settle(movement, command)
+                }
+                RecoveryOutcome::Done => Ok(()),
+            },
+            Outcome::SeriesOpened
+            | Outcome::OrderPlaced { .. }
+            | Outcome::PaymentRecorded(_)
+            | Outcome::OrderCancelled
+            | Outcome::DocumentStamped { .. }
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialsSkipped(_)
+            | Outcome::SerialKeyRotated
+            | Outcome::Refused(_)
+            | Outcome::StampedFromAccount { .. }
+            | Outcome::SealRecorded { .. }
+            | Outcome::PortalUpdated => Ok(()),
+        }
+    }
+
+    fn void(
+        &mut self,
+        movement: &mut Movement,
+        order: OrderId,
+        refund: Rupiah,
+    ) -> Result<(), V::Error> {
+        let Some(order) = self.present.order(order)? else { return Ok(()) };
+        let Some(issue) = order.issue() else { return Ok(()) };
+        self.update(movement, &issue.paid_by, |position| position.void(refund))
+    }
+
+    fn settle(&mut self, movement: &mut Movement, command: &Command) -> Result<(), V::Error> {
+        let Some((id, amount, reference)) = command.as_settlement() else { return Ok(()) };
+        let Some(name) = self.settled_payment(id, amount, movement.place)? else { return Ok(()) };
+        self.update(movement, &name, |position| position.settle(amount, reference))
+    }
+
+    /// Returns the name of the payment that a settlement at `place` meant by `id`.
+    fn settled_payment(
+        &self,
+        id: &PaymentName,
+        amount: Rupiah,
+        place: Place,
+    ) -> Result<Option<PaymentName>, V::Error> {
+        if self.positions.contains_key(id) {
+            return Ok(Some(id.clone()));
+        }
+        if let Some(payment) = payment_ids::find(self.present, id)?
+            && payment.recorded < place
+        {
+            return Ok(Some(payment.name));
+        }
+        // A correction has since removed the payment, and this alias with it.
+        let mut removed = self.removed_later.iter().map(|name| &self.positions[name]);
+        let found = removed.find(|position| {
+            position.name.gateway == id.gateway && position.amounts().refund_due == signed(amount)
+        });
+        Ok(found.map(|position| position.name.clone()))
+    }
+
+    fn correct(
+        &mut self,
+        movement: &mut Movement,
+        correction: &Correction,
+    ) -> Result<(), V::Error> {
+        self.update(movement, &correction.payment, |position| position.correct(correction))?;
+        if correction.undone != Undone::Settlement {
+            self.positions.remove(&correction.payment);
+            self.removed_later.remove(&correction.payment);
+        }
+        Ok(())
+    }
+
+    fn restore_sale(
+        &mut self,
+        movement: &mut Movement,
+        sale: &SaleEffects,
+    ) -> Result<(), V::Error> {
+        if let Some(correction) = &sale.corrected {
+            self.correct(movement, correction)?;
+        }
+        let Some((name, amount, fee, outcome)) = &sale.recorded else { return Ok(()) };
+        let position = Position::new(name, sale.order, *amount, *fee, outcome);
+        movement.payment = Some(name.clone());
+        movement.order = Some(sale.order);
+        movement.amounts = movement.amounts.plus(position.amounts());
+        if let Some(serials) = position.serials {
+            let end = serials.first.get() + u64::from(serials.quantity.get());
+            let series = self.present.series(serials.series)?;
+            let are_put_back = series.is_some_and(|series| series.is_skipped(serials.first.get()));
+            if are_put_back {
+                self.seal_if_reached(movement, serials.series, end - 1);
+            } else {
+                self.take_stock_below(movement, serials.series, end);
+            }
+        }
+        self.keep_if_removed_later(position, movement.place)
+    }
+
+    fn restore_stamping(
+        &mut self,
+        movement: &mut Movement,
+        lost: &LostStamping,
+    ) -> Result<(), V::Error> {
+        let key = stamping_key(lost.document, lost.reference);
+        let stamping = self.present.stamping(lost.order, key)?;
+        // A further serial on a document that already has one uses no stamp.
+        let is_new = stamping.is_some_and(|stamping| stamping.place == movement.place);
+        movement.order = Some(lost.order);
+        movement.amounts.used = is_new.into();
+        self.seal_if_reached(movement, lost.series, lost.number.get());
+        Ok(())
+    }
+
+    /// Changes the position of a payment, and adds the difference to the movement.
+    fn update(
+        &mut self,
+        movement: &mut Movement,
+        name: &PaymentName,
+        change: impl FnOnce(&mut Position),
+    ) -> Result<(), V::Error> {
+        let Some(mut position) = self.take_position(name)? else { return Ok(()) };
+        let before = position.amounts();
+        change(&mut position);
+        let moved = position.amounts().minus(before);
+        movement.payment = Some(name.clone());
+        movement.order = Some(position.order);
+        movement.series = position.serials.map(|serials| serials.series);
+        movement.amounts = movement.amounts.plus(moved);
+        self.positions.insert(name.clone(), position);
+        Ok(())
+    }
+
+    /// A missing record must not keep a node from starting. The books then differ from the totals,
+    /// which every report says.
+    fn take_position(&mut self, name: &PaymentName) -> Result<Option<Position>, V::Error> {
+        if let Some(position) = self.positions.remove(name) {
+            return Ok(Some(position));
+        }
+        let Some(payment) = self.present.payment(name)? else { return Ok(None) };
+        Ok(Some(Position::new(name, payment.order, payment.amount, payment.fee, &payment.outcome)))
+    }
+
+    fn keep_if_removed_later(
+        &mut self,
+        position: Position,
+        recorded: Place,
+    ) -> Result<(), V::Error> {
+        if self.present.correction(recorded)?.is_some() {
+            self.removed_later.insert(position.name.clone());
+            self.positions.insert(position.name.clone(), position);
+        }
+        Ok(())
+    }
+
+    /// A receipt for a number that was still in stock seals its series.
+    fn seal_if_reached(&mut self, movement: &mut Movement, series: SeriesCode, number: u64) {
+        movement.series = Some(series);
+        if self.stock(series).contains(&number) {
+            self.take_stock_below(movement, series, u64::MAX);
+        }
+    }
+
+    fn take_stock_below(&mut self, movement: &mut Movement, series: SeriesCode, floor: u64) {
+        let stock = self.stock(series);
+        let taken = floor.min(stock.end).saturating_sub(stock.start);
+        stock.start += taken;
+        movement.series = Some(series);
+        movement.amounts.stock -= taken.cast_signed();
+    }
+
+    fn stock(&mut self, series: SeriesCode) -> &mut Range<u64> {
+        self.stocks.entry(series).or_default()
+    }
+}

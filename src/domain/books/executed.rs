@@ -1,0 +1,188 @@
+//! Derivation of a command's movements from its outcome and its changes.
+
+use super::amounts::Amounts;
+use super::movement::{Movement, MovementKind};
+use super::position::Position;
+use crate::command::Command;
+use crate::decision::{Change, Outcome, Reply};
+use crate::ledger::LedgerView;
+use crate::names::{
+    LedgerTime, OrderId, Place, Rupiah, SeriesCode, SettlementReference, StampNumber,
+};
+use crate::payment::ReversalKind;
+use crate::refund::command::RefundOutcome;
+use crate::stamping::StampSource;
+
+/// A command of the real ledger that was not a replay.
+#[derive(Debug, Clone, Copy)]
+pub struct Executed<'a> {
+    pub(super) command: &'a Command,
+    pub(super) outcome: &'a Outcome,
+    pub(super) place: Place,
+    at: LedgerTime,
+}
+
+impl<'a> Executed<'a> {
+    /// Returns `None` for a replay, and for the command of a drill.
+    pub fn new(command: &'a Command, reply: &'a Reply, at: LedgerTime) -> Option<Self> {
+        let (drill, command) = command.in_ledger();
+        let is_booked = drill.is_none() && !reply.replayed;
+        is_booked.then_some(Self { command, outcome: &reply.outcome, place: reply.place, at })
+    }
+
+    /// Returns the movement of a payment or a stamping.
+    pub fn routine_movement(&self) -> Option<Movement> {
+        if let Some((order, series, _)) = self.stamping() {
+            let mut movement = self.blank(MovementKind::Stamping);
+            movement.order = Some(order);
+            movement.series = Some(series);
+            movement.amounts.used = 1;
+            return Some(movement);
+        }
+        let position = self.new_position()?;
+        let mut movement = self.blank(MovementKind::UnappliedPayment);
+        movement.amounts = position.amounts();
+        movement.order = Some(position.order);
+        if let Some(serials) = position.serials {
+            movement.kind = MovementKind::Sale;
+            movement.series = Some(serials.series);
+            movement.amounts.stock = -movement.amounts.issued;
+        }
+        movement.payment = Some(position.name);
+        Some(movement)
+    }
+
+    /// Returns what the command moved besides its routine movement. `before` is the ledger without
+    /// its `changes`. A command moves the money of one payment and the stamps of one series.
+    ///
+    /// # Errors
+    /// The view could not be read.
+    pub fn measured_movement<V: LedgerView>(
+        &self,
+        before: &V,
+        changes: &[Change],
+    ) -> Result<Option<Movement>, V::Error> {
+        let Some(kind) = self.measured_kind() else { return Ok(None) };
+        let mut movement = self.blank(kind);
+        let mut new_totals = None;
+        let mut new_series = None;
+        for change in changes {
+            match change {
+                Change::Totals(totals) => new_totals = Some(totals),
+                Change::Series(series) => new_series = Some(series),
+                other => name_subject(&mut movement, other),
+            }
+        }
+        // The routine movement of a stamping already has its change of the totals.
+        if kind != MovementKind::Replacement
+            && let Some(totals) = new_totals
+        {
+            let old = Amounts::of_totals(&before.totals()?);
+            movement.amounts = Amounts::of_totals(totals).minus(old);
+        }
+        if let Some(series) = new_series {
+            let old = before.series(series.code)?;
+            let old = old.as_ref().map(Amounts::of_series).unwrap_or_default();
+            let moved = Amounts::of_series(series).minus(old);
+            movement.series = Some(series.code);
+            movement.amounts = movement.amounts.plus(moved);
+        }
+        Ok(movement.trimmed())
+    }
+
+    /// The kind of its measured movement, if it can have one.
+    pub(super) fn measured_kind(&self) -> Option<MovementKind> {
+        Some(match self.outcome {
+            Outcome::SeriesOpened => MovementKind::SeriesOpened,
+            Outcome::OrderVoided { .. } => MovementKind::Void,
+            Outcome::RefundSettled => MovementKind::Payout,
+            Outcome::PaymentReversed(reversed) => match reversed.reversal.kind {
+                ReversalKind::Refund => MovementKind::GatewayRefund,
+                ReversalKind::Chargeback => MovementKind::Chargeback,
+            },
+            Outcome::Refund(_) => MovementKind::FailedTransfer,
+            Outcome::EntryCorrected(_) => MovementKind::Correction,
+            Outcome::SerialsSkipped(_) => MovementKind::SerialsSkipped,
+            Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => {
+                MovementKind::Replacement
+            }
+            Outcome::Recovery(_) => MovementKind::Recovery,
+            Outcome::OrderPlaced { .. }
+            | Outcome::PaymentRecorded(_)
+            | Outcome::OrderCancelled
+            | Outcome::PolicySet
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialKeyRotated
+            | Outcome::Refused(_)
+            | Outcome::SealRecorded { .. }
+            | Outcome::PortalUpdated => return None,
+        })
+    }
+
+    /// A movement of this command that has no subject and no amounts yet.
+    pub(super) fn blank(&self, kind: MovementKind) -> Movement {
+        Movement {
+            kind,
+            place: self.place,
+            at: self.at,
+            payment: None,
+            series: None,
+            order: None,
+            reference: self.reference().cloned(),
+            amounts: Amounts::default(),
+        }
+    }
+
+    /// The position of the payment that it recorded.
+    pub(super) fn new_position(&self) -> Option<Position> {
+        let Outcome::PaymentRecorded(outcome) = self.outcome else { return None };
+        let (name, order, amount, details) = self.command.as_payment()?;
+        let fee = details.map_or(Rupiah::ZERO, |details| details.fee);
+        Some(Position::new(name, order, amount, fee, outcome))
+    }
+
+    /// The order whose stamp it used, and the serial that went onto the document.
+    pub(super) fn stamping(&self) -> Option<(OrderId, SeriesCode, StampNumber)> {
+        if let Outcome::StampedFromAccount { order, series, number } = *self.outcome {
+            return Some((order, series, number));
+        }
+        let Outcome::DocumentStamped { series, number } = *self.outcome else { return None };
+        let (StampSource::Order(order), ..) = self.command.as_stamp()? else { return None };
+        Some((order, series, number))
+    }
+
+    fn reference(&self) -> Option<&SettlementReference> {
+        if let Outcome::PaymentReversed(reversed) = self.outcome {
+            return Some(&reversed.reversal.reference);
+        }
+        if let Outcome::Refund(outcome) = self.outcome
+            && let RefundOutcome::TransferFailed(failed) = &**outcome
+        {
+            return Some(&failed.failure.reference);
+        }
+        self.command.as_settlement().map(|(_, _, reference)| reference)
+    }
+}
+
+/// Notes which payment, order or series a changed record belongs to.
+fn name_subject(movement: &mut Movement, change: &Change) {
+    let (payment, order) = match change {
+        Change::Payment(payment) => (&payment.name, payment.order),
+        Change::Refund(refund) => (&refund.payment, refund.order),
+        Change::Correction(correction) => (&correction.payment, correction.order),
+        // A void that owes nothing changes neither a payment nor a refund.
+        Change::Order(order) if movement.kind == MovementKind::Void => {
+            let Some(issue) = order.issue() else { return };
+            (&issue.paid_by, order.id)
+        }
+        Change::Stamping(stamping) => {
+            movement.order = Some(stamping.order);
+            movement.series = Some(stamping.series);
+            return;
+        }
+        _ => return,
+    };
+    movement.payment = Some(payment.clone());
+    movement.order = Some(order);
+}

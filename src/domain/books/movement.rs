@@ -1,0 +1,79 @@
+//! Movements: the records behind the figures of the books.
+
+use super::amounts::Amounts;
+use crate::names::{LedgerTime, OrderId, PaymentName, Place, SeriesCode, SettlementReference};
+
+/// The money and the stamps that one command moved.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Movement {
+    pub kind: MovementKind,
+    pub place: Place,
+    pub at: LedgerTime,
+    /// Set if money moved.
+    pub payment: Option<PaymentName>,
+    /// Set if stamps moved.
+    pub series: Option<SeriesCode>,
+    pub order: Option<OrderId>,
+    /// The reference of the transfer, if there was one.
+    pub reference: Option<SettlementReference>,
+    pub amounts: Amounts,
+}
+
+impl Movement {
+    /// Drops the payment or the series if it was not affected. Returns `None` if nothing moved.
+    pub(super) fn trimmed(mut self) -> Option<Self> {
+        if self.amounts.money().is_zero() {
+            self.payment = None;
+        }
+        if self.amounts.stamps().is_zero() {
+            self.series = None;
+        }
+        (!self.amounts.is_zero()).then_some(self)
+    }
+}
+
+/// The numbers are stored, and are those of `stampede.admin.v1.MovementKind`, which describes each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(u8)]
+pub enum MovementKind {
+    SeriesOpened = 1,
+    Sale = 2,
+    UnappliedPayment = 3,
+    Stamping = 4,
+    Void = 5,
+    Payout = 6,
+    GatewayRefund = 7,
+    Chargeback = 8,
+    FailedTransfer = 9,
+    Correction = 10,
+    SerialsSkipped = 11,
+    Replacement = 12,
+    Recovery = 13,
+}
+
+impl MovementKind {
+    const ALL: [Self; 13] = [
+        Self::SeriesOpened,
+        Self::Sale,
+        Self::UnappliedPayment,
+        Self::Stamping,
+        Self::Void,
+        Self::Payout,
+        Self::GatewayRefund,
+        Self::Chargeback,
+        Self::FailedTransfer,
+        Self::Correction,
+        Self::SerialsSkipped,
+        Self::Replacement,
+        Self::Recovery,
+    ];
+
+    pub fn of_number(number: i32) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| *kind as i32 == number)
+    }
+
+    /// Whether the audit record alone gives a movement of this kind.
+    pub const fn is_routine(self) -> bool {
+        matches!(self, Self::Sale | Self::UnappliedPayment | Self::Stamping)
+    }
+}

@@ -1,0 +1,59 @@
+//! Migration that builds the books from the audit trail.
+//!
+//! Earlier releases do not keep the books. So each flush records the log index up to which they are
+//! complete. If that is not the applied index, after an upgrade, a rollback or a snapshot from such
+//! a node, they are built again. The history has only grown, so the build overwrites every row that
+//! exists, and an interrupted one simply runs again.
+
+use std::sync::Arc;
+
+use stampede_domain::books::Backfill;
+
+use super::BookKeeper;
+use super::reads::executed;
+use crate::codec::decode_audit_record;
+use crate::ledger::buffer::{BufferView, WriteBuffer};
+use crate::ledger::flush::flush;
+use crate::ledger::generation::Generation;
+use crate::ledger::refunds_due::RefundsDue;
+use crate::ledger::source::{Layers, ReadSource as _};
+use crate::ledger::view::{PublishedState, RocksView, Watermarks};
+use crate::{LedgerMeta, StorageError, keys};
+
+/// Blocks for a scan of the audit trail if the books are incomplete.
+pub(in crate::ledger) fn complete(
+    generation: &Arc<Generation>,
+    meta: &LedgerMeta,
+) -> Result<(), StorageError> {
+    let Some(applied) = meta.applied.map(|position| position.index) else { return Ok(()) };
+    let marker = applied.to_be_bytes();
+    let layers = Layers::new(BufferView::live(WriteBuffer::default()), generation);
+    if layers.find(keys::BOOKED_THROUGH, |marked| marked == marker)? == Some(true) {
+        return Ok(());
+    }
+    tracing::info!(event = "indexes_building", applied, "building the books from the audit trail");
+    let state =
+        PublishedState::new(layers, meta.clone(), RefundsDue::default(), Watermarks::default())?;
+    let view = RocksView::new(Arc::new(state));
+    let mut backfill = Backfill::new(&view);
+    let mut keeper = BookKeeper::default();
+    let mut buffer = WriteBuffer::default();
+    let mut index = 0;
+    while index <= applied {
+        for bytes in view.audit_page(index)? {
+            let record = decode_audit_record(&bytes)?;
+            let mut movements = Vec::new();
+            for command in executed(&record) {
+                movements.extend(command.routine_movement());
+                movements.extend(backfill.follow(&command)?);
+            }
+            keeper.write(&buffer, &movements);
+            index += 1;
+        }
+        if buffer.size_bytes() >= generation.memory.ledger_buffer_bytes() {
+            flush(generation, &std::mem::take(&mut buffer))?;
+        }
+    }
+    buffer.put(keys::BOOKED_THROUGH, &marker);
+    flush(generation, &buffer)
+}

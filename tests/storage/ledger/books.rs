@@ -1,0 +1,234 @@
+//! The books: closed days, the movements behind each figure, and the backfill after an upgrade.
+
+use std::ops::Range;
+use std::path::Path;
+
+use stampede_domain::books::{
+    Backfill, Books, Executed, Movement, MovementKind, Sums, match_totals,
+};
+use stampede_domain::refund::command::RefundStep;
+use stampede_domain::refund::policy::start_of_day;
+use stampede_domain::{
+    Command, CorrectionReason, FeatureLevel, LedgerTime, MemoryLedger, Place, ReversalKind,
+    ReversedAmount, SettlementReference, apply, clamp_time,
+};
+use stampede_storage::keys::Table;
+use stampede_storage::ledger::MovementQuery;
+use stampede_storage::{
+    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksView,
+};
+
+use crate::support::{
+    Twin, entries, entry, open_database, open_ledger, open_series, order_id, payment_name,
+    place_order, position, record_payment, series_code, settle_refund, stamp_document,
+};
+
+/// 2024-09-02.
+const FIRST_DAY: u64 = 19_968;
+
+/// Checks in memory that the backfill finds exactly the measured movements of a log at the latest
+/// level, and that all movements add up to the totals.
+pub(super) fn assert_backfill_agrees(log: &[CommittedEntry]) {
+    let mut ledger = MemoryLedger::default();
+    let mut sums = Sums::new();
+    let mut history = Vec::new();
+    for entry in log {
+        let EntryBody::Commands(batch) = &entry.body else { continue };
+        let Ok((now, clock)) = clamp_time(&ledger, batch.proposed_at);
+        clock.into_iter().for_each(|change| ledger.absorb(change));
+        for (offset, command) in (0..).zip(&batch.commands) {
+            let place = Place { log_index: entry.position.index, offset };
+            let Ok(decision) = apply(&ledger, place, now, command);
+            let Some(executed) = Executed::new(command, &decision.reply, now) else { continue };
+            let routine = executed.routine_movement();
+            let Ok(measured) = executed.measured_movement(&ledger, &decision.changes);
+            routine.iter().chain(&measured).for_each(|movement| movement.add_to(&mut sums));
+            decision.changes.into_iter().for_each(|change| ledger.absorb(change));
+            assert_eq!(match_totals(&sums, &ledger), Ok(true), "after {command:?}");
+            history.push((command, decision.reply, now, measured));
+        }
+    }
+    let mut backfill = Backfill::new(&ledger);
+    for (command, reply, now, measured) in history {
+        let executed = Executed::new(command, &reply, now).unwrap();
+        assert_eq!(backfill.follow(&executed), Ok(measured), "{command:?} gave {reply:?}");
+    }
+}
+
+/// The stored rows of a closed ledger's books.
+fn rows(dir: &Path) -> Vec<(Vec<u8>, Vec<u8>)> {
+    let db = open_database(dir);
+    let all = db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap);
+    let of_books = all.filter(|(key, _)| key[0] >= Table::RunningSums as u8);
+    of_books.map(|(key, value)| (key.into_vec(), value.into_vec())).collect()
+}
+
+/// Removes the books of a closed ledger, and checks that a start builds the same bytes.
+pub(super) fn assert_rebuilt_alike(dir: &Path) {
+    let kept = rows(dir);
+    assert!(!kept.is_empty());
+    let db = open_database(dir);
+    db.delete(b"\x00books").unwrap();
+    kept.iter().for_each(|(key, _)| db.delete(key).unwrap());
+    drop(db);
+    drop(open_ledger(dir).unwrap());
+    assert_eq!(rows(dir), kept);
+}
+
+/// Reads every movement of a period, in short pages.
+fn movements(view: &RocksView, days: &Range<u64>) -> Vec<Movement> {
+    let mut all = Vec::new();
+    for kind in (1..).map_while(MovementKind::of_number) {
+        let mut query = MovementQuery {
+            days: days.clone(),
+            kind,
+            gateway: None,
+            series: None,
+            from: None,
+            page_size: 2,
+        };
+        loop {
+            let page = view.movements_page(&query).unwrap();
+            all.extend(page.movements);
+            query.from = page.next;
+            if query.from.is_none() {
+                break;
+            }
+        }
+    }
+    all
+}
+
+fn assert_lines_sum_their_movements(view: &RocksView, days: Range<u64>) {
+    let mut sums = Sums::new();
+    movements(view, &days).iter().for_each(|movement| movement.add_to(&mut sums));
+    let listed = Books::between(&Sums::new(), &sums);
+    let books = view.books(days).unwrap();
+    assert_eq!(books.all_gateways.lines, listed.all_gateways.lines);
+    assert_eq!(books.all_series.lines, listed.all_series.lines);
+}
+
+/// The commands of each day, with the balance and the refunds due at its end.
+fn week() -> Vec<(Vec<Command>, [i64; 2])> {
+    let reference = |text: &str| SettlementReference::new(text).unwrap();
+    let sales = vec![
+        record_payment(9, 9, 5_000),
+        open_series(0),
+        place_order(0),
+        place_order(2),
+        record_payment(0, 0, 10_000),
+        record_payment(2, 2, 30_000),
+        stamp_document(2, 1),
+    ];
+    let void = Command::VoidOrder { order: order_id(0) };
+    let chargeback = Command::ReversePayment {
+        payment: payment_name(2),
+        reference: reference("dispute"),
+        kind: ReversalKind::Chargeback,
+        amount: ReversedAmount::Whole,
+    };
+    let bounce = RefundStep::FailTransfer { reference: reference("transfer-1") };
+    let won = RefundStep::FailTransfer { reference: reference("dispute") };
+    let correction = Command::CorrectEntry {
+        payment: payment_name(9),
+        entry: Place { log_index: 1, offset: 0 },
+        reason: CorrectionReason::new("mistyped").unwrap(),
+    };
+    vec![
+        (sales, [45_000, 5_000]),
+        (vec![void, settle_refund(0, 7_500)], [37_500, 5_000]),
+        (Vec::new(), [37_500, 5_000]),
+        (vec![chargeback], [7_500, 5_000]),
+        (vec![bounce.of(payment_name(0))], [15_000, 12_500]),
+        (vec![won.of(payment_name(2))], [45_000, 32_500]),
+        (vec![correction], [40_000, 27_500]),
+    ]
+}
+
+#[tokio::test]
+async fn ended_day_never_changes_and_closes_with_the_next_opening_balance() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = open_ledger(dir.path()).unwrap();
+    let raise = ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST };
+    let body = EntryBody::Commands(CommandBatch::of_cluster(LedgerTime(1), raise));
+    ledger.apply(vec![CommittedEntry { position: position(0), body }]).await.unwrap();
+
+    let mut signed = Vec::<Books>::new();
+    for (day, (commands, closing)) in (FIRST_DAY..).zip(week()) {
+        // The entries take turns at the last and the first millisecond of their day.
+        let is_late = day.is_multiple_of(2);
+        let at_ms = if is_late { start_of_day(day + 1).0 - 1 } else { start_of_day(day).0 };
+        ledger.apply(vec![entry(day - FIRST_DAY + 1, at_ms, commands)]).await.unwrap();
+        if day == FIRST_DAY + 3 {
+            ledger.flush().await.unwrap();
+        }
+        let books = ledger.view().books(day..day + 1).unwrap();
+        let money = &books.all_gateways;
+        let previous = signed.last().cloned().unwrap_or_default();
+        assert_eq!([money.closing.balance(), money.closing.refund_due], closing, "day {day}");
+        assert_eq!(money.opening, previous.all_gateways.closing);
+        assert_eq!(books.all_series.opening, previous.all_series.closing);
+        assert_eq!(ledger.view().books_match_totals(), Ok(true));
+        signed.push(books);
+    }
+    let stamps = signed[6].series[&series_code(0)].closing;
+    assert_eq!([stamps.stock, stamps.issued, stamps.voided, stamps.used], [146, 1, 3, 1]);
+
+    // A leader whose clock is days behind cannot add to a day that has ended.
+    let late = entry(8, start_of_day(FIRST_DAY).0, vec![record_payment(8, 8, 1)]);
+    ledger.apply(vec![late]).await.unwrap();
+    for (day, books) in (FIRST_DAY..).zip(&signed[..6]) {
+        assert_eq!(ledger.view().books(day..day + 1).unwrap(), *books);
+        assert_lines_sum_their_movements(&ledger.view(), day..day + 1);
+    }
+    drop(ledger);
+    assert_rebuilt_alike(dir.path());
+}
+
+#[tokio::test]
+async fn books_are_the_same_through_an_upgrade_and_a_rollback() {
+    let mut log = entries(3, 160);
+    for entry in &mut log {
+        if let EntryBody::Commands(batch) = &mut entry.body {
+            let midnight = start_of_day(FIRST_DAY + entry.position.index / 30);
+            let at = LedgerTime(midnight.0 + batch.proposed_at.0);
+            *batch = CommandBatch::new(at, batch.commands.clone());
+        }
+    }
+    let current = tempfile::tempdir().unwrap();
+    open_ledger(current.path()).unwrap().apply(log.clone()).await.unwrap();
+
+    let upgraded = tempfile::tempdir().unwrap();
+    drop(open_ledger(upgraded.path()).unwrap());
+    let mut twin = Twin::default();
+    for round in log.chunks(80) {
+        let (by_release, by_this_program) = round.split_at(50);
+        let db = open_database(upgraded.path());
+        by_release.iter().for_each(|entry| twin.apply_as_released(&db, entry));
+        drop(db);
+        twin.apply(by_this_program);
+        open_ledger(upgraded.path()).unwrap().apply(by_this_program.to_vec()).await.unwrap();
+    }
+    assert_eq!(rows(upgraded.path()), rows(current.path()));
+    let ledger = open_ledger(upgraded.path()).unwrap();
+    assert_lines_sum_their_movements(&ledger.view(), FIRST_DAY + 1..FIRST_DAY + 4);
+}
+
+#[tokio::test]
+async fn sales_add_no_rows_and_a_lost_row_is_noticed() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = vec![entry(0, 1, vec![open_series(0)])];
+    for index in 1..50 {
+        // Each of these orders is for one stamp of the first series.
+        let order = 14 * index;
+        let paid = record_payment(order, order, 10_000);
+        log.push(entry(index, index, vec![place_order(order), paid, stamp_document(order, 1)]));
+    }
+    open_ledger(dir.path()).unwrap().apply(log).await.unwrap();
+    let stored = rows(dir.path());
+    assert_eq!(stored.len(), 5, "four running sums, and the opening of the series");
+
+    open_database(dir.path()).delete(&stored[0].0).unwrap();
+    let ledger = open_ledger(dir.path()).unwrap();
+    assert_eq!(ledger.view().books_match_totals(), Ok(false));
+}
