@@ -11,6 +11,7 @@ use hyper::{Request, Response};
 use stampede_proto as proto;
 use stampede_proto::admin::admin_service_server::AdminServiceServer;
 use stampede_proto::admin::backup_service_server::BackupServiceServer;
+use stampede_proto::admin::book_service_server::BookServiceServer;
 use stampede_proto::admin::console_service_server::ConsoleServiceServer;
 use stampede_proto::admin::credential_service_server::CredentialServiceServer;
 use stampede_proto::admin::drill_ledger_service_server::DrillLedgerServiceServer;
@@ -94,6 +95,7 @@ fn services(
     signals: &Signals,
 ) -> Result<[Routes; 2], ServeError> {
     let console = admin.console(node.clone());
+    let reports = console.reports();
     let support =
         accepting!(SupportServiceServer::new(admin.support(node)), CLIENT_MESSAGE_BYTES_MAX);
     let payments_of =
@@ -131,7 +133,8 @@ fn services(
         .add_service(accepting!(RecoveryServiceServer::new(admin.clone()), CALL_BYTES_MAX))
         .add_service(secrets_of(admin.clone()))
         .add_service(support)
-        .add_service(accepting!(ReportServiceServer::new(console.reports()), CALL_BYTES_MAX))
+        .add_service(accepting!(BookServiceServer::new(reports.clone()), CALL_BYTES_MAX))
+        .add_service(accepting!(ReportServiceServer::new(reports), CALL_BYTES_MAX))
         .add_service(accepting!(ConsoleServiceServer::new(console), CALL_BYTES_MAX))
         .add_service(service_of(admin));
     #[cfg(feature = "drill-controls")]

@@ -39,8 +39,8 @@ use self::diagnostics::{bundle, log_level, top};
 use self::global::Global;
 use self::help::examples;
 use self::ledger::{
-    events, order, payment, portal, reconcile, refund, report, serial_key, series, settings, stamp,
-    webhook,
+    books, events, order, payment, portal, reconcile, refund, report, serial_key, series, settings,
+    stamp, webhook,
 };
 use self::security::{cert, context, key};
 
@@ -130,6 +130,13 @@ enum Command {
         "stampede reconcile october.xlsx --gateway midtrans --apply",
     ))]
     Reconcile(reconcile::ReconcileArgs),
+    /// Close a day or a month: opening balance, movements and closing balance
+    #[command(after_help = examples!(
+        "stampede books yesterday",
+        "stampede books 2026-10 -o csv",
+        "stampede books 2026-10-05 --records payout --gateway midtrans",
+    ))]
+    Books(books::BooksArgs),
     /// Sum the payments by day and gateway: received, kept, due back and refunded
     #[command(after_help = examples!("stampede report --from 2026-10-01 --until 2026-11-01 --zone WIB -o csv"))]
     Report(report::ReportArgs),
@@ -243,6 +250,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::SerialKey(command) => block_on(serial_key::run(&global, command)),
         Command::Refund(command) => block_on(refund::run(&global, command)),
         Command::Reconcile(args) => block_on(reconcile::run(&global, &args)),
+        Command::Books(args) => block_on(books::run(&global, args)),
         Command::Report(args) => block_on(report::run(&global, args)),
         Command::Events(args) => block_on(events::run(&global, args)),
         Command::Audit(command) => block_on(audit::run(&global, command)),

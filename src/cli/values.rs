@@ -82,8 +82,12 @@ pub(crate) struct PeriodArgs {
 }
 
 impl PeriodArgs {
-    /// Returns the start and the end in Unix milliseconds. 0 means unbounded.
+    /// Returns the start and the end in Unix milliseconds. 0 means unbounded. If the zone decides
+    /// either of them, a message names it.
     pub(crate) fn bounds(&self) -> Result<[i64; 2], Failure> {
+        if [self.from, self.until].iter().any(|time| matches!(time, Some(Time::Local(_)))) {
+            note!("note: a time without a zone is read in {}; --zone sets another", self.zone);
+        }
         let resolve = |flag, time: Option<Time>| {
             let unix_ms = time.map_or(Ok(0), |time| time.unix_ms(self.zone));
             unix_ms.map_err(|why| Failure::new(Code::Usage, format!("{flag} {why}"), "correct it"))

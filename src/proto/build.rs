@@ -14,6 +14,7 @@ const FILES: &[&str] = &[
     "stampede/v1/stamps.proto",
     "stampede/admin/v1/admin.proto",
     "stampede/admin/v1/backup.proto",
+    "stampede/admin/v1/books.proto",
     "stampede/admin/v1/console.proto",
     "stampede/admin/v1/drill_ledger.proto",
     "stampede/admin/v1/endpoints.proto",

@@ -1,6 +1,7 @@
 //! Commands that read or change the ledger: orders, payments, refunds, stamps, series and settings.
 
 mod approve;
+pub(super) mod books;
 pub(super) mod events;
 pub(super) mod list;
 pub(super) mod order;

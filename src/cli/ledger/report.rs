@@ -89,6 +89,11 @@ pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure
          refunded, {reversed} reversed",
         counted(total.payments, "payment")
     );
+    note!(
+        "days are in {}, and a later refund changes the day of its payment: close a period with \
+         `stampede books`",
+        args.period.zone
+    );
     if taken > 0 {
         note!(
             "{} of what is due back is claimed, held or paid automatically: see `stampede refund \

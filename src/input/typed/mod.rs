@@ -3,6 +3,7 @@
 //! A value with one possible meaning is read. Any other is refused with the wanted form.
 
 pub mod dates;
+pub mod days;
 pub mod time;
 
 use std::time::Duration;

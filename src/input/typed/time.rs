@@ -1,5 +1,6 @@
 //! Times in ISO 8601: with an offset, with a zone, or in a zone that is given separately.
 
+use std::fmt;
 use std::ops::Range;
 
 use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, TimeZone as _};
@@ -19,7 +20,18 @@ pub enum Zone {
     Offset(FixedOffset),
 }
 
+impl fmt::Display for Zone {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Named(zone) => f.write_str(zone.name()),
+            Self::Offset(offset) => write!(f, "{offset}"),
+        }
+    }
+}
+
 impl Zone {
+    pub const JAKARTA: Self = Self::Named(Tz::Asia__Jakarta);
+
     pub fn parse(text: &str) -> Result<Self, String> {
         let text = crate::unquote(text);
         let mut names = INDONESIAN_ZONES

@@ -230,6 +230,10 @@ methods! {
         pub get_nodes: admin("GetNodes", Roles(&[Clerk, Auditor, Operator])).served_while_behind()
             .get("/console/api/nodes");
     }
+    "stampede.admin.v1.BookService" {
+        pub get_books: admin("GetBooks", Roles(&[Clerk, Auditor])).get("/console/api/books");
+        pub list_movements: admin("ListMovements", Roles(&[Clerk, Auditor])).get("/console/api/movements");
+    }
     "stampede.admin.v1.BackupService" {
         pub read_backup: admin("ReadBackup", OBSERVERS).streams(Streams::Both);
     }

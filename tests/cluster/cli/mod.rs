@@ -1,6 +1,8 @@
 //! The command line against running nodes.
 
 mod audit;
+#[cfg(feature = "drill-controls")]
+mod books;
 mod clerk;
 mod commands;
 mod diagnostics;

@@ -211,6 +211,8 @@ fn check_replicas(client: &mut Client, fixture: &Fixture) {
     for node in client.cluster.nodes() {
         let admin = client.cluster.admin_address(node);
         client.run(&format!("check invariants --admin {admin}"));
+        // This fails unless the books that the node has built equal the totals.
+        client.run(&format!("books --admin {admin}"));
 
         let export = fixture.folder.path().join(format!("audit-{node}.jsonl"));
         fs::copy(fixture.folder.path().join("audit.jsonl"), &export).unwrap();

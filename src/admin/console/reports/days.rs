@@ -1,12 +1,14 @@
 //! Calendar days, which end at midnight in Jakarta.
 
 use std::fmt;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use chrono::{Datelike as _, NaiveDate};
 use stampede_domain::LedgerTime;
 use stampede_domain::refund::policy::{day_of, start_of_day};
 use stampede_transport::errors::Failure;
+
+pub(super) const ZONE: &str = "Asia/Jakarta";
 
 /// The number that `chrono` gives to 1970-01-01.
 const EPOCH_DAYS_FROM_CE: i32 = 719_163;
@@ -61,6 +63,13 @@ pub(super) fn period(first: &str, last: &str) -> Result<RangeInclusive<Day>, Fai
         return Err(Failure::invalid("last_day", "must not be before first_day"));
     }
     Ok(days)
+}
+
+/// Returns the days of a period as the ledger counts them.
+pub(super) fn numbers(period: &RangeInclusive<Day>) -> Range<u64> {
+    let first = u64::from(period.start().0);
+    let last = u64::from(period.end().0);
+    first..last + 1
 }
 
 #[cfg(test)]

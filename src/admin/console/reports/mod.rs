@@ -5,6 +5,7 @@
 //! follow it forwards ([`tally`]). All of these reads take turns ([`pacer`]).
 
 mod account;
+mod books;
 mod days;
 mod filter;
 mod find;
@@ -35,6 +36,7 @@ use tonic::{Request, Response, Status};
 use super::Console;
 use crate::limits;
 
+#[derive(Clone)]
 pub(crate) struct Reports {
     console: Console,
     pacer: Pacer,
@@ -42,7 +44,7 @@ pub(crate) struct Reports {
 }
 
 impl Console {
-    /// Creates the `ReportService` of the same port.
+    /// Creates the `ReportService` and the `BookService` of the same port.
     pub(crate) fn reports(&self) -> Reports {
         let pacer = Pacer::new(self.admin.handler.clone());
         let sales = Arc::new(SalesCounter::new(pacer.clone(), self.admin.stop.clone()));

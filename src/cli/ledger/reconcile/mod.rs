@@ -118,6 +118,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     let [from, until] =
         [period.start, period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
     note!("compared as of log index {log_index}, for the period from {from} to {until}");
+    note!("the statement's times that name no zone were read in {}", args.period.zone);
 
     let recordable = totals.recordable;
     let mut open = totals.differences();

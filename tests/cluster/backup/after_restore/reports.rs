@@ -8,6 +8,8 @@ use crate::harness::Cluster;
 /// Checks the sales and the lists against the ledger's totals. The node keeps its count of the
 /// sales, so a later call checks how that follows the commands in between.
 pub(super) fn assert_reports_agree(cluster: &Cluster) {
+    // This fails unless the books equal the totals.
+    cluster.json(None, &["books"]);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let mut client =

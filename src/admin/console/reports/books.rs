@@ -1,0 +1,185 @@
+//! `stampede.admin.v1.BookService`: the books of a period, and the movements behind them.
+
+use stampede_base::clock;
+use stampede_domain::books::{Amounts, Book, Movement, MovementKind};
+use stampede_domain::{Command, Gateway, LedgerTime, SeriesCode};
+use stampede_proto::admin;
+use stampede_proto::admin::book_service_server::BookService;
+use stampede_proto::v1::ReadMark;
+use stampede_storage::RocksView;
+use stampede_storage::ledger::MovementQuery;
+use stampede_transport::errors::Failure;
+use stampede_transport::wire::{self, validate};
+use tokio::time::Instant;
+use tonic::{Request, Response, Status};
+
+use super::days::{self, Day};
+use super::filter::optional;
+use super::{Reports, deadline_of};
+
+#[tonic::async_trait]
+impl BookService for Reports {
+    async fn get_books(
+        &self,
+        request: Request<admin::GetBooksRequest>,
+    ) -> Result<Response<admin::GetBooksResponse>, Status> {
+        let deadline = deadline_of(&request);
+        let respond = async { Ok(Response::new(self.books(request.get_ref(), deadline).await?)) };
+        self.console.admin.calls.get_books.count(respond).await
+    }
+
+    async fn list_movements(
+        &self,
+        request: Request<admin::ListMovementsRequest>,
+    ) -> Result<Response<admin::ListMovementsResponse>, Status> {
+        let deadline = deadline_of(&request);
+        let respond =
+            async { Ok(Response::new(self.movements(request.get_ref(), deadline).await?)) };
+        self.console.admin.calls.list_movements.count(respond).await
+    }
+}
+
+impl Reports {
+    async fn books(
+        &self,
+        request: &admin::GetBooksRequest,
+        deadline: Instant,
+    ) -> Result<admin::GetBooksResponse, Failure> {
+        let period = days::period(&request.first_day, &request.last_day)?;
+        let end = period.end().end();
+        let (mark, view) = self.view_for_closing(end, deadline).await?;
+        let read = move || {
+            let books = view.books(days::numbers(&period))?;
+            let gateways = books.gateways.iter().map(|(name, it)| book(name.as_str(), it));
+            let series = books.series.iter().map(|(code, it)| book(code.as_str(), it));
+            Ok(admin::GetBooksResponse {
+                mark: Some(mark),
+                first_day: period.start().to_string(),
+                last_day: period.end().to_string(),
+                zone: days::ZONE.to_owned(),
+                ended: has_reached(mark, end),
+                matches_totals: view.books_match_totals()?,
+                gateways: gateways.collect(),
+                all_gateways: Some(book("", &books.all_gateways)),
+                series: series.collect(),
+                all_series: Some(book("", &books.all_series)),
+            })
+        };
+        self.pacer.read(deadline, read).await
+    }
+
+    /// Returns the present state. The time of an idle ledger stays at its last write, and a slow
+    /// clock could still add to that day. So if `end` has passed, a write first takes it there.
+    async fn view_for_closing(
+        &self,
+        end: LedgerTime,
+        deadline: Instant,
+    ) -> Result<(ReadMark, RocksView), Failure> {
+        let (mark, view) = self.pacer.view(deadline).await?;
+        if has_reached(mark, end) || clock::unix_ms() < end.0 {
+            return Ok((mark, view));
+        }
+        // Every release knows this command, and it does only what the leader would do anyway.
+        let tick = Command::ExpireOrders { limit: 1 };
+        let within = deadline.saturating_duration_since(Instant::now()) / 2;
+        if self.pacer.handler.submit(vec![tick], within).await.is_err() {
+            // A cluster that takes no writes still shows its books, as not ended.
+            return Ok((mark, view));
+        }
+        self.pacer.view(deadline).await
+    }
+
+    async fn movements(
+        &self,
+        request: &admin::ListMovementsRequest,
+        deadline: Instant,
+    ) -> Result<admin::ListMovementsResponse, Failure> {
+        let period = days::period(&request.first_day, &request.last_day)?;
+        let Some(kind) = MovementKind::of_number(request.kind) else {
+            return Err(Failure::invalid("kind", "must be a kind of movement, such as sale"));
+        };
+        let gateway = request.gateway.to_ascii_lowercase();
+        let series = request.series_code.to_ascii_uppercase();
+        let query = MovementQuery {
+            days: days::numbers(&period),
+            kind,
+            gateway: optional("gateway", &gateway, Gateway::new)?,
+            series: optional("series_code", &series, SeriesCode::new)?,
+            from: validate::page_after(&request.page_token)?,
+            page_size: validate::page_size(request.page_size)?,
+        };
+        let (mark, view) = self.pacer.view(deadline).await?;
+        let page = self.pacer.read(deadline, move || view.movements_page(&query)).await?;
+        Ok(admin::ListMovementsResponse {
+            mark: Some(mark),
+            records: page.movements.iter().map(movement).collect(),
+            next_page_token: page.next.map(|place| place.to_string()).unwrap_or_default(),
+            zone: days::ZONE.to_owned(),
+        })
+    }
+}
+
+/// An entry at exactly `end` belongs to the next day.
+fn has_reached(mark: ReadMark, end: LedgerTime) -> bool {
+    mark.ledger_time_ms >= wire::ms(end.0)
+}
+
+fn book(name: &str, book: &Book) -> admin::Book {
+    let lines = book.lines.iter().map(|(kind, sum)| admin::BookLine {
+        kind: *kind as i32,
+        movements: sum.movements,
+        amounts: Some(amounts(&sum.amounts)),
+    });
+    admin::Book {
+        name: name.to_owned(),
+        opening: Some(amounts(&book.opening)),
+        lines: lines.collect(),
+        closing: Some(amounts(&book.closing)),
+    }
+}
+
+fn movement(movement: &Movement) -> admin::Movement {
+    admin::Movement {
+        kind: movement.kind as i32,
+        position: Some(wire::position(movement.place)),
+        at_ms: wire::ms(movement.at.0),
+        day: Day::of(movement.at).to_string(),
+        payment: movement.payment.as_ref().map(wire::payment_name),
+        series_code: movement.series.map(|code| code.to_string()).unwrap_or_default(),
+        order_id: movement.order.map(|id| id.to_string()).unwrap_or_default(),
+        reference: movement.reference.as_ref().map(ToString::to_string).unwrap_or_default(),
+        amounts: Some(amounts(&movement.amounts)),
+    }
+}
+
+fn amounts(amounts: &Amounts) -> admin::BookAmounts {
+    admin::BookAmounts {
+        received_idr: amounts.received,
+        refunded_idr: amounts.refunded,
+        reversed_idr: amounts.reversed,
+        issued_value_idr: amounts.issued_value,
+        fees_idr: amounts.fees,
+        held_idr: amounts.held,
+        refund_due_idr: amounts.refund_due,
+        lost_idr: amounts.lost,
+        stock: amounts.stock,
+        issued: amounts.issued,
+        voided: amounts.voided,
+        used: amounts.used,
+        balance_idr: amounts.balance(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_kind_has_the_number_of_its_name_on_the_wire() {
+        for number in 1..100 {
+            let own = MovementKind::of_number(number);
+            let on_wire = admin::MovementKind::try_from(number).ok();
+            assert_eq!(format!("{own:?}"), format!("{on_wire:?}"));
+        }
+    }
+}
