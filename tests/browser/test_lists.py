@@ -138,7 +138,7 @@ def test_indonesian_follows_the_browser_fits_a_phone_and_the_switch_is_remembere
     expect(region(page, "Pengembalian")).to_contain_text(re.compile(r"\d\d\.\d\d\.\d\d\sWIB"))
     assert export(page, "Ekspor CSV", ";")[0]["amount_idr"] == "2500"
     english = {text for text, indonesian in catalogue().items() if text != indonesian}
-    others = ["account?id=shop.buyer-81", "search?query=disputed", "node?id=1"]
+    others = ["account?id=shop.buyer-81", "search?query=disputed", "node?id=1", "books", "movements?kind=sale"]
     for view in ["sales", "orders", "payments", "refunds", "money", "quotas", "cluster", *others]:
         page.goto("about:blank")
         page.goto(cluster.url("admin", f"/console/#{view}"))

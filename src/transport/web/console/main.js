@@ -7,8 +7,10 @@ import { quotasView } from "./cluster/quotas.js";
 import { apiKey, Feed, isRefusal } from "./feed.js";
 import { timeOfDay } from "./format.js";
 import { accountView } from "./ledger/account.js";
+import { booksView } from "./ledger/books.js";
 import { listView } from "./ledger/lists.js";
 import { moneyView } from "./ledger/money.js";
+import { movementsView } from "./ledger/movements.js";
 import { salesView } from "./ledger/sales.js";
 import { QUERY_CHARS_MAX, searchView } from "./ledger/search.js";
 import { LANGUAGE, rich, switchLanguage, t } from "./text.js";
@@ -25,6 +27,7 @@ const TABS = {
   payments: t("Payments"),
   refunds: t("Refunds"),
   money: t("Money"),
+  books: t("Books"),
   quotas: t("Quotas"),
   cluster: t("Cluster"),
 };
@@ -35,6 +38,8 @@ const VIEWS = new Map([
   ["payments", (context) => listView("payments", context)],
   ["refunds", (context) => listView("refunds", context)],
   ["money", moneyView],
+  ["books", booksView],
+  ["movements", movementsView],
   ["quotas", quotasView],
   ["account", accountView],
   ["search", searchView],

@@ -1,5 +1,5 @@
 // The JSON that the pages read: the fields they use of console.proto, reports.proto,
-// quotas.proto and issuance.proto.
+// books.proto, quotas.proto and issuance.proto.
 
 export type SerialStatus = "forged" | "unknown" | "issued" | "stamped" | "voided" | "gap" | "test";
 
@@ -386,4 +386,55 @@ export interface PortalQuota {
   portal_stamps_max?: number;
   account_stamps_max?: number;
   unpaid_stamps: number;
+}
+
+export interface BookAmounts {
+  balance_idr: number;
+  received_idr: number;
+  refunded_idr: number;
+  reversed_idr: number;
+  issued_value_idr: number;
+  fees_idr: number;
+  held_idr: number;
+  refund_due_idr: number;
+  lost_idr: number;
+  stock: number;
+  issued: number;
+  voided: number;
+  used: number;
+}
+
+export interface Book {
+  name: string;
+  opening: BookAmounts;
+  lines: { kind: string; movements: number; amounts: BookAmounts }[];
+  closing: BookAmounts;
+}
+
+export interface Books {
+  first_day: string;
+  last_day: string;
+  zone: string;
+  ended: boolean;
+  matches_totals: boolean;
+  gateways: Book[];
+  all_gateways: Book;
+  series: Book[];
+  all_series: Book;
+}
+
+export interface Movement {
+  kind: string;
+  position: { log_index: number; offset: number };
+  at_ms: number;
+  payment?: PaymentName;
+  series_code: string;
+  order_id: string;
+  reference: string;
+  amounts: BookAmounts;
+}
+
+export interface MovementPage {
+  records: Movement[];
+  next_page_token: string;
 }

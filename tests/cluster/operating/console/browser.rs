@@ -44,6 +44,11 @@ fn lists_and_languages() {
 }
 
 #[test]
+fn books() {
+    pytest("test_books.py");
+}
+
+#[test]
 fn refunds() {
     pytest("test_refunds.py");
 }

@@ -5,7 +5,6 @@ import { call, isRefusal, pause, RETRY_MS, withQuery } from "../feed.js";
 import { counted, LANGUAGE, rich, t } from "../text.js";
 import { diagnostic, group } from "../widgets.js";
 
-/** @import { ListedRecord, ListPage } from "../../shared/api.d.ts" */
 /** @import { Problem } from "../feed.js" */
 /**
  * The name of each column, and its value in a row.
@@ -29,16 +28,16 @@ const NOT_TEXT = [
   new RegExp(`^(\\d+[./-]?${MONTH}[\\d./-]*|${MONTH}[\\d./-]+)$`, "i"),
   /^(true|false)$/i,
 ];
-/** The name of a column of days or times, which a spreadsheet should read as such. */
-const OF_TIMES = /^day$|_wib$/;
+/** The name of a column of days, times or truth values, which a spreadsheet should read as such. */
+const PLAIN = /(^|_)day$|_wib$|^ended$/;
 
 /**
  * Marks text with an apostrophe, as a spreadsheet itself does, if it would be read as something else.
  * @param {string | number | undefined} value
- * @param {boolean} isTime
+ * @param {boolean} isPlain
  */
-function cell(value = "", isTime = false) {
-  if (typeof value === "number" || isTime) return `${value}`;
+function cell(value = "", isPlain = false) {
+  if (typeof value === "number" || isPlain) return `${value}`;
   const text = NOT_TEXT.some((pattern) => pattern.test(value)) ? `'${value}` : value;
   return /[",;\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
@@ -49,8 +48,9 @@ function cell(value = "", isTime = false) {
  * @param {R[]} rows
  */
 export function lines(columns, rows) {
-  const all = Object.entries(columns).map(([name, value]) => ({ value, isTime: OF_TIMES.test(name) }));
-  return rows.map((row) => `${all.map((it) => cell(it.value(row), it.isTime)).join(SEPARATOR)}\r\n`).join("");
+  const all = Object.entries(columns).map(([name, value]) => ({ value, isPlain: PLAIN.test(name) }));
+  const cells = rows.map((row) => all.map((it) => cell(it.value(row), it.isPlain)));
+  return cells.map((row) => `${row.join(SEPARATOR)}\r\n`).join("");
 }
 
 /**
@@ -66,7 +66,10 @@ export function download(name, columns, parts) {
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
-/** The button that exports a list, with its progress. */
+/**
+ * The button that exports a list, with its progress.
+ * @template R
+ */
 export class Export {
   #status = el("span", { class: "note", "aria-live": "polite" });
   #button = el("button", { type: "button" }, t("Export CSV"));
@@ -78,7 +81,7 @@ export class Export {
   /**
    * @param {string} route
    * @param {Record<string, string>} filters
-   * @param {Columns<ListedRecord>} columns
+   * @param {Columns<R>} columns
    */
   constructor(route, filters, columns) {
     this.#button.addEventListener("click", () => {
@@ -98,7 +101,7 @@ export class Export {
   /**
    * @param {string} route
    * @param {Record<string, string>} filters
-   * @param {Columns<ListedRecord>} columns
+   * @param {Columns<R>} columns
    */
   async #read(route, filters, columns) {
     const run = this.#run;
@@ -118,7 +121,7 @@ export class Export {
         if (run !== this.#run) return;
         continue;
       }
-      const page = /** @type {ListPage} */ (result.data);
+      const page = /** @type {{records: R[], next_page_token: string}} */ (result.data);
       parts.push(new Blob([lines(columns, page.records)]));
       [page_token, rows] = [page.next_page_token, rows + page.records.length];
       if (!page_token) break;

@@ -58,20 +58,24 @@ export function choiceField(filters, name, title, choices) {
   return field(title, el("select", { name }, ...options));
 }
 
-/**
- * @param {string} view
- * @param {Filters} filters
- * @param {Element[]} fields Those besides the period.
- * @param {Filters} always Parameters that every address of the form has.
- */
-export function filterForm(view, filters, fields, always = {}) {
-  /** @type {[string, Filters][]} */
-  const periods = [
+/** @returns {[string, Filters][]} */
+function recentPeriods() {
+  return [
     [t("Today"), lastDays(1)],
     [t("7 days"), lastDays(7)],
     [t("30 days"), lastDays(30)],
     [t("All time"), { first_day: "", last_day: "" }],
   ];
+}
+
+/**
+ * @param {string} view
+ * @param {Filters} filters
+ * @param {Element[]} fields Those besides the period.
+ * @param {Filters} always Parameters that every address of the form has.
+ * @param {[string, Filters][]} periods The shortcuts, each with its title.
+ */
+export function filterForm(view, filters, fields, always = {}, periods = recentPeriods()) {
   const shortcuts = periods.map(([title, period]) => {
     const isCurrent = period.first_day === filters.first_day && period.last_day === filters.last_day;
     const href = address(view, { ...filters, ...period, ...always });

@@ -20,21 +20,22 @@ const CALLS_MAX = 50;
 
 /**
  * Reads one page of a list, in as many calls as it takes to fill.
+ * @template {{records: unknown[], next_page_token: string}} [P=ListPage]
  * @param {string} route
  * @param {Record<string, string>} parameters
  * @param {number} rows
  * @param {() => void} render
- * @returns {Feed<ListPage>}
+ * @returns {Feed<P>}
  */
 export function pageFeed(route, parameters, rows, render) {
   let calls = 0;
-  /** @param {ListPage} page */
+  /** @param {P} page */
   const next = ({ records, next_page_token: page_token }) => {
     calls += 1;
     if (!page_token || records.length >= rows || calls >= CALLS_MAX) return undefined;
     return withQuery(route, { ...parameters, page_size: `${rows - records.length}`, page_token });
   };
-  /** @type {(page: ListPage, more: ListPage) => ListPage} */
+  /** @type {(page: P, more: P) => P} */
   const merge = (page, more) => ({ ...more, records: [...page.records, ...more.records] });
   return new Feed({ path: withQuery(route, { ...parameters, page_size: `${rows}` }), next, merge }, render);
 }
