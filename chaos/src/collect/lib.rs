@@ -1,11 +1,12 @@
 //! Collection of evidence from the nodes, during the run and at its end.
 //!
 //! Statuses and digests go into the history (`watch`), the committed log into `log.bin` (`log`),
-//! ledger events into `events.bin` (`events`), and each replica's whole ledger into `scans/`.
+//! ledger events into `events.bin` (`events`), and each replica's ledger and books into `scans/`.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod audit;
+mod books;
 mod events;
 pub mod limits;
 mod log;
@@ -24,6 +25,7 @@ use tokio::time::timeout;
 
 use log::ReadError;
 
+pub use books::save_books;
 pub use events::EventTail;
 pub use log::{LogFile, LogTail};
 pub use metric::payments_shed;

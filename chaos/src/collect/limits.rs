@@ -11,6 +11,8 @@ pub const DIGEST_INTERVAL: Duration = Duration::from_millis(500);
 pub const DIGEST_STRIDE: u64 = 4;
 /// Time for a replica to send the next part of a scan. It reads its whole ledger before the first.
 pub const SCAN_DEADLINE: Duration = Duration::from_secs(120);
+/// Pause before a failed read of the books is repeated. It is shorter than an election.
+pub(crate) const BOOKS_RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Sampling interval of the nodes' resource use.
 pub const FOOTPRINT_INTERVAL: Duration = Duration::from_secs(1);

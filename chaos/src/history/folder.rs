@@ -4,6 +4,7 @@
 //! target/drills/<time>-<scenario>-<seed>/
 //!   scenario.toml  run.json  history.bin  log.bin  events.bin  scans/node-<id>.bin  nodes/…
 //!   verdict.json   junit.xml  report.html
+//!   scans/books-<id>.bin                            (not in a live drill)
 //!   restore.json   old-log.bin  old-events.bin      (only after a disaster)
 //!   statement.csv                                   (only if notifications can be lost)
 //!   uploads.bin    signing.crt                      (only with sealers)
@@ -103,6 +104,11 @@ impl RunFolder {
     #[must_use]
     pub fn scan(&self, node: u16) -> PathBuf {
         self.scans().join(format!("node-{node}.bin"))
+    }
+
+    /// Length-delimited `GetBooksResponse` of one replica after the drain, if it has books.
+    pub fn books(&self, node: u16) -> PathBuf {
+        self.scans().join(format!("books-{node}.bin"))
     }
 
     /// Data directories and logs of the nodes.

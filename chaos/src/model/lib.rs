@@ -9,6 +9,7 @@
 
 mod after_issue;
 mod balance;
+mod books;
 mod corrections;
 mod deprecated;
 pub mod describe;
@@ -27,6 +28,7 @@ mod reversals;
 pub mod scanned;
 pub mod serial_code;
 
+pub use books::{Books, day_in_jakarta};
 pub use documents::DocumentCommand;
 pub use event::command_events;
 pub use event::{event_of, events_of, expired, restore_event};

@@ -3,7 +3,7 @@
 
 /// The client, admin and drill protocols, and the storage format, in which audit records are
 /// exported.
-const FILES: [&str; 15] = [
+const FILES: [&str; 16] = [
     "stampede/v1/issuance.proto",
     "stampede/v1/documents.proto",
     "stampede/v1/events.proto",
@@ -11,6 +11,7 @@ const FILES: [&str; 15] = [
     "stampede/v1/receipts.proto",
     "stampede/v1/stamps.proto",
     "stampede/admin/v1/admin.proto",
+    "stampede/admin/v1/books.proto",
     "stampede/admin/v1/console.proto",
     "stampede/admin/v1/drill_ledger.proto",
     "stampede/admin/v1/endpoints.proto",

@@ -515,6 +515,10 @@ impl Phases<'_> {
         for node in self.cluster.nodes() {
             collect::sample_status(node, self.recorder).await?;
             aftermath.note(collect::scan(node, self.folder).await);
+            // A drill's ledger has no books, and a cluster that did not settle may have no leader.
+            if facts.live.is_none() && aftermath.problems.is_empty() {
+                aftermath.note(collect::save_books(node, self.folder).await);
+            }
             // The log of a live cluster keeps growing, and must be exported as far as each scan.
             applied =
                 applied.max(node.status_patiently().await.map_or(0, |status| status.applied_index));

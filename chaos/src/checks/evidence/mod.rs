@@ -25,10 +25,11 @@ use std::path::Path;
 
 use stampede_chaos_history::restore::RecoveryFacts;
 use stampede_chaos_history::{
-    EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RealTotals, RestoreFacts,
-    RunFacts, RunFolder, SeriesCode, StatusSample, Text,
+    DelimitedReader, EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent,
+    RealTotals, RestoreFacts, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
 };
 use stampede_chaos_model::Log;
+use stampede_chaos_proto::admin::GetBooksResponse;
 use stampede_chaos_util::hash::{Map, Set};
 
 use calls::Calls;
@@ -137,7 +138,14 @@ impl Evidence {
         let (parts, (heads, gaps)) = join(calls, || scans::heads(folder, &nodes));
         evidence.gaps.extend(gaps);
         evidence.scans = heads;
-        Ok((evidence, parts?))
+        let mut parts = parts?;
+        for node in nodes {
+            match read_books(&folder.books(node)) {
+                Ok(reports) => parts.reads.books.extend(reports.into_iter().map(|it| (node, it))),
+                Err(cause) => evidence.gaps.push(format!("the books of node {node}: {cause}")),
+            }
+        }
+        Ok((evidence, parts))
     }
 
     /// The evidence of the cluster that a disaster destroyed: the beginning of the history, as far
@@ -214,6 +222,14 @@ impl Evidence {
     pub fn phase_start(&self, wanted: Phase) -> Option<u64> {
         self.phases.iter().find(|(_, phase)| *phase == wanted).map(|(at_ns, _)| *at_ns)
     }
+}
+
+/// The file is rightly missing in a live drill, and if the node or the tool is too old for books.
+fn read_books(path: &Path) -> io::Result<Vec<GetBooksResponse>> {
+    if !path.try_exists()? {
+        return Ok(Vec::new());
+    }
+    DelimitedReader::<GetBooksResponse>::open(path)?.collect()
 }
 
 /// Runs `here` on this thread and `there` on another, and returns both results.

@@ -4,6 +4,7 @@ use std::io;
 
 use stampede_chaos_history::coded::{Coded, Decoded, coded_struct};
 use stampede_chaos_history::{EventSeen, Place, Query, Read, ReadAnswer, Report, Request};
+use stampede_chaos_proto::admin::GetBooksResponse;
 use stampede_chaos_proto::v1::PresentState;
 
 use super::call::Op;
@@ -116,6 +117,7 @@ impl IndexBuckets {
             sorted: Vec::new(),
             present_states: self.present_states,
             feed_pages: self.feed_pages,
+            books: Vec::new(),
         })
     }
 }
@@ -130,6 +132,8 @@ pub struct Reads {
     sorted: Vec<ReadAt>,
     pub(crate) present_states: Vec<(Place, PresentState)>,
     pub(crate) feed_pages: Vec<FeedPage>,
+    /// The final reports of the books, each with its node.
+    pub(crate) books: Vec<(u16, GetBooksResponse)>,
 }
 
 impl Reads {

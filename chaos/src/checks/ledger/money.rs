@@ -82,6 +82,7 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
             });
         }
     }
+    finding.merge(replay.books.clone());
     finding.inconclusive_if_empty("no totals were sampled")
 }
 

@@ -4,6 +4,7 @@
 //! index. It also compares each read, each final scan and the watch stream with the model at the
 //! same index. The commands and their expected responses are added to the shards.
 
+mod books;
 pub mod differences;
 mod feed;
 pub(super) mod lists;
@@ -25,6 +26,7 @@ use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_model::{Answer, Entry, Ledger, LoggedCommand, Reply};
 use stampede_chaos_util::hash::Map;
 
+use self::books::BooksCheck;
 use self::feed::FeedCheck;
 use self::present::PresentCheck;
 use self::refund_pages::RefundPages;
@@ -65,6 +67,8 @@ pub struct Replay {
     pub reads_beyond: u64,
     /// The comparison of the repeats' present states and of the feed with the model, for V11.
     pub(crate) present_states: Finding,
+    /// The comparison of the replicas' books with the model, for V6.
+    pub(crate) books: Finding,
     /// The commands that only a restore may write, each with its log index.
     pub restore_commands: Vec<(u64, LoggedCommand)>,
     /// Likewise the commands that begin a recovery or set leases.
@@ -162,6 +166,7 @@ impl Replay {
         let wanted: BTreeSet<u64> = sampled.chain(scanned.iter().copied()).collect();
         let mut present = PresentCheck::new(std::mem::take(&mut reads.present_states));
         let mut feed = FeedCheck::new(std::mem::take(&mut reads.feed_pages), &evidence.shown);
+        let mut books = BooksCheck::new(std::mem::take(&mut reads.books));
         if let Some(live) = evidence.facts.live {
             // A lagging node may serve a stale read from before the run, at an unknown ledger time.
             while let Some(read) = reads.next_below(live.first_index)? {
@@ -180,8 +185,15 @@ impl Replay {
             let starts = entry.commands.iter().filter(|command| command.is_of_recovery_start());
             replay.recovery_starts.extend(starts.map(|command| (log_index, command.clone())));
             let term = entry.term;
-            let executed =
-                execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands, &mut feed);
+            let executed = execute(
+                &mut ledger,
+                log_index,
+                entry.proposed_at_ms,
+                entry.commands,
+                &mut feed,
+                &mut books,
+            );
+            books.entry(&ledger, log_index);
             let expired = expired(&ledger, log_index, &executed);
             present.entry(&ledger, log_index, &executed);
             handed.push(Executed { log_index, term, commands: executed, expired });
@@ -209,6 +221,7 @@ impl Replay {
         }
         handed.flush();
         drop(handed);
+        replay.books = books.finish();
         replay.present_states = present.finish();
         replay.present_states.merge(feed.finish(log.last_index()));
         let beyond = evidence
@@ -278,12 +291,14 @@ fn execute(
     at_ms: i64,
     commands: Vec<LoggedCommand>,
     feed: &mut FeedCheck,
+    books: &mut BooksCheck,
 ) -> Vec<(LoggedCommand, Reply)> {
     ledger.take_time(at_ms);
     let places = (0..).map(|offset| Place { log_index, offset });
     let executed = places.zip(commands).map(|(place, command)| {
         let reply = ledger.apply(place, at_ms, &command);
         feed.command(ledger, place, &command, &reply);
+        books.command(ledger, &command, &reply);
         (command, reply)
     });
     executed.collect()
@@ -316,9 +331,11 @@ mod tests {
     #[test]
     fn join_token_entry_advances_ledger_time_but_blank_entry_does_not() {
         let mut ledger = Ledger::default();
-        assert!(execute(&mut ledger, 7, 1_000, Vec::new(), &mut FeedCheck::default()).is_empty());
+        let mut feed = FeedCheck::default();
+        let mut books = BooksCheck::default();
+        assert!(execute(&mut ledger, 7, 1_000, Vec::new(), &mut feed, &mut books).is_empty());
         assert_eq!(ledger.now_ms, 1_000);
-        execute(&mut ledger, 8, 0, Vec::new(), &mut FeedCheck::default());
+        execute(&mut ledger, 8, 0, Vec::new(), &mut feed, &mut books);
         assert_eq!(ledger.now_ms, 1_000);
     }
 

@@ -2,6 +2,7 @@
 //! invariant is violated and names the offending call.
 
 mod after_issue;
+mod books;
 mod calls;
 mod cluster;
 mod failures_2024;

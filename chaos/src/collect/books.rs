@@ -1,0 +1,80 @@
+//! Collection of each replica's books at the end of a run.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use anyhow::Context;
+use futures_util::future::BoxFuture;
+use stampede_chaos_client::channel;
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_cluster::Node;
+use stampede_chaos_history::{DelimitedWriter, RunFolder};
+use stampede_chaos_proto::admin::book_service_client::BookServiceClient;
+use stampede_chaos_proto::admin::{GetBooksRequest, GetBooksResponse};
+use tokio::time::{sleep, timeout};
+use tonic::{Code, Status};
+
+use crate::limits;
+
+const HOUR_MS: i64 = 3_600_000;
+
+/// Saves the books of several periods. It saves nothing if the node is of a release without books,
+/// or if the tool's role may not read them.
+///
+/// # Errors
+/// The node does not return them, or the file cannot be written.
+pub fn save_books<'a>(node: &'a Node, folder: &'a RunFolder) -> BoxFuture<'a, anyhow::Result<()>> {
+    Box::pin(async move {
+        let context = || format!("reading the books of node {}", node.id());
+        let all_time = match read(node, GetBooksRequest::default()).await {
+            Err(status)
+                if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) =>
+            {
+                return Ok(());
+            }
+            other => other.with_context(context)?,
+        };
+        let mut writer = DelimitedWriter::create(&folder.books(node.id()))?;
+        writer.write(&all_time)?;
+        for period in periods(all_time.mark.unwrap_or_default().ledger_time_ms) {
+            writer.write(&read(node, period).await.with_context(context)?)?;
+        }
+        writer.finish()?;
+        anyhow::Ok(())
+    })
+}
+
+/// Each of these has ended by ledger time or has no end, so reading it adds nothing to the log.
+fn periods(ledger_time_ms: i64) -> [GetBooksRequest; 3] {
+    let day = |days_ahead: i64| {
+        let in_jakarta_ms = ledger_time_ms + (7 + 24 * days_ahead) * HOUR_MS;
+        let time = UNIX_EPOCH + Duration::from_millis(in_jakarta_ms.unsigned_abs());
+        let mut text = humantime::format_rfc3339_seconds(time).to_string();
+        text.truncate("YYYY-MM-DD".len());
+        text
+    };
+    [
+        GetBooksRequest { first_day: day(-1), last_day: day(-1) },
+        GetBooksRequest { first_day: day(0), last_day: String::new() },
+        GetBooksRequest { first_day: day(1), last_day: String::new() },
+    ]
+}
+
+/// The read needs a leader, so it is repeated through an election.
+async fn read(node: &Node, request: GetBooksRequest) -> Result<GetBooksResponse, Status> {
+    let address = node.address();
+    let mut client = BookServiceClient::new(channel(&address.admin, &address.door));
+    let attempts = async {
+        loop {
+            match client.get_books(request.clone()).await {
+                Err(status) if is_temporary(&status) => sleep(limits::BOOKS_RETRY_PAUSE).await,
+                other => return other.map(tonic::Response::into_inner),
+            }
+        }
+    };
+    let result = timeout(ADMIN_DEADLINE, attempts).await;
+    result.map_err(|_| Status::deadline_exceeded("no response"))?
+}
+
+fn is_temporary(status: &Status) -> bool {
+    matches!(status.code(), Code::Unavailable | Code::ResourceExhausted | Code::DeadlineExceeded)
+}
