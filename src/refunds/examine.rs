@@ -1,69 +1,29 @@
-//! One examination of a refund by the leader: read its records, look it up at the gateway, take one
-//! step, and send at most one request.
+//! One examination of a refund by the leader: it reads the records, asks the gateway, and carries
+//! out the action that [`crate::machine`] chooses. It sends at most one request that pays.
 
 use stampede_base::planted::RefundBug;
 use stampede_consensus::Consistency;
-use stampede_domain::refund::command::{PaidOut, RefundStep};
+use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::{Obstacle, Remedy};
-use stampede_domain::refund::payout::{Attempt, Channel};
-use stampede_domain::{PaymentName, Refusal, ReversedAmount, Rupiah};
+use stampede_domain::refund::payout::Attempt;
+use stampede_domain::{PaymentName, Refusal};
 use stampede_input::gateway::Source;
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::ledger_node::LedgerNode;
 use tokio::time::Instant;
 
-use super::plan::{Records, fail};
-use super::statement::{Sent, Statement, Transfer, TransferState};
-use super::{Found, Permit, Refunder, Settings, Taken, unavailable};
-use crate::limits;
-
-/// The leader's memory of one refund. Losing it only makes the leader wait longer or ask sooner.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Progress {
-    /// The number and sends of the open attempt, and when this node first saw them.
-    seen: Option<((u32, u32), Instant)>,
-    /// Look-ups of that request.
-    polls: u32,
-    /// Examinations that ended with no attempt open and nothing paid.
-    retries: u32,
-    /// Examinations in a row in which the gateway failed.
-    pub(super) failures: u32,
-}
-
-impl Progress {
-    fn see(&mut self, attempt: Option<&Attempt>) {
-        let request = attempt.map(|attempt| (attempt.number, attempt.sends));
-        if request != self.seen.map(|(request, _)| request) {
-            self.seen = request.map(|request| (request, Instant::now()));
-            self.polls = 0;
-        }
-    }
-
-    /// From when no request of the open attempt can still arrive. Its sender proposed it before
-    /// this node saw it, and gives it one timeout. The second is for the gateway's own work.
-    fn overdue_at(&self, settings: Settings) -> Option<Instant> {
-        self.seen.map(|(_, at)| at + 2 * settings.request_timeout)
-    }
-
-    /// Returns when to examine the refund again.
-    fn back_off(&mut self, settings: Settings) -> Instant {
-        let (first, count) = match self.seen {
-            Some(_) => {
-                (settings.retry_interval.min(limits::REFUND_POLL_DELAY_MIN), &mut self.polls)
-            }
-            None => (settings.retry_interval, &mut self.retries),
-        };
-        let delay = first.saturating_mul(2u32.saturating_pow(*count));
-        *count = count.saturating_add(1);
-        let now = Instant::now();
-        let next = now + delay.min(settings.retry_interval * limits::REFUND_BACKOFF_FACTOR_MAX);
-        self.overdue_at(settings).filter(|at| *at > now).map_or(next, |at| at.min(next))
-    }
-}
+use crate::commit::{Committed, Permit};
+use crate::look_up::Route;
+use crate::machine::steps::Request;
+use crate::machine::{self, Action};
+use crate::progress::Progress;
+use crate::records::{Phase, Records};
+use crate::statement::{LookUp, RefundRequest, Sent, Statement, Transfer, TransferState};
+use crate::{Refunder, limits};
 
 /// Result of an examination.
 #[derive(Debug)]
-pub(super) enum Examined {
+pub(crate) enum Examined {
     /// There is nothing to do, and the gateway was not asked.
     Idle,
     Again {
@@ -73,7 +33,9 @@ pub(super) enum Examined {
     },
 }
 
+/// When the refund is examined again.
 enum Next {
+    Never,
     /// The ledger has changed, so there may be another step.
     AtOnce,
     Later,
@@ -82,179 +44,171 @@ enum Next {
 }
 
 impl<N: LedgerNode> Refunder<N> {
-    pub(super) async fn examine(
+    pub(crate) async fn examine(
         &self,
         source: Source,
         name: &PaymentName,
         progress: &mut Progress,
     ) -> Examined {
-        let next = match self.records(name, Consistency::Stale).await {
-            Ok(Some(records)) if records.gateway_to_ask() == Some(source) => {
-                progress.see(records.open());
-                match records.open().filter(|attempt| attempt.channel != Channel::Refund) {
-                    Some(attempt) => self.follow_link(&records, attempt).await,
-                    None => self.advance(&records, progress).await,
-                }
+        let next = self.advance(source, name, progress).await.unwrap_or_else(|failure| {
+            tracing::debug!(event = "refund_postponed", payment = %name, "{}", failure.message);
+            if failure.reason == Reason::GatewayUnavailable {
+                Next::AfterFailure(failure.message)
+            } else {
+                Next::Later
             }
-            Ok(_) => return Examined::Idle,
-            Err(failure) => Err(failure),
-        };
-        let is_at_once = matches!(next, Ok(Next::AtOnce));
-        let failure = match next {
-            Ok(Next::AtOnce | Next::Later) => None,
-            Ok(Next::AfterFailure(why)) => Some(why),
-            Err(failure) => {
-                tracing::debug!(event = "refund_postponed", payment = %name, "{}", failure.message);
-                (failure.reason == Reason::GatewayUnavailable).then_some(failure.message)
-            }
+        });
+        let (at, failure) = match next {
+            Next::Never => return Examined::Idle,
+            Next::AtOnce => (Instant::now(), None),
+            Next::Later => (progress.back_off(self.settings), None),
+            Next::AfterFailure(why) => (progress.back_off(self.settings), Some(why)),
         };
         progress.failures = if failure.is_some() { progress.failures.saturating_add(1) } else { 0 };
-        Examined::Again {
-            at: if is_at_once { Instant::now() } else { progress.back_off(self.settings) },
-            failure,
-        }
+        Examined::Again { at, failure }
     }
 
-    async fn advance(&self, records: &Records, progress: &mut Progress) -> Result<Next, Failure> {
-        let is_overdue = progress.overdue_at(self.settings).is_some_and(|at| at <= Instant::now());
-        let found = self.inspect(records).await?;
-        let statement = found.as_ref().map(Found::statement);
-        let step = if RefundBug::SendWithoutLookUp.is_active()
-            && records.open().is_none_or(|it| it.reference.is_none())
+    async fn advance(
+        &self,
+        source: Source,
+        name: &PaymentName,
+        progress: &mut Progress,
+    ) -> Result<Next, Failure> {
+        let records = self.records(name, Consistency::Stale).await?;
+        let Some(records) = records.filter(|it| it.gateway_to_ask() == Some(source)) else {
+            return Ok(Next::Never);
+        };
+        progress.see(records.open_attempt().map(|attempt| (attempt.number, attempt.sends)));
+        let next = match records.phase() {
+            Phase::Link(attempt) => self.follow_link(&records, attempt, progress).await,
+            _ => self.pay_by_api(&records, progress).await,
+        };
+        match &next {
+            Err(failure) if failure.reason == Reason::GatewayUnavailable => {
+                self.count_failed_look_up(&records, &failure.message, progress).await?;
+            }
+            _ => progress.failed_look_ups = 0,
+        }
+        next
+    }
+
+    async fn count_failed_look_up(
+        &self,
+        records: &Records,
+        why: &str,
+        progress: &mut Progress,
+    ) -> Result<(), Failure> {
+        progress.failed_look_ups = progress.failed_look_ups.saturating_add(1);
+        if progress.failed_look_ups == limits::FAILED_LOOK_UPS_BEFORE_OBSTACLE {
+            let payment = &records.payment.name;
+            tracing::warn!(event = "refund_look_up_failing", %payment, "{why}");
+        }
+        if progress.failed_look_ups >= limits::FAILED_LOOK_UPS_BEFORE_OBSTACLE {
+            self.update_ledger(records, machine::after_failed_look_ups(records), progress).await?;
+        }
+        Ok(())
+    }
+
+    async fn pay_by_api(
+        &self,
+        records: &Records,
+        progress: &mut Progress,
+    ) -> Result<Next, Failure> {
+        // It is the start of the look-up that has to be late enough.
+        let mut is_overdue = progress.is_overdue(self.settings);
+        let mut found = self.look_up(records).await?;
+        if RefundBug::SendWithoutLookUp.is_active()
+            && !matches!(records.phase(), Phase::Accepted(_))
+            && let LookUp::Found(statement, _) = &mut found
         {
-            let blind = statement.map(|it| Statement {
-                returned: records.payment.reversed(),
-                transfers: Vec::new(),
-                ..it.clone()
-            });
-            records.plan(blind.as_ref(), true)
-        } else {
-            records.plan(statement, is_overdue)
-        };
-        let Some(step) = step else { return Ok(Next::Later) };
-        let sends_money = match step {
-            RefundStep::Start { .. } | RefundStep::Resend { .. } => true,
-            RefundStep::Approve(_)
-            | RefundStep::Claim { .. }
-            | RefundStep::Unclaim { .. }
-            | RefundStep::Retry
-            | RefundStep::Abandon { .. }
-            | RefundStep::OpenDispute { .. }
-            | RefundStep::FailTransfer { .. }
-            | RefundStep::Defer { .. }
-            | RefundStep::Accept { .. }
-            | RefundStep::Fail { .. }
-            | RefundStep::RecordPayout { .. } => false,
-        };
-        match found {
-            Some(found) if sends_money => self.send(records, step, &found, progress).await,
-            _ => self.record(records, step, progress).await,
+            statement.returned = records.payment.reversed();
+            statement.transfers.clear();
+            is_overdue = true;
+        }
+        let action = machine::after_look_up(records, found.shown(), is_overdue);
+        let action = self.unless_an_earlier_link_pays(records, action).await?;
+        match (action, &found) {
+            (Action::Send(request), LookUp::Found(statement, route)) => {
+                self.send(records, request, statement, route, progress).await
+            }
+            (action, _) => self.update_ledger(records, action, progress).await,
         }
     }
 
-    /// Commits a `Start` or `Resend`, sends its request, and records the answer.
+    /// Gets a permit, sends the request, and records the response.
     async fn send(
         &self,
         records: &Records,
-        step: RefundStep,
-        found: &Found,
+        request: Request,
+        statement: &Statement,
+        route: &Route,
         progress: &mut Progress,
     ) -> Result<Next, Failure> {
-        let (number, sends, amount) = if let RefundStep::Start { number, amount, .. } = step {
-            (number, 1, amount)
-        } else {
-            let Some(attempt) = records.open() else { return Ok(Next::Later) };
-            (attempt.number, attempt.sends + 1, attempt.amount)
+        let payment = &records.payment.name;
+        let command = request.permitting_step().of(payment.clone());
+        let Ok(Permit { deadline }) = self.permit(records, command).await? else {
+            return Ok(Next::Later);
         };
-        if records.open().is_none()
-            && let Some(step) = self.check_earlier_links(records).await?
-        {
-            return self.record(records, step, progress).await;
+        let Request { number, sends, amount, .. } = request;
+        progress.see(Some((number, sends)));
+
+        let call = RefundRequest { payment, number, amount, deadline };
+        let response = match route {
+            Route::Midtrans(route) => self.midtrans()?.refund(route, call).await,
+            Route::Xendit(route) => self.xendit()?.refund(route, call).await,
+        };
+        if let Sent::Rejected(obstacle, code) = &response {
+            let obstacle = obstacle.name();
+            tracing::info!(event = "refund_rejected", %payment, code, obstacle, "it paid nothing");
         }
-        let permit = match (
-            self.permit(records, step.of(records.payment.name.clone())).await?,
-            records.open(),
-        ) {
-            (Ok(permit), _) => permit,
-            (Err(_), Some(attempt)) => {
-                return self
-                    .record(records, fail(attempt, Obstacle::NotReceived, None), progress)
-                    .await;
-            }
-            (Err(_), None) => return Ok(Next::Later),
-        };
-        progress.seen = Some(((number, sends), Instant::now()));
-        progress.polls = 0;
-        let Transfer { reference, amount, state, .. } = match self
-            .request(records, found, (number, amount), permit)
-            .await?
-        {
-            Sent::Unknown(why) => return Ok(Next::AfterFailure(why)),
-            Sent::Rejected(obstacle, code) => {
-                // The cause may be an earlier request, which has taken effect after all.
-                if sends > 1 && !self.has_no_transfer(records).await? {
-                    return Ok(Next::Later);
-                }
-                let payment = &records.payment.name;
-                let obstacle = records.explain(obstacle, found.statement());
-                tracing::info!(event = "refund_rejected", %payment, code, obstacle = obstacle.name(), "the gateway paid nothing");
-                let next = self
-                    .record(
-                        records,
-                        RefundStep::Fail { number, sends, obstacle, reference: None },
-                        progress,
-                    )
-                    .await?;
-                return Ok(if obstacle.remedy() == Remedy::Retry {
-                    Next::AfterFailure(code)
-                } else {
-                    next
-                });
-            }
-            Sent::Accepted(transfer) => transfer,
-        };
-        let step = match state {
-            TransferState::Pending => {
-                RefundStep::Accept { number, channel: Channel::Refund, amount, reference }
-            }
-            TransferState::Paid => RefundStep::RecordPayout {
-                number,
-                paid: PaidOut::Refund(ReversedAmount::Part(amount)),
-                reference,
-            },
-            TransferState::Failed => RefundStep::Fail {
-                number,
-                sends,
-                obstacle: Obstacle::TransferFailed,
-                reference: Some(reference),
-            },
-        };
-        self.record(records, step, progress).await
+        if let Sent::Duplicate(code) = &response {
+            tracing::warn!(event = "refund_duplicate", %payment, code, "it may have been paid");
+        }
+
+        let mut next = Next::Later;
+        for step in machine::responses::after_response(records, statement, request, &response) {
+            next = self.record(records, step, progress).await?;
+        }
+        Ok(failure_of_gateway(response).map_or(next, Next::AfterFailure))
     }
 
-    async fn request(
+    /// Records the state of an open link. One that is no longer owed is voided, if it still can be.
+    async fn follow_link(
         &self,
         records: &Records,
-        found: &Found,
-        attempt: (u32, Rupiah),
-        Permit { deadline }: Permit,
-    ) -> Result<Sent<Transfer>, Failure> {
-        let payment = &records.payment.name;
-        Ok(match found {
-            Found::Midtrans(it, route) => {
-                self.midtrans()?.refund((&it.id, route), payment, attempt, deadline).await
-            }
-            Found::Xendit(it, product) => {
-                self.xendit()?.refund((&it.id, *product), payment, attempt, deadline).await
-            }
-        })
+        attempt: &Attempt,
+        progress: &mut Progress,
+    ) -> Result<Next, Failure> {
+        let found = self.link_by_number(records, attempt.channel.link(), None).await?;
+        let Some(mut link) = found else {
+            let action = machine::links::when_not_shown(records, attempt);
+            return self.update_ledger(records, action, progress).await;
+        };
+        let is_owed = !records.payment.is_disputed() && records.refund.owed() >= attempt.amount;
+        if !is_owed
+            && link.is_unclaimed
+            && let Sent::Accepted(voided) = self.xendit()?.void_link(&link, self.deadline()).await
+            && voided.state == TransferState::Failed
+        {
+            link.state = TransferState::Failed;
+        }
+        let action = machine::links::when_shown(records, &link);
+        self.update_ledger(records, action, progress).await
     }
 
-    async fn has_no_transfer(&self, records: &Records) -> Result<bool, Failure> {
-        Ok(self
-            .inspect(records)
-            .await?
-            .is_some_and(|found| records.transfer_of(found.statement()).is_none()))
+    /// Carries out an action that sends nothing.
+    async fn update_ledger(
+        &self,
+        records: &Records,
+        action: Action,
+        progress: &mut Progress,
+    ) -> Result<Next, Failure> {
+        match action {
+            Action::Record(step) => return self.record(records, step, progress).await,
+            Action::Explain(cause) => self.explain(records, cause).await?,
+            Action::Wait | Action::Send(_) => {}
+        }
+        Ok(Next::Later)
     }
 
     async fn record(
@@ -263,47 +217,36 @@ impl<N: LedgerNode> Refunder<N> {
         step: RefundStep,
         progress: &mut Progress,
     ) -> Result<Next, Failure> {
-        let is_news = matches!(step, RefundStep::RecordPayout { .. });
+        let is_payout = matches!(step, RefundStep::RecordPayout { .. });
         let is_failure = matches!(step, RefundStep::Fail { .. });
-        match self.take(records, step).await? {
-            Taken::Done | Taken::Replayed if is_failure => progress.see(None),
-            Taken::Done if is_news => return Ok(Next::AtOnce),
+        let is_link = matches!(records.phase(), Phase::Link(_));
+        match self.commit(records, step).await? {
+            Committed::Done if is_payout || is_link => return Ok(Next::AtOnce),
+            Committed::Done | Committed::Replayed if is_failure => progress.see(None),
             // The gateway has paid what the ledger cannot record.
-            Taken::Refused(
+            Committed::Refused(
                 refusal @ (Refusal::ReversalTooLarge
                 | Refusal::ReversalsFull
                 | Refusal::ReversalReused { .. }),
             ) => {
                 let payment = &records.payment.name;
-                let obstacle = Obstacle::BooksDiffer;
-                tracing::warn!(event = "refund_needs_clerk", %payment, obstacle = obstacle.name(), "{refusal}");
-                if let Some(step) = records.defer(obstacle).filter(|_| records.open().is_none()) {
-                    self.take(records, step).await?;
-                }
+                let obstacle = Obstacle::BooksDiffer.name();
+                tracing::warn!(event = "refund_needs_clerk", %payment, obstacle, "{refusal}");
+                self.explain(records, Obstacle::BooksDiffer).await?;
             }
             _ => {}
         }
         Ok(Next::Later)
     }
+}
 
-    /// Records the end of an open link. One that is no longer owed is voided, if it still can be.
-    async fn follow_link(&self, records: &Records, attempt: &Attempt) -> Result<Next, Failure> {
-        let xendit = self.xendit()?;
-        let id = attempt.reference.as_ref().map_or("", |id| id.as_str());
-        let found = xendit
-            .link(id, self.deadline())
-            .await
-            .map_err(|why| unavailable(Source::Xendit, &why))?;
-        let mut link = found
-            .ok_or_else(|| unavailable(Source::Xendit, "an open payout link was not found"))?;
-        if link.is_unclaimed
-            && (records.payment.is_disputed() || records.refund.owed() < attempt.amount)
-            && let Sent::Accepted(voided) = xendit.void_link(&link, self.deadline()).await
-            && voided.state == TransferState::Failed
-        {
-            link.state = TransferState::Failed;
-        }
-        let Some(step) = records.adopt_link(&link) else { return Ok(Next::Later) };
-        Ok(if self.take(records, step).await? == Taken::Done { Next::AtOnce } else { Next::Later })
+/// Returns the cause of a response that the gateway's other refunds are likely to get too.
+fn failure_of_gateway(response: Sent<Transfer>) -> Option<String> {
+    match response {
+        Sent::Unknown(why) => Some(why),
+        // One wallet's closing hours must not hold up the other methods.
+        Sent::Rejected(Obstacle::TemporarilyRefused, _) => None,
+        Sent::Rejected(obstacle, code) if obstacle.remedy() == Remedy::Retry => Some(code),
+        Sent::Rejected(..) | Sent::Duplicate(_) | Sent::Accepted(_) => None,
     }
 }

@@ -9,16 +9,17 @@ use std::sync::Arc;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
-use stampede_domain::{FeatureLevel, LedgerView, PaymentName, Place, Totals};
+use stampede_domain::{FeatureLevel, LedgerView, PaymentName, Place, Refund, Totals};
 use stampede_input::gateway::Source;
 use stampede_transport::ledger_node::LedgerNode;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
-use super::examine::{Examined, Progress};
-use super::schedule::{Mark, Pace, Schedule};
-use super::{Refunder, records_of};
-use crate::limits;
+use crate::examine::Examined;
+use crate::progress::Progress;
+use crate::records::{Records, Rules};
+use crate::schedule::{Mark, Pace, Schedule};
+use crate::{Refunder, limits};
 
 /// Conditions under which every refund has to be read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,10 +35,18 @@ struct Work {
     schedule: Schedule,
     pace: Pace,
     examinations: JoinSet<(PaymentName, Progress, Examined)>,
-    /// The last refund that was read, and whether it was the last one due.
-    newest: (Option<Place>, bool),
-    /// The position of the repeated pass, and when it goes on.
-    pass: (Option<Place>, Instant),
+    /// How far the search for new refunds has come.
+    newest: Cursor,
+    /// How far the repeated pass has come.
+    pass: Cursor,
+    pass_resumes_at: Instant,
+}
+
+/// A position in the list of refunds due. Its default is the start.
+#[derive(Debug, Clone, Copy, Default)]
+struct Cursor {
+    last_read: Option<Place>,
+    is_at_end: bool,
 }
 
 impl Drop for Work {
@@ -103,13 +112,13 @@ impl<N: LedgerNode> Refunder<N> {
         } else {
             self.xendit.is_some()
         };
-        self.metrics
-            .unconfigured(source)
-            .set(f64::from(is_needed(&totals.payouts.policy, source) && !is_configured));
-        let Some(conditions) =
-            term.filter(|_| is_configured).and_then(|term| conditions(&totals, source, term))
-        else {
-            return *work = None;
+        let is_lacking = is_needed(&totals.payouts.policy, source) && !is_configured;
+        self.metrics.unconfigured(source).set(f64::from(is_lacking));
+        // Without the gateway's address every look-up fails, which the refunds then show.
+        let term = term.filter(|_| is_configured || is_lacking);
+        let Some(conditions) = term.and_then(|term| conditions(&totals, source, term)) else {
+            *work = None;
+            return;
         };
         let view = Arc::new(view);
         let now = Instant::now();
@@ -118,68 +127,66 @@ impl<N: LedgerNode> Refunder<N> {
             _ => work.insert(Work {
                 conditions,
                 schedule: Schedule::new(limits::REFUNDS_SCHEDULED_MAX),
-                pace: Pace::new(self.settings.per_second, self.settings.retry_interval, now),
+                pace: Pace::new(
+                    source,
+                    self.settings.per_second,
+                    self.settings.retry_interval,
+                    now,
+                ),
                 examinations: JoinSet::new(),
-                newest: (None, false),
-                pass: (None, now),
+                newest: Cursor::default(),
+                pass: Cursor::default(),
+                pass_resumes_at: now,
             }),
         };
-        if std::mem::replace(&mut work.conditions, conditions) != conditions {
-            work.newest = (None, false);
+        if work.conditions != conditions {
+            work.conditions = conditions;
+            work.newest = Cursor::default();
             work.schedule.hasten(now);
         }
         let is_active = conditions.is_recovery_open || is_needed(&conditions.policy, source);
-        if is_active || !work.newest.1 {
+        if is_active || !work.newest.is_at_end {
             work.newest =
-                self.read_page(source, view.clone(), work.newest.0, &mut work.schedule).await;
+                self.read_page(source, view.clone(), work.newest, &mut work.schedule).await;
         }
-        if is_active && work.pass.1 <= now {
-            work.pass = match self.read_page(source, view, work.pass.0, &mut work.schedule).await {
-                (_, true) => (None, now + limits::REFUND_RESCAN_PAUSE),
-                (last, false) => (last, now),
-            };
+        if is_active && work.pass_resumes_at <= now {
+            work.pass = self.read_page(source, view, work.pass, &mut work.schedule).await;
+            if work.pass.is_at_end {
+                work.pass = Cursor::default();
+                work.pass_resumes_at = now + limits::REFUND_RESCAN_PAUSE;
+            }
         }
     }
 
-    /// Schedules the refunds of one page. Returns how far it came, and whether that is the end.
+    /// Schedules the refunds of one page, and returns how far it came.
     async fn read_page(
         &self,
         source: Source,
         view: Arc<N::View>,
-        mut after: Option<Place>,
+        from: Cursor,
         schedule: &mut Schedule,
-    ) -> (Option<Place>, bool) {
-        let look_up = move || {
+    ) -> Cursor {
+        let rules = self.rules();
+        let read = move || {
             let mut page = Vec::new();
-            for refund in view.refunds_due(after, limits::REFUND_SCAN_PAGE)? {
-                let has_link = refund
-                    .payout
-                    .open_attempt()
-                    .is_some_and(|attempt| attempt.channel != Channel::Refund);
-                let may_be_its = has_link || refund.payment.gateway.as_str() == source.name();
-                let payment = if may_be_its { view.payment(&refund.payment)? } else { None };
-                let records =
-                    payment.map(|payment| records_of(&*view, payment)).transpose()?.flatten();
-                let mark = records
-                    .filter(|it| it.gateway_to_ask() == Some(source))
-                    .map(|it| Mark::of(&it));
+            for refund in view.refunds_due(from.last_read, limits::REFUND_SCAN_PAGE)? {
+                let mark = mark_if_for(source, &*view, &refund, rules)?;
                 page.push((refund.due, refund.payment, mark));
             }
             Ok(page)
         };
-        let Ok(page) =
-            self.handler.look_up_page(Instant::now() + CALL_DEADLINE_DEFAULT, look_up).await
-        else {
-            return (after, false);
-        };
+        let mut cursor = Cursor { is_at_end: false, ..from };
+        let deadline = Instant::now() + CALL_DEADLINE_DEFAULT;
+        let Ok(page) = self.handler.look_up_page(deadline, read).await else { return cursor };
         let now = Instant::now();
         for (due, name, mark) in &page {
             if mark.is_some_and(|mark| !schedule.offer(name, mark, now)) {
-                return (after, false);
+                return cursor;
             }
-            after = Some(*due);
+            cursor.last_read = Some(*due);
         }
-        (after, page.len() < limits::REFUND_SCAN_PAGE)
+        cursor.is_at_end = page.len() < limits::REFUND_SCAN_PAGE;
+        cursor
     }
 
     fn begin_examinations(self: &Arc<Self>, source: Source, work: &mut Work) {
@@ -196,6 +203,22 @@ impl<N: LedgerNode> Refunder<N> {
             });
         }
     }
+}
+
+/// Returns the refund's mark if the leader has to ask `source` about it.
+fn mark_if_for<V: LedgerView>(
+    source: Source,
+    view: &V,
+    refund: &Refund,
+    rules: Rules,
+) -> Result<Option<Mark>, V::Error> {
+    let has_link = refund.payout.open_attempt().is_some_and(|it| it.channel != Channel::Refund);
+    if !has_link && refund.payment.gateway.as_str() != source.name() {
+        return Ok(None);
+    }
+    let Some(payment) = view.payment(&refund.payment)? else { return Ok(None) };
+    let Some(records) = Records::read(view, payment, rules)? else { return Ok(None) };
+    Ok((records.gateway_to_ask() == Some(source)).then(|| Mark::of(&records)))
 }
 
 /// Returns `None` if no refund can need the leader.

@@ -10,6 +10,20 @@ pub(crate) const REFUND_SURVEY_PAGE_PAUSE: Duration = Duration::from_millis(250)
 
 /// Default of `refunds.request_timeout`. A wallet may take many seconds to answer its gateway.
 pub const REFUND_REQUEST_TIMEOUT_MS_DEFAULT: u64 = 20_000;
+/// Default of `refunds.status_lag`. Neither gateway documents a bound. The wait concerns only
+/// refunds in doubt, so it can be generous.
+pub const REFUND_STATUS_LAG_MS_DEFAULT: u64 = 10 * 60 * 1_000;
+/// How long a request without an answer is repeated: as long as Midtrans keeps its key.
+pub(crate) const REFUND_REPEAT_PERIOD: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+/// How long a temporary refusal is retried if the method's window is unknown: the shortest known.
+pub(crate) const REFUND_WINDOW_ASSUMED: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+/// The longest pause after a transfer that failed for a temporary cause, in retry intervals. That
+/// is 17 hours by default, so a month of failures fits the ledger's record of one payment.
+pub(crate) const FAILED_TRANSFER_BACKOFF_FACTOR_MAX: u32 = 1_024;
+/// Failed look-ups in a row after which a refund shows them. One or two are ordinary.
+pub(crate) const FAILED_LOOK_UPS_BEFORE_OBSTACLE: u32 = 3;
+/// Divides `refunds.per_second` for Xendit, whose 600 requests a minute the portal needs too.
+pub(crate) const XENDIT_PACE_DIVISOR: u32 = 2;
 /// Default of `refunds.retry_interval`.
 pub const REFUND_RETRY_INTERVAL_MS_DEFAULT: u64 = 60_000;
 /// Default of `refunds.per_second`. Gateways throttle a merchant, and with it its payments.

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use stampede_domain::PaymentName;
 use stampede_domain::refund::obstacle::Obstacle;
+use stampede_input::gateway::Source;
 use tokio::time::Instant;
 
-use super::examine::Progress;
-use super::plan::Records;
 use crate::limits;
+use crate::progress::Progress;
+use crate::records::Records;
 
 /// The parts of a refund's records whose change ends its wait, such as a clerk's retry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,7 +27,7 @@ impl Mark {
         let is_disputed = records.payment.is_disputed();
         Self {
             attempts: payout.attempts(),
-            is_open: records.open().is_some(),
+            is_open: records.open_attempt().is_some(),
             is_disputed,
             obstacle: payout.obstacle,
         }
@@ -123,8 +124,16 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    pub(super) fn new(per_second: u64, retry_interval: Duration, now: Instant) -> Self {
-        let interval = Duration::from_nanos(1_000_000_000 / per_second);
+    pub(super) fn new(
+        source: Source,
+        per_second: u64,
+        retry_interval: Duration,
+        now: Instant,
+    ) -> Self {
+        let mut interval = Duration::from_nanos(1_000_000_000 / per_second);
+        if source == Source::Xendit {
+            interval *= limits::XENDIT_PACE_DIVISOR;
+        }
         let pause = retry_interval.min(limits::GATEWAY_PAUSE_MAX);
         Self { interval, pause, next: now, failures: 0 }
     }
@@ -229,11 +238,25 @@ mod tests {
     }
 
     #[test]
+    fn default_pace_leaves_the_portal_half_of_xendits_600_requests_a_minute() {
+        let start = Instant::now();
+        let mut pace = Pace::new(Source::Xendit, limits::REFUNDS_PER_SECOND_DEFAULT, MINUTE, start);
+        let mut examinations = 0;
+        for now in (0..60_000).map(|ms| start + Duration::from_millis(ms)) {
+            if pace.allows(now) {
+                pace.spend(now);
+                examinations += 1;
+            }
+        }
+        assert_eq!(examinations, 300);
+    }
+
+    #[test]
     fn pace_bounds_bursts_and_tests_a_failing_gateway_with_one_refund() {
         let burst = |pace: &mut Pace, now| {
             std::iter::from_fn(|| pace.allows(now).then(|| pace.spend(now))).count()
         };
-        let mut pace = Pace::new(100, MINUTE, Instant::now());
+        let mut pace = Pace::new(Source::Midtrans, 100, MINUTE, Instant::now());
         let now = Instant::now() + MINUTE;
         assert_eq!(burst(&mut pace, now), 21);
         let pauses =

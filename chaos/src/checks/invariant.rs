@@ -77,7 +77,8 @@ invariants! {
     "Received + lost = issued + fees + held + refund due + refunded + reversed. \
      The totals in every status sample and final scan balance so, and equal those of the replayed log \
      at the same index, which balance at every index. \
-     The totals of a scan also equal the sums over its records.";
+     The totals of a scan also equal the sums over its records. \
+     Each replica's final books equal the model's, line by line.";
 
     Reconciliation, "V7", "the ledger matches the payment provider's charges and payouts",
     "Every charge is recorded as a payment with the same order, amount, fee and reversals, and \

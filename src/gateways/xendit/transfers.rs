@@ -154,7 +154,7 @@ pub(super) fn read(body: &Value, foreign: &ForeignIds) -> Option<Received> {
     let notice = Notice::of(body);
     let merchant_id = notice.merchant_id();
     let (kind, names) = if let Some((payment, _)) = link_of_key(merchant_id) {
-        let has_failed = notice.has_failed() || notice.status == "VOIDED";
+        let has_failed = notice.has_failed() || notice.status.starts_with("VOID");
         (Some(TransferKind::PayoutLink { has_failed }), vec![payment])
     } else if notice.is_payout() {
         match named_payment(merchant_id) {

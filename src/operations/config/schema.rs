@@ -335,17 +335,22 @@ sections! {
     /// all nodes. See docs/finance/automatic-refunds.md.
     refunds: Refunds {
         /// Time limit for a call to a gateway. A request without an answer is looked up, and is
-        /// sent again only if the gateway still lacks it after twice this time.
-        /// If wrong: if shorter than a gateway takes to list a refund that it has received, a
-        /// refund can be paid twice. If too long, refunds wait after a change of leader.
+        /// sent again only if the gateway still lacks it after twice this time and `status_lag`.
+        /// If wrong: if too short, requests end without an answer, and their refunds wait. If too
+        /// long, refunds wait after a change of leader.
         request_timeout: Duration = millis(stampede_refunds::limits::REFUND_REQUEST_TIMEOUT_MS_DEFAULT, 100, 2 * MINUTE_MS);
+        /// The longest time that a gateway may take to show a payment or a transfer in its status
+        /// and lists. Until then, a look-up that misses one proves nothing.
+        /// If wrong: if too short, and the gateway accepts a key twice, a refund can be paid twice.
+        /// If too long, refunds wait after a lost request or a restore.
+        status_lag: Duration = millis(stampede_refunds::limits::REFUND_STATUS_LAG_MS_DEFAULT, 0, 12 * 60 * MINUTE_MS);
         /// Wait before a refund that could not be paid is tried again. It doubles with each try, up
         /// to 16 times this value.
         /// If wrong: if too short, a lack of balance fills the log with failed attempts. If too
         /// long, buyers wait after the cause has gone.
         retry_interval: Duration = millis(stampede_refunds::limits::REFUND_RETRY_INTERVAL_MS_DEFAULT, 10, 60 * MINUTE_MS);
-        /// How many refunds per second the leader works on at each gateway. Each takes up to three
-        /// calls.
+        /// How many refunds per second the leader works on at Midtrans. Xendit gets half as many,
+        /// because the portal shares its 600 requests a minute. Use 1 in Xendit's test mode.
         /// If wrong: if too high, a gateway may throttle the merchant, and with it the confirmation
         /// of payments. If too low, a backlog takes long.
         per_second: u64 = Kind::Integer { default: Some(stampede_refunds::limits::REFUNDS_PER_SECOND_DEFAULT), min: 1, max: stampede_refunds::limits::REFUNDS_PER_SECOND_MAX };

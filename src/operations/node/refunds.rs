@@ -57,6 +57,7 @@ pub(super) fn start(
     let keys = &config.refunds;
     let settings = Settings {
         request_timeout: keys.request_timeout,
+        status_lag: keys.status_lag,
         retry_interval: keys.retry_interval,
         per_second: keys.per_second,
     };

@@ -125,8 +125,14 @@ fn parse_disbursement(body: &Value) -> Option<Link> {
     let (payment, number) = link_of_key(text(&body["external_id"])?)?;
     let payout_id = id(&body["id"])?;
     let state = match text(&body["status"])? {
-        "COMPLETED" => TransferState::Paid,
-        "FAILED" | "VOIDED" | "EXPIRED" => TransferState::Failed,
+        "COMPLETED" | "SUCCEEDED" => TransferState::Paid,
+        "FAILED"
+        | "VOIDED"
+        | "VOID"
+        | "EXPIRED"
+        | "CANCELLED"
+        | "REVERSED"
+        | "COMPLIANCE_REJECTED" => TransferState::Failed,
         _ => TransferState::Pending,
     };
     Some(Link {

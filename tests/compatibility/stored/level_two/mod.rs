@@ -35,6 +35,7 @@ fn a_released_node_starts_whole_and_carries_on() {
         check_lease_holds(&mut client);
         check_waiting_events_are_sent(&mut client, &answers);
         client.run("check invariants");
+        client.run("books");
         client.run("audit export audit.jsonl");
         client.run("audit verify audit.jsonl");
     }
@@ -74,6 +75,7 @@ fn released_receipts_put_lost_writes_back() {
         recovery::restore(&mut client);
         recovery::put_writes_back(&mut client);
         client.run("check invariants");
+        client.run("books");
     }
 }
 
@@ -111,6 +113,7 @@ fn each_released_encrypted_backup_restores_every_record_and_skips_the_lease() {
             }
             credentials::check(&mut client);
             client.run("check invariants");
+            client.run("books");
         }
     }
 }

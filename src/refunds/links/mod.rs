@@ -1,0 +1,116 @@
+//! Payout links: `stampede.v1.PayoutLinkService`, and Xendit's notifications about links.
+//!
+//! The buyer's address is passed to Xendit and never logged, and the ledger keeps only a keyed
+//! digest of it. Xendit refuses an `external_id` that it has seen, so repeating a request cannot
+//! make a second link. It finds only a claimed link by that id, though. If the response was lost,
+//! the attempt stays open until the buyer claims the link or a clerk abandons it.
+
+mod notice;
+mod request;
+
+use std::sync::Arc;
+
+use stampede_domain::Refusal;
+use stampede_input::gateway::Source;
+use stampede_proto::v1;
+use stampede_proto::v1::payout_link_service_server::PayoutLinkService;
+use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::ledger_node::LedgerNode;
+use stampede_transport::metrics::CallMetrics;
+use stampede_transport::security::Rights;
+use stampede_transport::wire::{deadline, validate};
+use tokio::time::timeout;
+use tonic::{Request, Response, Status};
+
+use crate::{Refunder, limits, unavailable};
+
+pub struct PayoutLinks<N> {
+    pub refunder: Arc<Refunder<N>>,
+    pub calls: Arc<CallMetrics>,
+}
+
+#[tonic::async_trait]
+impl<N: LedgerNode> PayoutLinkService for PayoutLinks<N> {
+    async fn request_payout_link(
+        &self,
+        request: Request<v1::RequestPayoutLinkRequest>,
+    ) -> Result<Response<v1::RequestPayoutLinkResponse>, Status> {
+        let rights = Rights::of(&request);
+        let within = deadline::budget(request.metadata());
+        let v1::RequestPayoutLinkRequest { gateway, payment_id, email } = request.into_inner();
+        let requested = async {
+            let name = validate::payment_name(&gateway, &payment_id).map_err(Failure::from)?;
+            check_email(&email)?;
+            let refunder = Arc::clone(&self.refunder);
+            let shown = name.to_string();
+            let full = |_| Failure::new(Reason::Overloaded, "too many payout links are being made");
+            let slot = Arc::clone(&refunder.link_requests).try_acquire_owned().map_err(full)?;
+            // Xendit states a link's id only once, so the work outlives a caller that gives up.
+            let work = tokio::spawn(async move {
+                let _slot = slot;
+                refunder.request_link(&name, &email, &rights).await
+            });
+            let late = "the deadline passed, and the link may still be made";
+            let response = match timeout(within, work).await {
+                Ok(Ok(response)) => response,
+                Ok(Err(_)) | Err(_) => Err(unavailable(Source::Xendit, late)),
+            };
+            Ok(Response::new(response.map_err(|failure| failure.about("payment", shown))?))
+        };
+        self.calls.request_payout_link.count(requested).await
+    }
+}
+
+/// The error does not repeat the address.
+fn check_email(email: &str) -> Result<(), Failure> {
+    let is_word = |word: &str, more: &str| {
+        !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || more.contains(c))
+    };
+    let is_valid = email.split_once('@').is_some_and(|(local, domain)| {
+        local.split('.').all(|word| is_word(word, "!#$%&'*+-/=?^_`{|}~"))
+            && domain.contains('.')
+            && domain.split('.').all(|label| is_word(label, "-"))
+    });
+    if is_valid && email.len() <= limits::EMAIL_CHARS_MAX {
+        return Ok(());
+    }
+    let max = limits::EMAIL_CHARS_MAX;
+    Err(Failure::invalid(
+        "email",
+        format_args!("must be one address such as name@example.com, of at most {max} characters"),
+    ))
+}
+
+fn refused(refusal: Refusal) -> Failure {
+    Failure::refused(refusal, None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn email_is_one_plain_address_and_is_not_repeated_in_the_error() {
+        for valid in ["sri@example.com", "s.r+i@mail.example.co.id"] {
+            assert!(check_email(valid).is_ok(), "{valid}");
+        }
+        let long = format!("sri{}@example.com", "i".repeat(limits::EMAIL_CHARS_MAX));
+        for invalid in [
+            "",
+            "sri",
+            "sri@host",
+            "sri@a.id,b@a.id",
+            "Sri <sri@a.id>",
+            "sri@a.id\n",
+            "sri..@a.id",
+            "sri@.id",
+            &long,
+        ] {
+            let failure = check_email(invalid).unwrap_err();
+            assert!(
+                failure.field.as_deref() == Some("email") && !failure.message.contains("sri"),
+                "{invalid}"
+            );
+        }
+    }
+}

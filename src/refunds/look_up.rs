@@ -1,0 +1,197 @@
+//! Look-ups of payments and payout links at the gateways. None of them moves money.
+
+use stampede_consensus::Consistency;
+use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+use stampede_domain::ledger::payment_ids;
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::{AttemptState, Channel};
+use stampede_domain::{LedgerView, Payment, SettlementReference};
+use stampede_gateways::fields::{Field, charge_of, order_of};
+use stampede_gateways::{ForeignIds, Source};
+use stampede_input::gateway::parse_extended_order;
+use stampede_transport::errors::Failure;
+use stampede_transport::ledger_node::LedgerNode;
+
+use crate::machine::{self, Action, Shown};
+use crate::records::Records;
+use crate::statement::{LookUp, Statement};
+use crate::xendit::Link;
+use crate::{Refunder, midtrans, unavailable, xendit};
+
+/// The way in which a payment was found, which its refund must take too.
+pub(crate) enum Route {
+    Midtrans(midtrans::Route),
+    Xendit(xendit::Route),
+}
+
+impl<R> LookUp<R> {
+    pub(crate) const fn shown(&self) -> Shown<'_> {
+        match self {
+            Self::Found(statement, _) => Ok(statement),
+            Self::NotFound => Err(Obstacle::NotConfirmed),
+            Self::NotTraceable => Err(Obstacle::NotTraceable),
+        }
+    }
+
+    fn map_route(self, wrap: fn(R) -> Route) -> LookUp<Route> {
+        match self {
+            Self::Found(statement, route) => LookUp::Found(statement, wrap(route)),
+            Self::NotFound => LookUp::NotFound,
+            Self::NotTraceable => LookUp::NotTraceable,
+        }
+    }
+}
+
+impl<N: LedgerNode> Refunder<N> {
+    /// Looks the payment and its refunds up at its gateway.
+    pub(crate) async fn look_up(&self, records: &Records) -> Result<LookUp<Route>, Failure> {
+        let Some(source) = records.source() else { return Ok(LookUp::NotTraceable) };
+        let payment = &records.payment;
+        let failed = |why: String| unavailable(source, &why);
+        let found = match source {
+            Source::Midtrans => {
+                let found = self.midtrans()?.inspect(payment, self.deadline()).await;
+                found.map_err(failed)?.map_route(Route::Midtrans)
+            }
+            Source::Xendit => {
+                let found = self.xendit()?.inspect(payment, self.deadline()).await;
+                found.map_err(failed)?.map_route(Route::Xendit)
+            }
+        };
+        if let Ok(statement) = found.shown()
+            && !self.is_money_of(payment, source, statement).await?
+        {
+            return Ok(LookUp::NotFound);
+        }
+        Ok(found)
+    }
+
+    /// Whether the gateway's payment is this one and no other. Otherwise a false entry that names a
+    /// real transaction would be refunded with another buyer's money.
+    async fn is_money_of(
+        &self,
+        payment: &Payment,
+        source: Source,
+        statement: &Statement,
+    ) -> Result<bool, Failure> {
+        let foreign = ForeignIds::of(self.handler.presumed_original_key());
+        let mut charge = None;
+        if let Some(text) = statement.merchant_id.as_deref() {
+            let field = Field { name: "order_id", text };
+            let orders = [order_of(source, &foreign, field).ok(), parse_extended_order(text)];
+            if !orders.contains(&Some(payment.order)) {
+                return Ok(false);
+            }
+            if source == Source::Midtrans {
+                charge = charge_of(source, &foreign, "", field).ok();
+            }
+        }
+        let name = payment.name.clone();
+        let mut ids = vec![statement.id.clone()];
+        ids.extend(statement.other_id.clone());
+        let has_no_other_owner = move |view: &N::View| {
+            let mut owners = Vec::new();
+            for id in ids {
+                owners.extend(payment_ids::find(view, &name.with_id(id))?);
+            }
+            // A payment that has only the merchant's id may be any transaction of that charge.
+            if let Some(charge) = charge {
+                owners.extend(view.payment(&charge)?.filter(|other| other.aliases.is_empty()));
+            }
+            Ok(owners.iter().all(|owner| owner.name == name))
+        };
+        let read = self.handler.read(Consistency::Stale, CALL_DEADLINE_DEFAULT, has_no_other_owner);
+        let (_, is_own) = read.await?;
+        Ok(is_own)
+    }
+
+    /// Returns `None` unless Xendit shows a link of this refund, or its disbursement, with this id.
+    pub(crate) async fn link_by_id(
+        &self,
+        records: &Records,
+        id: &SettlementReference,
+    ) -> Result<Option<Link>, Failure> {
+        let found = self.xendit()?.link(id.as_str(), self.deadline()).await;
+        let found = found.map_err(|why| unavailable(Source::Xendit, &why))?;
+        Ok(found.filter(|link| link.payment == records.payment.name))
+    }
+
+    /// Looks up the refund's link with this number, under the id by which the ledger knows it. If
+    /// there is none, it tries the id in a notification, and then the link's key.
+    pub(crate) async fn link_by_number(
+        &self,
+        records: &Records,
+        number: u32,
+        notified_id: Option<&SettlementReference>,
+    ) -> Result<Option<Link>, Failure> {
+        let latest = records.latest_attempt().filter(|it| it.channel == Channel::Link(number));
+        if let Some(id) = latest.and_then(|attempt| attempt.reference.as_ref()) {
+            return self.link_by_id(records, id).await;
+        }
+        let mut ids = possible_link_ids(records, number);
+        ids.extend(notified_id.cloned());
+        for id in &ids {
+            if let Some(link) = self.link_by_id(records, id).await?
+                && link.number == number
+            {
+                return Ok(Some(link));
+            }
+        }
+        let found = self.xendit()?.link_by_key(&records.payment.name, number, self.deadline());
+        found.await.map_err(|why| unavailable(Source::Xendit, &why))
+    }
+
+    /// Returns `action`, unless it sends money and an earlier link has not ended as the ledger
+    /// says. It then returns what has to be done about that link.
+    pub(crate) async fn unless_an_earlier_link_pays(
+        &self,
+        records: &Records,
+        action: Action,
+    ) -> Result<Action, Failure> {
+        let Action::Send(_) = action else { return Ok(action) };
+        for link in self.earlier_links(records).await? {
+            let first = machine::links::when_shown(records, &link);
+            if first != Action::Wait {
+                return Ok(first);
+            }
+        }
+        Ok(action)
+    }
+
+    /// Looks up the links that have paid, and the one that ended last.
+    async fn earlier_links(&self, records: &Records) -> Result<Vec<Link>, Failure> {
+        let mut ids = records.payment.paid_links.clone();
+        let mut links = Vec::new();
+        if let Some(latest) = records.latest_attempt().filter(|it| it.state != AttemptState::Open)
+            && let Channel::Link(number) = latest.channel
+        {
+            match &latest.reference {
+                Some(id) if !ids.contains(id) => ids.push(id.clone()),
+                None if latest.state == AttemptState::Abandoned => {
+                    links.extend(self.link_by_number(records, number, None).await?);
+                }
+                _ => {}
+            }
+        }
+        for id in &ids {
+            let missing = || unavailable(Source::Xendit, "an earlier payout link was not found");
+            links.push(self.link_by_id(records, id).await?.ok_or_else(missing)?);
+        }
+        Ok(links)
+    }
+}
+
+/// The references in the ledger that may be an id of the link with this number.
+fn possible_link_ids(records: &Records, number: u32) -> Vec<SettlementReference> {
+    let payment = &records.payment;
+    let mut ids = payment.paid_links.clone();
+    // A clerk may have recorded it from Xendit's report.
+    let payouts = records.refund.payouts_by_hand(payment);
+    ids.extend(payouts.into_iter().map(|part| part.settlement.reference));
+    ids.extend(payment.gateway_reversals().map(|reversal| reversal.reference.clone()));
+    let has_ended = number <= records.refund.payout.links;
+    if has_ended {
+        ids.extend(payment.failures.iter().rev().map(|failure| failure.reference.clone()));
+    }
+    ids
+}

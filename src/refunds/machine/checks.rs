@@ -1,0 +1,147 @@
+//! Conditions on the machine's transitions: whether money may be sent, and by which way.
+
+use stampede_domain::limits::REFUND_FAILURES_MAX;
+use stampede_domain::payment::method::{PaymentMethod, RefundSupport};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::AttemptState;
+use stampede_domain::{RefundReason, ReversalKind, Rupiah};
+use stampede_input::gateway::Source;
+
+use super::Shown;
+use crate::limits;
+use crate::records::Records;
+use crate::statement::{Statement, TransferState};
+
+/// Returns the statement if it proves that the money came in and that the refund is unpaid. Every
+/// request passes this check, whether it goes to a refund API or makes a link.
+pub(super) fn rule_out_doubts<'a>(
+    records: &Records,
+    shown: Shown<'a>,
+) -> Result<&'a Statement, Obstacle> {
+    let payment = &records.payment;
+    let confirmed = shown.and_then(|statement| {
+        let is_received = statement.received == Some(payment.amount);
+        if is_received { Ok(statement) } else { Err(Obstacle::NotConfirmed) }
+    });
+    if confirmed == Err(Obstacle::NotConfirmed) && records.is_within_lag(payment.recorded_at) {
+        return Err(Obstacle::StatusLagging);
+    }
+    let statement = confirmed?;
+
+    // Less is a doubt too, because a running total would then not show the next refund.
+    let books_differ = statement.returned != listed_reversals(records);
+    if books_differ && has_recent_transfer(records) {
+        return Err(Obstacle::StatusLagging);
+    }
+    if books_differ {
+        return Err(Obstacle::BooksDiffer);
+    }
+    // A transfer that failed as a duplicate points to another that paid, until a clerk has checked.
+    if count_failures(statement, Obstacle::is_doubt) > 0 && !records.refund.payout.is_released {
+        return Err(Obstacle::BooksDiffer);
+    }
+    if may_have_unseen_request(records) {
+        return Err(Obstacle::StatusLagging);
+    }
+    Ok(statement)
+}
+
+/// Whether the ledger has a reversal or a failed transfer that the gateway may not show yet.
+fn has_recent_transfer(records: &Records) -> bool {
+    let reversals = records.payment.reversals.iter().map(|reversal| reversal.at);
+    let failures = records.payment.failures.iter().map(|failure| failure.at);
+    reversals.chain(failures).any(|at| records.is_within_lag(at))
+}
+
+/// Whether a lost history or an abandoned attempt may have sent a request that does not show yet.
+fn may_have_unseen_request(records: &Records) -> bool {
+    let abandoned = records.latest_attempt().filter(|it| it.state == AttemptState::Abandoned);
+    let is_newly_abandoned = abandoned.is_some_and(|it| records.is_within_lag(it.sent_at));
+    is_newly_abandoned || records.is_within_lag(records.recovered_at)
+}
+
+/// The sum of the ledger's reversals that a statement includes. Xendit keeps chargebacks elsewhere.
+pub(super) fn listed_reversals(records: &Records) -> Rupiah {
+    let lists_chargebacks = records.source() == Some(Source::Midtrans);
+    records
+        .payment
+        .gateway_reversals()
+        .filter(|reversal| reversal.kind == ReversalKind::Refund || lists_chargebacks)
+        .fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
+}
+
+/// Whether the payment arrived ahead of its lost order, and a part of it has gone back. That was
+/// the refund of a void. Recording it now would keep the payment from its order, and leave the rest
+/// due.
+pub(super) fn awaits_its_order(records: &Records, statement: &Statement) -> bool {
+    let is_early =
+        records.context.is_recovery_open && records.refund.reason == RefundReason::OrderUnknown;
+    let is_partly_returned = statement.returned > listed_reversals(records)
+        && statement.returned < records.payment.amount;
+    is_early && is_partly_returned && records.open_attempt().is_none()
+}
+
+pub(super) fn why_api_cannot_pay(records: &Records, statement: &Statement) -> Option<Obstacle> {
+    if statement.obstacle.is_some() {
+        return statement.obstacle;
+    }
+    // The gateway's count holds too, because a lost history may have gone on to a link.
+    let failures = count_failures(statement, |cause| !is_temporary(cause));
+    if failures >= REFUND_FAILURES_MAX && !records.refund.payout.is_released {
+        return Some(Obstacle::TooManyFailures);
+    }
+    let is_partial = records.refund.amount != records.payment.amount;
+    match method(records, statement)?.refund_support(&records.payment.name.gateway) {
+        RefundSupport::Never => Some(Obstacle::MethodNotRefundable),
+        RefundSupport::WholeOnly if is_partial => Some(Obstacle::PartialNotSupported),
+        RefundSupport::WholeOnly | RefundSupport::AnyPart => None,
+    }
+}
+
+/// Whether the pause after a transfer that failed for a temporary cause still lasts. The gateway
+/// and the ledger keep every failed transfer, so the pause doubles with each.
+pub(super) fn is_backing_off(records: &Records, statement: &Statement) -> bool {
+    let Some(latest) = records.latest_attempt() else { return false };
+    // A clerk's retry clears the obstacle, and so ends the pause.
+    if latest.reference.is_none() || !records.refund.payout.obstacle.is_some_and(is_temporary) {
+        return false;
+    }
+    let doublings = count_failures(statement, is_temporary).saturating_sub(1);
+    let factor = 2u32.saturating_pow(doublings).min(limits::FAILED_TRANSFER_BACKOFF_FACTOR_MAX);
+    records.time_since(latest.sent_at) < records.rules.settings.retry_interval * factor
+}
+
+/// Returns `WindowClosed` in place of a refusal that came after the method's window. A window is
+/// only the earliest of several, so it never keeps a request from being sent.
+pub(super) fn cause_of_refusal(
+    records: &Records,
+    statement: &Statement,
+    refusal: Obstacle,
+) -> Obstacle {
+    let payment = &records.payment;
+    let deadline = method(records, statement)
+        .and_then(|method| method.refund_deadline(&payment.name.gateway, payment.recorded_at));
+    let is_closed = match (refusal, deadline) {
+        (Obstacle::GatewayRejected | Obstacle::TemporarilyRefused, Some(deadline)) => {
+            records.context.now > deadline
+        }
+        (Obstacle::TemporarilyRefused, None) => {
+            records.time_since(records.refund.due_at) > limits::REFUND_WINDOW_ASSUMED
+        }
+        _ => false,
+    };
+    if is_closed { Obstacle::WindowClosed } else { refusal }
+}
+
+fn method(records: &Records, statement: &Statement) -> Option<PaymentMethod> {
+    statement.method.or(records.payment.method)
+}
+
+const fn is_temporary(cause: Obstacle) -> bool {
+    matches!(cause, Obstacle::LowBalance | Obstacle::TemporarilyRefused)
+}
+
+fn count_failures(statement: &Statement, counts: impl Fn(Obstacle) -> bool) -> u32 {
+    let failed = statement.transfers.iter().filter(|it| it.state == TransferState::Failed);
+    failed.map(|transfer| u32::from(counts(transfer.cause))).sum()
+}

@@ -1,0 +1,119 @@
+//! Transitions of a refund that goes by payout link.
+//!
+//! A claimed link has two ids, its own and its disbursement's. The ledger knows it by the one that
+//! an `Accept` committed first, so that it is never recorded under both.
+
+use stampede_domain::refund::command::{PaidOut, RefundStep};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::{Attempt, Channel};
+
+use super::steps::{self, Request};
+use super::transfers::{self, NO_ATTEMPT};
+use super::{Action, Shown, checks, clear_obstacle, stay_in_doubt};
+use crate::records::Records;
+use crate::statement::TransferState;
+use crate::xendit::Link;
+
+/// A portal asks for a link, and the payment was looked up. An open attempt is an unanswered link.
+pub(crate) fn when_requested(records: &Records, shown: Shown<'_>) -> Action {
+    if let Ok(statement) = shown
+        && let Some(step) = transfers::first_unrecorded(records, statement)
+    {
+        return Action::Record(step);
+    }
+    let statement = match checks::rule_out_doubts(records, shown) {
+        Ok(statement) => statement,
+        Err(doubt) => return Action::Explain(doubt),
+    };
+    let next_link = Channel::Link(records.refund.payout.links.saturating_add(1));
+    Action::Send(match records.open_attempt() {
+        Some(attempt) => Request::repeat(attempt),
+        None => Request::first(records, statement, next_link),
+    })
+}
+
+/// Xendit does not show the open link. That proves nothing: without its id, a link is found only
+/// once it is claimed.
+pub(crate) fn when_not_shown(records: &Records, attempt: &Attempt) -> Action {
+    let settings = records.rules.settings;
+    let shows_within = match attempt.reference {
+        Some(_) => settings.request_timeout + settings.status_lag,
+        None => settings.request_timeout,
+    };
+    if records.time_since(attempt.sent_at) < shows_within {
+        return Action::Wait;
+    }
+    stay_in_doubt(records)
+}
+
+/// Xendit shows one of the refund's links. The result is `Wait` if the ledger agrees with it.
+pub(crate) fn when_shown(records: &Records, link: &Link) -> Action {
+    let channel = Channel::Link(link.number);
+    let latest = records.latest_attempt().filter(|attempt| attempt.channel == channel);
+    let known_id = latest.and_then(|attempt| attempt.reference.as_ref());
+    if known_id.is_some_and(|id| *id != link.reference) {
+        return Action::Wait;
+    }
+    if link.state == TransferState::Failed && is_recorded_as_paid(records, link) {
+        return Action::Record(RefundStep::FailTransfer { reference: link.reference.clone() });
+    }
+    match records.open_attempt() {
+        Some(attempt) if attempt.channel == channel => follow_attempt(records, attempt, link),
+        _ => adopt(records, link, latest.map_or(NO_ATTEMPT, |attempt| attempt.number)),
+    }
+}
+
+/// Records the state of the open attempt's link.
+fn follow_attempt(records: &Records, attempt: &Attempt, link: &Link) -> Action {
+    let reference = &link.reference;
+    let end = |cause| Action::Record(steps::fail(records, attempt, cause, Some(reference.clone())));
+    if link.state == TransferState::Failed {
+        return end(Obstacle::TransferFailed);
+    }
+    let is_paid = link.state == TransferState::Paid;
+    if let Some(failure) = records.payment.failure(reference) {
+        let books_differ = is_paid && !records.is_within_lag(failure.at);
+        return if books_differ { end(Obstacle::BooksDiffer) } else { Action::Wait };
+    }
+    if let Some(step) = steps::accept(attempt, reference.clone()) {
+        return Action::Record(step);
+    }
+    if is_paid { payout(link, attempt.number) } else { clear_obstacle(records) }
+}
+
+/// Records the state of a link whose attempt has ended, or was started only by a lost history.
+fn adopt(records: &Records, link: &Link, attempt_number: u32) -> Action {
+    let reference = link.reference.clone();
+    let failure = records.payment.failure(&reference);
+    let was_paid = records.payment.paid_links.contains(&reference);
+    match (link.state, failure) {
+        (TransferState::Failed, Some(_)) => Action::Wait,
+        (TransferState::Failed, None) => Action::Record(RefundStep::FailTransfer { reference }),
+        _ if is_recorded_as_paid(records, link) => Action::Wait,
+        (_, Some(failure)) if records.is_within_lag(failure.at) => {
+            Action::Explain(Obstacle::StatusLagging)
+        }
+        // A clerk has undone it, but Xendit does not say that its money came back.
+        _ if failure.is_some() || was_paid => Action::Explain(Obstacle::BooksDiffer),
+        // An attempt ties the link's number to this id, by which a payout file's row is matched.
+        (state, _) => {
+            let channel = Channel::Link(link.number);
+            match steps::reopen(records, attempt_number, channel, link.amount, reference) {
+                Some(step) => Action::Record(step),
+                None if state == TransferState::Paid => payout(link, NO_ATTEMPT),
+                None => Action::Explain(Obstacle::BooksDiffer),
+            }
+        }
+    }
+}
+
+fn is_recorded_as_paid(records: &Records, link: &Link) -> bool {
+    let payouts = records.refund.payouts_by_hand(&records.payment);
+    let is_settlement = payouts.iter().any(|part| part.settlement.reference == link.reference);
+    is_settlement || records.payment.has_reversal(&link.reference)
+}
+
+fn payout(link: &Link, number: u32) -> Action {
+    let paid = PaidOut::Link(link.number, link.amount);
+    Action::Record(RefundStep::RecordPayout { number, paid, reference: link.reference.clone() })
+}

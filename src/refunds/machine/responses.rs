@@ -1,0 +1,68 @@
+//! Transitions on a refund API's response to a request.
+
+use stampede_domain::ReversedAmount;
+use stampede_domain::refund::command::{PaidOut, RefundStep};
+use stampede_domain::refund::key::refund_key;
+use stampede_domain::refund::obstacle::{Obstacle, Remedy};
+use stampede_domain::refund::payout::AttemptNote;
+
+use super::checks;
+use super::steps::Request;
+use crate::records::Records;
+use crate::statement::{Sent, Statement, Transfer, TransferState};
+
+/// Returns the steps to commit, in order. `records` and `statement` are from before the request.
+pub(crate) fn after_response(
+    records: &Records,
+    statement: &Statement,
+    request: Request,
+    response: &Sent<Transfer>,
+) -> Vec<RefundStep> {
+    let keep_open = |cause| request.note(records, AttemptNote::Obstacle(Some(cause)));
+    let mut steps = Vec::new();
+    match response {
+        Sent::Accepted(transfer) => steps.push(accepted(records, statement, request, transfer)),
+        Sent::Unknown(_) => steps.extend(keep_open(Obstacle::OutcomeUnknown)),
+        // The gateway has an earlier request with this key. Once the attempt is accepted, the
+        // ledger permits no further request, and no end without that request's transfer.
+        Sent::Duplicate(_) => {
+            steps.push(request.accept(refund_key(&records.payment.name, request.number)));
+            steps.extend(keep_open(Obstacle::DuplicateRequest));
+        }
+        Sent::Rejected(refusal, _) if !request.is_repeat() || refuses_every_request(*refusal) => {
+            let cause = checks::cause_of_refusal(records, statement, *refusal);
+            steps.push(request.fail(records, cause, None));
+        }
+        // The refusal of a repeat says nothing of the first request, which may even be its cause.
+        Sent::Rejected(refusal, _) if refusal.remedy() == Remedy::Retry => {
+            steps.extend(keep_open(*refusal));
+        }
+        Sent::Rejected(..) => steps.extend(keep_open(Obstacle::OutcomeUnknown)),
+    }
+    steps
+}
+
+/// Whether the earlier requests of the attempt must have been refused for the same reason.
+const fn refuses_every_request(refusal: Obstacle) -> bool {
+    matches!(refusal, Obstacle::MethodNotRefundable | Obstacle::PartialNotSupported)
+}
+
+fn accepted(
+    records: &Records,
+    statement: &Statement,
+    request: Request,
+    transfer: &Transfer,
+) -> RefundStep {
+    let reference = transfer.reference.clone();
+    match transfer.state {
+        TransferState::Pending => request.accept(reference),
+        TransferState::Paid => {
+            let paid = PaidOut::Refund(ReversedAmount::Part(transfer.amount));
+            RefundStep::RecordPayout { number: request.number, paid, reference }
+        }
+        TransferState::Failed => {
+            let cause = checks::cause_of_refusal(records, statement, transfer.cause);
+            request.fail(records, cause, Some(reference))
+        }
+    }
+}

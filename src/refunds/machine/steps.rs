@@ -1,0 +1,152 @@
+//! The ledger's steps that the machine proposes, in the form that the feature level allows.
+
+use stampede_domain::refund::command::RefundStep;
+use stampede_domain::refund::obstacle::{Obstacle, Remedy};
+use stampede_domain::refund::payout::{Attempt, AttemptNote, AttemptState, Channel};
+use stampede_domain::{FeatureLevel, Rupiah, SettlementReference};
+
+use crate::records::{Phase, Records};
+use crate::statement::Statement;
+
+/// One request that moves money.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Request {
+    /// The number of its attempt.
+    pub(crate) number: u32,
+    /// The requests of that attempt, including this one.
+    pub(crate) sends: u32,
+    pub(crate) channel: Channel,
+    pub(crate) amount: Rupiah,
+}
+
+impl Request {
+    /// The request of a new attempt, whose number is above that of every key at the gateway.
+    pub(super) fn first(records: &Records, statement: &Statement, channel: Channel) -> Self {
+        let at_gateway = statement.transfers.iter().map(|transfer| transfer.number);
+        let highest = at_gateway.fold(records.refund.payout.attempts(), u32::max);
+        Self { number: highest.saturating_add(1), sends: 1, channel, amount: records.refund.amount }
+    }
+
+    pub(super) const fn repeat(attempt: &Attempt) -> Self {
+        let &Attempt { number, channel, amount, .. } = attempt;
+        Self { number, sends: attempt.sends.saturating_add(1), channel, amount }
+    }
+
+    pub(crate) const fn is_repeat(self) -> bool {
+        self.sends > 1
+    }
+
+    /// The step that has to be committed before the request is sent.
+    pub(crate) const fn permitting_step(self) -> RefundStep {
+        let Self { number, sends, channel, amount } = self;
+        if self.is_repeat() {
+            RefundStep::Resend { number, sends: sends - 1 }
+        } else {
+            RefundStep::Start { number, channel, amount }
+        }
+    }
+
+    pub(crate) const fn accept(self, reference: SettlementReference) -> RefundStep {
+        let Self { number, channel, amount, .. } = self;
+        RefundStep::Accept { number, channel, amount, reference }
+    }
+
+    pub(crate) fn fail(
+        self,
+        records: &Records,
+        obstacle: Obstacle,
+        reference: Option<SettlementReference>,
+    ) -> RefundStep {
+        let level = records.rules.level;
+        let obstacle = match reference {
+            // Level 2 counts every failed transfer alike, so it keeps no temporary cause of one.
+            Some(_) if obstacle.remedy() == Remedy::Retry && level < FeatureLevel::THREE => {
+                Obstacle::TransferFailed
+            }
+            _ if obstacle.level() <= level => obstacle,
+            _ if obstacle.is_doubt() => Obstacle::BooksDiffer,
+            _ => Obstacle::NotReceived,
+        };
+        RefundStep::Fail { number: self.number, sends: self.sends, obstacle, reference }
+    }
+
+    /// Returns `None` if the feature level has no notes.
+    pub(crate) fn note(self, records: &Records, note: AttemptNote) -> Option<RefundStep> {
+        let has_notes = records.rules.level >= FeatureLevel::THREE;
+        has_notes.then_some(RefundStep::Note { number: self.number, note })
+    }
+
+    const fn latest(attempt: &Attempt) -> Self {
+        let &Attempt { number, sends, channel, amount, .. } = attempt;
+        Self { number, sends, channel, amount }
+    }
+}
+
+/// Ends an attempt that moved no money. `transfer` is the gateway's id of its failed transfer.
+pub(super) fn fail(
+    records: &Records,
+    attempt: &Attempt,
+    obstacle: Obstacle,
+    transfer: Option<SettlementReference>,
+) -> RefundStep {
+    // The ledger expects the reference that it has, which is our own key after a duplicate.
+    let reference = attempt.reference.clone().or(transfer);
+    Request::latest(attempt).fail(records, obstacle, reference)
+}
+
+/// Returns `None` if the attempt is already accepted.
+pub(super) fn accept(attempt: &Attempt, reference: SettlementReference) -> Option<RefundStep> {
+    attempt.reference.is_none().then(|| Request::latest(attempt).accept(reference))
+}
+
+/// Opens an attempt for a transfer that the gateway is paying, although the ledger has none open.
+/// Either a clerk gave it up, or only a lost history started it.
+pub(super) fn reopen(
+    records: &Records,
+    number: u32,
+    channel: Channel,
+    amount: Rupiah,
+    reference: SettlementReference,
+) -> Option<RefundStep> {
+    let Phase::Due = records.phase() else { return None };
+    let was_given_up = records.latest_attempt().is_some_and(|latest| {
+        latest.number == number && latest.channel == channel && latest.state != AttemptState::Paid
+    });
+    let next = records.refund.payout.attempts().saturating_add(1);
+    let number = if was_given_up { number } else { number.max(next) };
+    Some(RefundStep::Accept { number, channel, amount, reference })
+}
+
+/// Returns the step that shows why the refund waits, unless it would change nothing.
+pub(crate) fn explain(records: &Records, obstacle: Obstacle) -> Option<RefundStep> {
+    match records.phase() {
+        Phase::Due => defer(records, obstacle),
+        Phase::Sent(_) | Phase::Accepted(_) | Phase::Link(_) => {
+            note_obstacle(records, Some(obstacle))
+        }
+        Phase::Paid => None,
+    }
+}
+
+fn defer(records: &Records, obstacle: Obstacle) -> Option<RefundStep> {
+    let obstacle = match obstacle {
+        _ if obstacle.level() <= records.rules.level => obstacle,
+        Obstacle::NotTraceable => Obstacle::NotConfirmed,
+        _ => return None,
+    };
+    let payout = &records.refund.payout;
+    // The leader never takes a refund back from a portal or a clerk.
+    let is_handed_over = payout.obstacle.is_some_and(|stored| stored.remedy() != Remedy::Retry);
+    if payout.obstacle == Some(obstacle) || (is_handed_over && obstacle.remedy() == Remedy::Retry) {
+        return None;
+    }
+    Some(RefundStep::Defer { attempts: payout.attempts(), obstacle })
+}
+
+/// Sets or clears the obstacle of the open attempt, unless that would change nothing.
+pub(super) fn note_obstacle(records: &Records, obstacle: Option<Obstacle>) -> Option<RefundStep> {
+    if records.refund.payout.notes.obstacle == obstacle {
+        return None;
+    }
+    Request::latest(records.open_attempt()?).note(records, AttemptNote::Obstacle(obstacle))
+}

@@ -1,0 +1,132 @@
+//! Transitions that bring the ledger up to date with the transfers in a gateway's statement.
+
+use stampede_domain::refund::command::{PaidOut, RefundStep};
+use stampede_domain::refund::key::refund_key;
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::{Attempt, Channel};
+use stampede_domain::{ReversedAmount, Rupiah};
+
+use super::{checks, steps};
+use crate::records::Records;
+use crate::statement::{Statement, Transfer, TransferState};
+
+/// The number of no attempt. A payout with it leaves the open attempt open.
+pub(super) const NO_ATTEMPT: u32 = 0;
+
+/// Returns a step for the first of our transfers whose state the ledger lacks.
+pub(super) fn first_unrecorded(records: &Records, statement: &Statement) -> Option<RefundStep> {
+    let in_flight = of_open_attempt(records, statement);
+    statement.transfers.iter().find_map(|transfer| {
+        let has_bounced = transfer.state == TransferState::Failed
+            && records.payment.has_reversal(&transfer.reference);
+        match records.open_attempt() {
+            _ if has_bounced => {
+                Some(RefundStep::FailTransfer { reference: transfer.reference.clone() })
+            }
+            Some(attempt) if in_flight == Some(transfer) => {
+                follow_attempt(records, statement, attempt, transfer)
+            }
+            _ => adopt(records, statement, transfer),
+        }
+    })
+}
+
+/// Returns the transfer that the open attempt started. One that has not failed takes precedence.
+pub(super) fn of_open_attempt<'a>(
+    records: &Records,
+    statement: &'a Statement,
+) -> Option<&'a Transfer> {
+    let attempt = records.open_attempt().filter(|attempt| attempt.channel == Channel::Refund)?;
+    let key = refund_key(&records.payment.name, attempt.number);
+    let belongs_to_attempt = |transfer: &&Transfer| match &attempt.reference {
+        Some(gateway_id) if *gateway_id != key => *gateway_id == transfer.reference,
+        _ => attempt.number == transfer.number,
+    };
+    statement
+        .transfers
+        .iter()
+        .filter(belongs_to_attempt)
+        .min_by_key(|transfer| transfer.state == TransferState::Failed)
+}
+
+/// Records the state of the transfer that the open attempt started.
+fn follow_attempt(
+    records: &Records,
+    statement: &Statement,
+    attempt: &Attempt,
+    transfer: &Transfer,
+) -> Option<RefundStep> {
+    let reference = &transfer.reference;
+    let end = |obstacle| steps::fail(records, attempt, obstacle, Some(reference.clone()));
+    match (transfer.state, records.payment.failure(reference)) {
+        (TransferState::Failed, _) => {
+            Some(end(checks::cause_of_refusal(records, statement, transfer.cause)))
+        }
+        (TransferState::Pending, None) => steps::accept(attempt, reference.clone()),
+        (TransferState::Paid, None) => Some(payout(records, statement, transfer, attempt.number)),
+        // A notification said that it failed, and the status has yet to agree.
+        (TransferState::Pending, Some(_)) => None,
+        (TransferState::Paid, Some(failure)) if records.is_within_lag(failure.at) => None,
+        (TransferState::Paid, Some(_)) => Some(end(Obstacle::BooksDiffer)),
+    }
+}
+
+/// Records a transfer of an attempt that was given up, or that only a lost history started.
+fn adopt(records: &Records, statement: &Statement, transfer: &Transfer) -> Option<RefundStep> {
+    let has_failed = records.payment.failure(&transfer.reference).is_some();
+    if has_failed || recorded_amount(records, statement, transfer).is_some() {
+        return None;
+    }
+    let &Transfer { number, amount, .. } = transfer;
+    let key = refund_key(&records.payment.name, number);
+    match transfer.state {
+        // It failed under our key, but a late notification of success would have the gateway's id.
+        TransferState::Failed if records.payment.failure(&key).is_some() => {
+            Some(RefundStep::FailTransfer { reference: transfer.reference.clone() })
+        }
+        TransferState::Failed => None,
+        TransferState::Pending => {
+            steps::reopen(records, number, Channel::Refund, amount, transfer.reference.clone())
+        }
+        TransferState::Paid if records.open_attempt().is_some() => {
+            Some(payout(records, statement, transfer, NO_ATTEMPT))
+        }
+        TransferState::Paid => Some(payout(records, statement, transfer, number)),
+    }
+}
+
+/// States the amount as the gateway's notification does, so that the later of the two is a replay.
+fn payout(
+    records: &Records,
+    statement: &Statement,
+    transfer: &Transfer,
+    number: u32,
+) -> RefundStep {
+    let as_notified = match transfer.total {
+        Some(total) => ReversedAmount::Total(total),
+        None => ReversedAmount::Part(transfer.amount),
+    };
+    let amount = recorded_amount(records, statement, transfer).unwrap_or(as_notified);
+    let reference = transfer.reference.clone();
+    RefundStep::RecordPayout { number, paid: PaidOut::Refund(amount), reference }
+}
+
+/// If the ledger has this transfer as a reversal, returns an amount with which it is a replay.
+fn recorded_amount(
+    records: &Records,
+    statement: &Statement,
+    transfer: &Transfer,
+) -> Option<ReversedAmount> {
+    let mut reversals = records.payment.reversals.iter();
+    if let Some(known) = reversals.find(|reversal| reversal.reference == transfer.reference) {
+        return Some(ReversedAmount::Part(known.amount));
+    }
+    // The ledger may have it under another reference, such as one from a statement file.
+    let total = match transfer.total {
+        Some(total) => total,
+        None if records.refund.settled.is_some() => statement.returned,
+        None => return None,
+    };
+    let is_covered = total > Rupiah::ZERO && checks::listed_reversals(records) >= total;
+    is_covered.then_some(ReversedAmount::Total(total))
+}
