@@ -60,14 +60,15 @@ fn same_refund<'a>(payment: &'a Payment, refund: &ReportedReversal) -> Option<&'
 }
 
 /// Returns a reversal that may be the won dispute, or the failed refund, under another reference.
-fn left_standing<'a>(payment: &'a Payment, transfer: &Transfer) -> Option<&'a Reversal> {
+fn left_standing<'a>(payment: &'a Payment, transfer: &Transfer, is_settled: bool) -> Option<&'a Reversal> {
     let reference = &transfer.reference;
     let mut recorded = payment.reversals.iter().chain(payment.undone_reversals());
     let has_own_reversal = recorded.any(|reversal| reversal.reference == *reference);
-    // The leader compares its own refunds with Xendit's list.
+    // The leader compares its own refunds with Xendit's list, but only until one is paid.
     let is_attempt = attempt_of_key(&payment.name, &transfer.merchant_id).is_some();
+    let is_compared = is_attempt && (!is_settled || payment.failure(reference).is_some());
     match transfer.kind {
-        _ if has_own_reversal || is_attempt => None,
+        _ if has_own_reversal || is_compared => None,
         TransferKind::DisputeWon => reversals(payment, ReversalKind::Chargeback).next(),
         TransferKind::RefundFailed => reversals(payment, ReversalKind::Refund)
             .find(|other| are_of_one_api(&other.reference, reference) != Some(true)),
@@ -175,7 +176,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             _ => RefundStep::FailTransfer { reference }.of(name),
         };
         let mut response = self.record_from(Source::Xendit, vec![command], deadline).await;
-        if let Some(other) = left_standing(payment, transfer) {
+        if let Some(other) = left_standing(payment, transfer, is_settled) {
             response = response.needing_review(&may_be(other));
         }
         Ok(response.explained(words))

@@ -41,10 +41,13 @@ impl<N: LedgerNode> Refunder<N> {
                 if records.payment.is_disputed() {
                     return Err(refused(Refusal::PaymentDisputed));
                 }
-                if self.was_sent_to(&records, &link, email) {
-                    return Ok(response(&records, link));
+                match self.was_sent_to(&records, &link, email) {
+                    Some(true) => return Ok(response(&records, link)),
+                    None if !allows_links(&records) => {
+                        return Err(link_stays("a link is open, and no new one can be made now"));
+                    }
+                    Some(false) | None => self.void_for_another_address(&link).await?,
                 }
-                self.void_for_another_address(&link).await?;
                 link.state = TransferState::Failed;
             }
             if let Action::Record(step) = machine::links::when_shown(&records, &link) {
@@ -87,12 +90,11 @@ impl<N: LedgerNode> Refunder<N> {
         due.ok_or_else(|| refused(Refusal::RefundUnknown))
     }
 
-    /// Whether Xendit or the ledger confirms that the open link went to this address.
-    fn was_sent_to(&self, records: &Records, link: &Link, email: &str) -> bool {
-        match (records.refund.payout.notes.recipient, &link.email) {
-            (Some(digest), _) => digest == self.recipient_digest(&link.payment, email),
-            (None, Some(shown)) => shown.eq_ignore_ascii_case(email),
-            (None, None) => false,
+    /// Whether the open link went to this address. `None` if neither the ledger nor Xendit tells.
+    fn was_sent_to(&self, records: &Records, link: &Link, email: &str) -> Option<bool> {
+        match records.refund.payout.notes.recipient {
+            Some(digest) => Some(digest == self.recipient_digest(&link.payment, email)),
+            None => link.email.as_ref().map(|shown| shown.eq_ignore_ascii_case(email)),
         }
     }
 
@@ -237,6 +239,12 @@ impl<N: LedgerNode> Refunder<N> {
         }
         self.records(&records.payment.name, Consistency::Linearizable).await
     }
+}
+
+fn allows_links(records: &Records) -> bool {
+    let policy = records.context.payouts.policy;
+    let is_on = policy.payout_links && policy.covers(&records.payment.name.gateway);
+    is_on && !policy.is_dry_run && !records.context.is_recovery_open
 }
 
 /// The error for a link that exists, and can be neither shown nor replaced.

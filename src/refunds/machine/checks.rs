@@ -3,7 +3,7 @@
 use stampede_domain::limits::REFUND_FAILURES_MAX;
 use stampede_domain::payment::method::{PaymentMethod, RefundSupport};
 use stampede_domain::refund::obstacle::Obstacle;
-use stampede_domain::refund::payout::AttemptState;
+use stampede_domain::refund::payout::{Attempt, AttemptState, Channel};
 use stampede_domain::{RefundReason, ReversalKind, Rupiah};
 use stampede_input::gateway::Source;
 
@@ -40,7 +40,7 @@ pub(super) fn rule_out_doubts<'a>(
     if count_failures(statement, Obstacle::is_doubt) > 0 && !records.refund.payout.is_released {
         return Err(Obstacle::BooksDiffer);
     }
-    if may_have_unseen_request(records) {
+    if may_have_unseen_request(records) || may_have_unseen_cause(records) {
         return Err(Obstacle::StatusLagging);
     }
     Ok(statement)
@@ -58,6 +58,26 @@ fn may_have_unseen_request(records: &Records) -> bool {
     let abandoned = records.latest_attempt().filter(|it| it.state == AttemptState::Abandoned);
     let is_newly_abandoned = abandoned.is_some_and(|it| records.is_within_lag(it.sent_at));
     is_newly_abandoned || records.is_within_lag(records.recovered_at)
+}
+
+/// Whether the latest attempt may have ended because of a refund that does not show yet.
+fn may_have_unseen_cause(records: &Records) -> bool {
+    let Some(attempt) = rejected_attempt(records) else { return false };
+    let is_unexplained = match records.refund.payout.obstacle {
+        Some(Obstacle::StatusLagging) => true,
+        // Below this level, the first rejection is stored at once.
+        Some(Obstacle::GatewayRejected) => records.rules.level < Obstacle::StatusLagging.level(),
+        // A leader of release 0.3.0 gives a request up without waiting for the lag.
+        Some(Obstacle::NotReceived) => attempt.sends > 1,
+        _ => false,
+    };
+    is_unexplained && records.is_within_lag(attempt.sent_at)
+}
+
+/// Returns the latest attempt if it ended at the refund API without a transfer.
+pub(super) fn rejected_attempt(records: &Records) -> Option<&Attempt> {
+    let latest = records.latest_attempt().filter(|it| it.channel == Channel::Refund)?;
+    (latest.state == AttemptState::Failed && latest.reference.is_none()).then_some(latest)
 }
 
 /// The sum of the ledger's reversals that a statement includes. Xendit keeps chargebacks elsewhere.

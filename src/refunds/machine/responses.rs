@@ -8,7 +8,7 @@ use stampede_domain::refund::payout::AttemptNote;
 
 use super::checks;
 use super::steps::Request;
-use crate::records::Records;
+use crate::records::{Records, Rules};
 use crate::statement::{Sent, Statement, Transfer, TransferState};
 
 /// Returns the steps to commit, in order. `records` and `statement` are from before the request.
@@ -21,6 +21,10 @@ pub(crate) fn after_response(
     let keep_open = |cause| request.note(records, AttemptNote::Obstacle(Some(cause)));
     let mut steps = Vec::new();
     match response {
+        // The first request may be the cause, so the gateway's list has to decide.
+        Sent::Accepted(Transfer { state: TransferState::Failed, .. }) if request.is_repeat() => {
+            steps.extend(keep_open(Obstacle::OutcomeUnknown));
+        }
         Sent::Accepted(transfer) => steps.push(accepted(records, statement, request, transfer)),
         Sent::Unknown(_) => steps.extend(keep_open(Obstacle::OutcomeUnknown)),
         // The gateway has an earlier request with this key. Once the attempt is accepted, the
@@ -28,6 +32,9 @@ pub(crate) fn after_response(
         Sent::Duplicate(_) => {
             steps.push(request.accept(refund_key(&records.payment.name, request.number)));
             steps.extend(keep_open(Obstacle::DuplicateRequest));
+        }
+        Sent::Rejected(Obstacle::GatewayRejected, _) if needs_second_opinion(records, request) => {
+            steps.push(request.fail(records, Obstacle::StatusLagging, None));
         }
         Sent::Rejected(refusal, _) if !request.is_repeat() || refuses_every_request(*refusal) => {
             let cause = checks::cause_of_refusal(records, statement, *refusal);
@@ -40,6 +47,16 @@ pub(crate) fn after_response(
         Sent::Rejected(..) => steps.extend(keep_open(Obstacle::OutcomeUnknown)),
     }
     steps
+}
+
+/// Whether a rejection is too early to be believed. Its cause may be a refund from the gateway's
+/// dashboard that the status does not show yet, so the leader tries once more after the lag.
+fn needs_second_opinion(records: &Records, request: Request) -> bool {
+    let Rules { level, settings } = records.rules;
+    let can_wait = level >= Obstacle::StatusLagging.level() && !settings.status_lag.is_zero();
+    let has_waited = checks::rejected_attempt(records).is_some()
+        && records.refund.payout.obstacle == Some(Obstacle::StatusLagging);
+    can_wait && !has_waited && !request.is_repeat()
 }
 
 /// Whether the earlier requests of the attempt must have been refused for the same reason.

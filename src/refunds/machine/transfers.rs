@@ -65,9 +65,8 @@ fn follow_attempt(
         (TransferState::Pending, None) => steps::accept(attempt, reference.clone()),
         (TransferState::Paid, None) => Some(payout(records, statement, transfer, attempt.number)),
         // A notification said that it failed, and the status has yet to agree.
-        (TransferState::Pending, Some(_)) => None,
-        (TransferState::Paid, Some(failure)) if records.is_within_lag(failure.at) => None,
-        (TransferState::Paid, Some(_)) => Some(end(Obstacle::BooksDiffer)),
+        (_, Some(failure)) if records.is_within_lag(failure.at) => None,
+        (_, Some(_)) => Some(end(Obstacle::BooksDiffer)),
     }
 }
 

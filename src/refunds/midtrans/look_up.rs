@@ -64,7 +64,11 @@ impl Midtrans {
             let Some((body, route)) = self.find_status(id, key, deadline).await? else { continue };
             let statement = status::parse(payment, &body).map_err(ReadError::Other)?;
             let is_new = found.iter().all(|(known, _)| known.id != statement.id);
-            if is_new && is_transaction_of(payment, &statement.id) {
+            // The alias of a BI-SNAP virtual account is only presumed to be its transaction's id.
+            // Aliases are tried first, so Midtrans knows none of them if nothing is found yet.
+            let has_presumed_alias =
+                found.is_empty() && payment.method == Some(PaymentMethod::VirtualAccount);
+            if is_new && (has_presumed_alias || is_transaction_of(payment, &statement.id)) {
                 let route = Route { id: statement.id.clone(), ..route };
                 found.push((statement, route));
             }

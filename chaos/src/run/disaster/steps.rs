@@ -52,10 +52,13 @@ impl Rehearsal<'_> {
         operator.note(RecoveryStep::RECONCILE.to_owned(), &output)?;
 
         let payouts = root.join("payouts.csv");
-        let has_payouts = restore::write_payouts(market, &payouts).await?;
+        let has_payouts = restore::write_payouts(market, &payouts)?;
         let payouts = if has_payouts { "--payouts=payouts.csv" } else { "--no-payouts" };
+        // The row of a payout link is compared with its payment, which the client port serves.
+        let servers: Vec<_> = self.cluster.addresses().iter().map(|it| it.client.clone()).collect();
+        let servers = format!("--server={}", servers.join(","));
         // The traffic has payments for orders that nobody ever places.
-        operator.recover(&["finish", payouts, "--refund-waiting"]).await?;
+        operator.recover(&["finish", payouts, "--refund-waiting", &servers]).await?;
         let status = operator.recover(&["status"]).await?;
         std::fs::write(self.folder.recovery_status(), status)
             .context("writing the recovery's status")?;

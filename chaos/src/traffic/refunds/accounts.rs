@@ -177,7 +177,7 @@ impl SharedAccount {
 pub(crate) struct PaidLink {
     pub(crate) payment: PaymentName,
     pub(crate) amount_idr: i64,
-    pub(crate) id: Text,
+    pub(crate) key: Text,
     pub(crate) disbursement: Text,
 }
 
@@ -228,7 +228,8 @@ impl Accounts {
             let Some(disbursement) = link.disbursement().map(Text::from) else { continue };
             if link.stage == Stage::Paid {
                 let payment = account.charge.payment.clone();
-                paid.push(PaidLink { payment, amount_idr: link.amount_idr, id, disbursement });
+                let key = link.key.clone();
+                paid.push(PaidLink { payment, amount_idr: link.amount_idr, key, disbursement });
             }
         }
         paid

@@ -43,7 +43,7 @@ use self::portal::Portal;
 use super::Workload;
 use crate::limits;
 
-pub(super) use self::accounts::{Accounts, PaidLink};
+pub(super) use self::accounts::Accounts;
 
 pub struct RefundProvider {
     market: Arc<Workload>,

@@ -22,7 +22,6 @@ use stampede_chaos_util::hash::Set;
 use tokio::time::{Instant, sleep};
 
 use super::{ClientRecords, Payout};
-use crate::refunds::PaidLink;
 use crate::retry::RetryableCall;
 use crate::{Workload, limits};
 
@@ -257,47 +256,28 @@ pub fn write_statement<'a>(
 /// it did. Refunds by API are left out, so that the leader has to find them.
 ///
 /// # Errors
-/// A call got no definite response, or the file cannot be written.
-pub async fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
+/// The file cannot be written.
+pub fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
     let mut text = "payment,amount,reference,status\n".to_owned();
     let mut listed = Set::default();
-    let mut payouts = records(market)?.journal.lock().payouts.clone();
-    for link in market.provider.accounts.paid_links() {
-        payouts.push(payout_of_link(market, link).await?);
-    }
+    let payouts = records(market)?.journal.lock().payouts.clone();
+    // The command would refuse the whole file for a second payout, which V29 reports.
     for Payout { payment, amount_idr, reference } in payouts {
-        // The command would refuse the whole file for a second payout, which V29 reports.
-        if listed.insert(payment.clone()) {
-            writeln!(
-                text,
-                "{}/{},{amount_idr},{reference},success",
-                payment.gateway, payment.payment_id
-            )?;
+        let name = format!("{}/{}", payment.gateway, payment.payment_id);
+        if listed.insert(payment) {
+            writeln!(text, "{name},{amount_idr},{reference},success")?;
+        }
+    }
+    // Xendit's report has a link's key and its disbursement's id, whichever id the ledger has.
+    for link in market.provider.accounts.paid_links() {
+        if listed.insert(link.payment) {
+            writeln!(text, "{},{},{},success", link.key, link.amount_idr, link.disbursement)?;
         }
     }
     if !listed.is_empty() {
         std::fs::write(path, text).with_context(|| format!("writing {}", path.display()))?;
     }
     Ok(!listed.is_empty())
-}
-
-/// The ledger takes a link's two ids for two transfers, so the file must have the one that the
-/// nodes use. That is the disbursement's, unless the restore has kept the link's own.
-async fn payout_of_link(market: &Workload, link: PaidLink) -> anyhow::Result<Payout> {
-    let PaidLink { payment, amount_idr, id, disbursement } = link;
-    let consistency = Consistency::Linearizable;
-    let request = Request::GetPayment { payment: payment.clone(), consistency };
-    let outcome = send(market, market.provider.session(), request).await?;
-    let mut reference = disbursement;
-    if let Outcome::Read(Read { answer: ReadAnswer::Payment(seen), .. }) = &outcome
-        && let Some(refund) = &seen.refund
-        && let Some(payout) = &refund.payout
-        && let Some(attempt) = &payout.attempt
-        && attempt.reference == id
-    {
-        reference = id;
-    }
-    Ok(Payout { payment, amount_idr, reference })
 }
 
 /// Once the recovery has finished, repeats the lost voids and verifies the lost documents again.

@@ -115,7 +115,9 @@ async fn claim_many(
         ..ListRefundsRequest::default()
     };
     let take = |refund: Refund| {
-        if filter.matches(&refund) && payment::status::is_in_doubt(&refund) {
+        // The leader tried to check these at the gateway, and could not.
+        let is_unchecked = ["not_traceable", "look_up_failing"].contains(&refund.obstacle.as_str());
+        if filter.matches(&refund) && (is_unchecked || payment::status::is_in_doubt(&refund)) {
             let name = refund.payment.unwrap_or_default();
             note!(
                 "left out {}/{}: {}; claim it by name once you have checked",

@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::time::Duration;
 
-use super::gateways::books::Fate::{Answered, Crashed};
+use super::gateways::books::Fate::{Answered, Crashed, Error};
 use super::gateways::books::LinkState::Claimed;
 use super::gateways::books::Status::{Pending, Succeeded};
 use super::shop::{
@@ -60,6 +60,28 @@ fn difference_that_lag_can_explain_is_waited_out() {
     shop.assert_unsent("t-invented", "not_confirmed", "clerk");
     assert_eq!(shop.until("py-not-bounced", "/obstacle", "books_differ")["payer"], "clerk");
     assert_eq!(shop.requests("py-not-bounced"), 1);
+    shop.assert_sound();
+}
+
+#[test]
+fn rejection_is_believed_only_after_the_lag() {
+    let shop = Shop::open(1, LONG_LAG);
+    shop.owe("t-rejected", QRIS, &[Error(200, "412"), Error(200, "412")]);
+    shop.owe("t-by-hand", QRIS, &[Error(200, "412")]);
+    shop.gateways.charge("t-by-hand").hold_status();
+    shop.gateways.charge("t-by-hand").add_refund("dashboard", AMOUNT, Succeeded);
+    shop.turn_on();
+    for id in ["t-rejected", "t-by-hand"] {
+        shop.until(id, "/obstacle", "status_lagging");
+        assert_eq!(shop.ask_once(id, EMAIL), "REFUND_NOT_AUTOMATIC");
+    }
+    assert_eq!(shop.clerks_list(), [""; 0]);
+
+    shop.gateways.charge("t-by-hand").release_status();
+    shop.until("t-by-hand", "/obstacle", "books_differ");
+    shop.set_clock_ahead(LONG_LAG.status_lag);
+    shop.until("t-rejected", "/obstacle", "gateway_rejected");
+    assert_eq!([shop.requests("t-by-hand"), shop.requests("t-rejected")], [1, 2]);
     shop.assert_sound();
 }
 
