@@ -13,6 +13,7 @@ mod keys;
 pub mod leases;
 pub mod limits;
 pub mod members;
+pub mod new_cluster;
 pub mod pagination;
 mod payments;
 pub mod port;
@@ -147,15 +148,21 @@ impl Admin {
     ///
     /// Every member's identity is durable before the first log entry is written. After a crash or a
     /// failure between the two steps, the same call at any member completes the job.
-    async fn initialize(&self, cluster_name: String) -> Result<String, Failure> {
+    async fn initialize(&self, cluster_name: String, within: Duration) -> Result<String, Failure> {
         if self.node().status().initialized {
             return Err(Failure::new(
                 Reason::AlreadyInitialized,
                 "the cluster is already initialised",
             ));
         }
-        let members = self.node().restored_members().unwrap_or_else(|| self.members.clone());
+        let restored_members = self.node().restored_members();
+        let is_restored = restored_members.is_some();
+        let members = restored_members.unwrap_or_else(|| self.members.clone());
         let cluster = peers::choose_cluster(&self.identity, &members, cluster_name).await?;
+        // The members come first, because one that still has its data makes a restore needless.
+        if !is_restored {
+            self.check_target_is_usable(within).await?;
+        }
         peers::join_members(&self.identity, &members, &cluster, |error| {
             self.handler.stop_for(error)
         })

@@ -18,7 +18,7 @@ use stampede_transport::security::Rights;
 use stampede_transport::wire::{self, validate};
 
 use super::Admin;
-use crate::limits;
+use crate::{limits, new_cluster};
 
 /// The keys of one member, or why they are not known.
 struct MemberKeys {
@@ -76,19 +76,24 @@ impl Admin {
         // Bad input is reported before anything is read.
         command(KeyCheck::default())?;
         let code = SeriesCode::new(&request.series_code).expect("the request is valid");
-        let look_up =
-            move |view: &RocksView| Ok((view.series(code)?, serial_keys::of_ledger(view)?));
-        let key_check = match self.handler.read(Consistency::Linearizable, within, look_up).await?.1
-        {
+        let look_up = move |view: &RocksView| {
+            Ok((view.series(code)?, serial_keys::of_ledger(view)?, new_cluster::is_new(view)?))
+        };
+        let (_, (series, keys, is_new)) =
+            self.handler.read(Consistency::Linearizable, within, look_up).await?;
+        let key_check = match series {
             // A retry is the same request, even if the key was rotated in between.
-            (Some(opened), _) => opened.key_check,
-            (None, _) if self.handler.drill().is_some() => self.handler.key_check(),
-            (None, keys) => {
+            Some(opened) => opened.key_check,
+            None if self.handler.drill().is_some() => self.handler.key_check(),
+            None => {
                 let key_check = self
                     .key_of_new_series(&keys, deadline)
                     .await
                     .map_err(|it| it.about("series", code.to_string()))?;
-                self.check_not_issued_by_another(&command(key_check)?, deadline).await?;
+                if is_new {
+                    self.check_target_is_usable(left(deadline)).await?;
+                }
+                self.wait_for_comparison(deadline).await?;
                 key_check
             }
         };

@@ -27,11 +27,12 @@ impl AdminService for Admin {
         self.calls
             .init
             .count(async {
-                let deadline = tokio::time::Instant::now() + deadline::budget(request.metadata());
+                let within = deadline::budget(request.metadata());
+                let deadline = tokio::time::Instant::now() + within;
                 let named = Some(request.into_inner().cluster_name).filter(|name| !name.is_empty());
                 let name = named.unwrap_or_else(|| self.node().settings().cluster_name.clone());
                 validate::cluster_name(&name).map_err(Failure::from)?;
-                let cluster_id = self.initialize(name).await?;
+                let cluster_id = self.initialize(name, within).await?;
                 self.raise_initial_level(deadline).await;
                 let status = self.node().status();
                 let level = status.level.0;

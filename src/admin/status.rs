@@ -40,6 +40,7 @@ pub(crate) async fn status(
     let uptime_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
     let RepairReport { current, history, fork } = handler.node().repair_report();
+    let key_checks = handler.of_ledger(None).keys().checks();
     admin::GetStatusResponse {
         repair: current.as_ref().map(wire::repairs::status),
         repairs: history.iter().map(wire::repairs::repair).collect(),
@@ -74,6 +75,7 @@ pub(crate) async fn status(
         drill_id: handler.drill().map_or(0, DrillId::get),
         real_totals: handler.drill().and(real_totals),
         recovery,
+        serial_key_checks: key_checks.into_iter().map(Vec::from).collect(),
         ..admin::GetStatusResponse::default()
     }
 }

@@ -8,10 +8,15 @@ use stampede_base::exit::{Code, Failure};
 
 use super::encryption::Recipients;
 use super::manifest::{Backup, ENCRYPTED_VERSION, LedgerFile, decode_versioned, version_for};
-use super::target::{BACKUPS, FILES, Target};
+use super::target::{AUDIT, BACKUPS, FILES, Target};
 use crate::limits::{BACKUP_MANIFEST_BYTES_MAX, BACKUP_SMALL_REQUESTS_MAX};
 
 pub(super) const OWNER: &str = "cluster.json";
+
+/// The next step for a cluster that finds another one in its target.
+pub(crate) const OTHER_CLUSTER_ADVICE: &str = "if this cluster has replaced that one without a restore, stop it, because it sells the same \
+     codes again: see docs/operate/new-cluster.md; otherwise give each cluster its own folder or \
+     prefix";
 
 /// The cluster whose backups a target holds.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -58,9 +63,36 @@ pub async fn owner(target: &Target) -> Result<Owner, Failure> {
         Failure::new(
             Code::NotFound,
             message,
-            "check the path, or take a backup with `stampede backup create`",
+            "check the path, and that its volume is mounted; a running cluster starts a new target \
+             with `stampede backup create`",
         )
     })
+}
+
+/// Describes the other cluster that a target holds, if there is one.
+///
+/// `own_id` returns the caller's cluster id, which is empty before `init`. It is called after the
+/// reads, because the caller's cluster may be formed and claim the target meanwhile.
+///
+/// # Errors
+/// The target cannot be read.
+pub async fn other_cluster(
+    target: &Target,
+    own_id: impl Fn() -> String,
+) -> Result<Option<String>, Failure> {
+    if let Some(owner) = read_owner(target).await? {
+        let is_other = owner.cluster_id != own_id();
+        let description = format!("cluster {} ({})", owner.cluster_name, owner.cluster_id);
+        return Ok(is_other.then_some(description));
+    }
+    // The owner file may be lost. After `init`, these objects may be the caller's own.
+    for folder in [BACKUPS, AUDIT, "leases"] {
+        let objects = target.list(folder).await?;
+        if !objects.is_empty() && own_id().is_empty() {
+            return Ok(Some(format!("the folder {folder}/ of another cluster")));
+        }
+    }
+    Ok(None)
 }
 
 /// Makes this cluster the owner of a target that has none, and refuses another cluster's target.
@@ -137,7 +169,7 @@ impl Owner {
                     "{target} holds cluster {} ({}), not cluster {name} ({id})",
                     self.cluster_name, self.cluster_id
                 ),
-                "nothing was written; give each cluster its own folder or prefix",
+                OTHER_CLUSTER_ADVICE,
             )
         } else if self.version == ENCRYPTED_VERSION && recipients.is_empty() {
             (
@@ -164,7 +196,7 @@ impl Owner {
         Err(Failure::new(
             Code::VerificationFailed,
             message,
-            format!("remove {} from the target", manifest_key(BACKUPS, id)),
+            format!("keep a copy, and remove {} from the target", manifest_key(BACKUPS, id)),
         ))
     }
 }
@@ -198,7 +230,7 @@ pub(super) async fn backups(target: &Target, owner: &Owner) -> Result<Vec<Backup
 pub(super) fn with_remedy(id: &str, failure: Failure) -> Failure {
     match failure.code {
         Code::VerificationFailed => Failure {
-            next: format!("remove {} from the target", manifest_key(BACKUPS, id)),
+            next: format!("keep a copy, and remove {} from the target", manifest_key(BACKUPS, id)),
             ..failure
         },
         _ => failure,
@@ -216,7 +248,7 @@ pub async fn find(target: &Target, id: Option<&str>) -> Result<Backup, Failure> 
             Failure::new(
                 Code::NotFound,
                 format!("{target} has no backup"),
-                "take one with `stampede backup create`",
+                "check the path; if its cluster still runs, take one with `stampede backup create`",
             )
         };
         return backups(target, &owner).await?.pop().ok_or_else(none);

@@ -6,6 +6,7 @@ use clap::Args;
 use stampede_base::exit::Failure;
 
 use super::connection::credentials::Credentials;
+use super::connection::known_clusters::KnownClusters;
 use super::connection::sealer::Sealers;
 use super::connection::{Servers, addresses};
 use super::output::Format;
@@ -35,6 +36,8 @@ pub(super) struct Global {
     pub(super) api_key_file: Option<String>,
     #[arg(skip)]
     pub(super) credentials: Credentials,
+    #[arg(skip)]
+    pub(super) known_clusters: KnownClusters,
     #[arg(skip)]
     pub(super) webhook: Vec<String>,
     #[arg(skip)]
@@ -86,8 +89,11 @@ impl Global {
 
     /// Takes from the context what the flags and their variables leave open.
     pub(super) fn in_context(self) -> Result<Self, Failure> {
-        let context = context::selected(self.context.as_deref())?.overridden_by(&self)?;
+        let selected = context::selected(self.context.as_deref())?;
+        let contexts_file = context::file().filter(|_| selected.is_some());
+        let context = selected.unwrap_or_default().overridden_by(&self)?;
         Ok(Self {
+            known_clusters: KnownClusters::new(context.tls_dir.as_deref(), contexts_file),
             server: addresses::SERVER.or_default(context.server),
             admin: addresses::ADMIN.or_default(context.admin),
             webhook: addresses::WEBHOOK.or_default(context.webhook),

@@ -76,8 +76,11 @@ enum Command {
     /// Run a temporary three-node cluster on this machine until Ctrl-C
     Demo(demo::DemoArgs),
     /// Form a cluster from the configured members; run it once, against one node
+    ///
+    /// A cluster that has lost its disks must be restored first, with `stampede backup restore`: an
+    /// empty one would sell its codes again.
     #[command(after_help = examples!("stampede init --name stamps --admin node-1:7703 --wait"))]
-    Init(cluster::InitArgs),
+    Init(cluster::init::InitArgs),
     /// Show each node's view of itself and the cluster
     #[command(after_help = examples!(
         "stampede status --admin node-1:7703,node-2:7703,node-3:7703",
@@ -234,7 +237,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Node(args) => node::run(&args),
         Command::Sealer(args) => sealer::run(&global, &args),
         Command::Demo(args) => block_on(demo::run(&args)),
-        Command::Init(args) => block_on(cluster::init(&global, args)),
+        Command::Init(args) => block_on(cluster::init::run(&global, args)),
         Command::Status(args) => block_on(status::status(&global, &args)),
         Command::Health(args) => block_on(status::health(&global, &args)),
         Command::Top(args) => block_on(top::run(&global, &args)),

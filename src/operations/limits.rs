@@ -97,6 +97,12 @@ pub(crate) const REBUILD_PERMIT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between those requests.
 pub(crate) const REBUILD_RETRY_DELAY: Duration = Duration::from_millis(250);
 
+/// Interval at which a node without any series looks for another cluster in its backup target. It
+/// is shorter than an operator takes from mounting a volume to the next command.
+pub(crate) const NEW_TARGET_POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// Pause after such a read has failed. It is short enough for one `init` to see the next read.
+pub(crate) const NEW_TARGET_RETRY_DELAY: Duration = Duration::from_millis(500);
+
 // Limits of the sealer: requests in flight, worker processes and calls to the nodes.
 
 /// Lifetime of a new root for signing certificates, unless they are to last longer: 30 years.

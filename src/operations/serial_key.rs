@@ -56,6 +56,13 @@ pub fn read_all(serials: &Serials) -> Result<(KeyRing, bool), String> {
     Ok((keys, is_for_development))
 }
 
+/// Returns the check values of the keys that are marked for development.
+pub(super) fn development_checks(serials: &Serials) -> Vec<Vec<u8>> {
+    let paths = std::iter::once(&serials.key_file).chain(&serials.more_key_files);
+    let files = paths.filter_map(|path| read(path).ok());
+    files.filter(|file| file.is_for_development).map(|file| file.key.key_check().to_vec()).collect()
+}
+
 /// Formats check values for a message.
 pub(super) fn list(checks: &[KeyCheck]) -> String {
     checks.iter().map(hex::encode).collect::<Vec<_>>().join(", ")

@@ -96,22 +96,27 @@ impl FirstQuotas {
         }
     }
 
+    /// Sets the limits in a restored cluster, unless its ledger came with some.
+    pub(super) async fn set_after_restore(&self, admins: &Servers) -> Result<(), Failure> {
+        if self.is_empty() {
+            return Ok(());
+        }
+        if has_limits(admins).await == Ok(true) {
+            note!("the restored limits on unpaid stamps stay: see `stampede portal quota list`");
+            return Ok(());
+        }
+        self.set(admins).await
+    }
+
     /// Adds to the refusal of a repeated `init` that the limits are missing, as they are after an
     /// interruption. It does not set them, because the cluster may be an old one that has none.
     pub(super) async fn explain_repeat(&self, admins: &Servers, refusal: Failure) -> Failure {
         if self.is_empty() {
             return refusal;
         }
-        let listed = admins
-            .send(
-                &Call::read("reading the quotas"),
-                Client::list_quotas,
-                &ListQuotasRequest::default(),
-            )
-            .await;
-        let state = match listed.map(|listed| listed.default_terms.unwrap_or_default().version) {
-            Ok(1..) => return refusal,
-            Ok(0) => "has no limits",
+        let state = match has_limits(admins).await {
+            Ok(true) => return refusal,
+            Ok(false) => "has no limits",
             Err(_) => "may have no limits",
         };
         let next = format!(
@@ -120,4 +125,10 @@ impl FirstQuotas {
         );
         Failure { next, ..refusal }
     }
+}
+
+async fn has_limits(admins: &Servers) -> Result<bool, Failure> {
+    let call = Call::read("reading the quotas");
+    let listed = admins.send(&call, Client::list_quotas, &ListQuotasRequest::default()).await?;
+    Ok(listed.default_terms.unwrap_or_default().version > 0)
 }

@@ -7,7 +7,9 @@ use futures_util::future::join_all;
 use serde_json::json;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::health::assessment::{assess, prefix_verdict, verdict_word, voters};
+use stampede_operations::health::assessment::{
+    assess, backup_warning, is_uninitialized, prefix_verdict, verdict_word, voters,
+};
 use stampede_operations::health::diagnosis;
 use stampede_operations::peer_watch::TIMING;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
@@ -56,6 +58,9 @@ impl ClusterPoll {
         }
         for problem in diagnosis::distinct_problems(&self.statuses) {
             note!("warning: {}; {}", problem.description, problem.next_step);
+        }
+        if let Some(warning) = backup_warning(&self.statuses) {
+            note!("warning: {warning}");
         }
         let newest = self.statuses.iter().max_by_key(|status| status.applied_index);
         if let Some(remark) = newest.and_then(|status| recovery::remark(status.recovery.as_ref()?))
@@ -158,6 +163,11 @@ async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
     let responses = join_all(asked).await;
     let statuses: Vec<GetStatusResponse> =
         responses.iter().filter_map(|(_, status)| status.clone().ok()).collect();
+    for status in statuses.iter().filter(|status| !is_uninitialized(status)) {
+        // The cluster may have been initialised from elsewhere. A reader need not be able to write.
+        let _optional =
+            global.known_clusters.remember(&status.serial_key_checks, &status.cluster_id);
+    }
     // Only the leader knows how far the others lag.
     let leader = statuses.iter().find(|status| status.role() == NodeRole::Leader);
     let silent = responses.len() - statuses.len();

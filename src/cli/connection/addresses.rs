@@ -36,13 +36,31 @@ impl AddressFlag {
         Ok(self.resolve(values)?.into_iter().map(with_scheme).collect())
     }
 
+    /// Like [`Self::resolve`], but gives a bare host the default port. A URL implies its own.
+    pub(crate) fn resolve_hosts(&self, values: &[String]) -> Result<Vec<String>, Failure> {
+        let has_urls = values.iter().any(|value| value.contains("://"));
+        let with_port = |address: String| {
+            let is_bare = !address.contains(':') || address.ends_with(']');
+            if is_bare && !has_urls {
+                format!("{address}:{}", self.default_port())
+            } else {
+                address
+            }
+        };
+        Ok(self.resolve(values)?.into_iter().map(with_port).collect())
+    }
+
+    fn default_port(&self) -> &'static str {
+        self.default.rsplit(':').next().unwrap_or_default()
+    }
+
     pub(crate) fn or_default(&self, addresses: Vec<String>) -> Vec<String> {
         if addresses.is_empty() { vec![self.default.to_owned()] } else { addresses }
     }
 
     /// Returns the addresses of `hosts` at the default port.
     pub(crate) fn of_hosts(&self, hosts: &[String]) -> Vec<String> {
-        let port = self.default.rsplit(':').next().unwrap_or_default();
+        let port = self.default_port();
         let address = |host: &String| {
             if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
         };
@@ -71,6 +89,18 @@ impl AddressFlag {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn bare_host_gets_the_default_port() {
+        for (given, expected) in [
+            ("node1.example", "node1.example:7703"),
+            ("[::1]", "[::1]:7703"),
+            ("node1.example:1", "node1.example:1"),
+            ("unix:/run/admin.sock", "unix:/run/admin.sock"),
+        ] {
+            assert_eq!(ADMIN.resolve_hosts(&[given.to_owned()]).unwrap(), [expected]);
+        }
+    }
 
     #[test]
     fn empty_variable_is_unset_but_empty_flag_is_an_error() {

@@ -5,6 +5,10 @@ use tonic::Code as GrpcCode;
 
 pub(super) const ALREADY_INITIALIZED: &str = "ALREADY_INITIALIZED";
 pub(super) const MEMBERS_INVALID: &str = "MEMBERS_INVALID";
+/// The next step for empty nodes in the place of an earlier cluster.
+pub(super) const RESTORE_INSTEAD: &str = "nothing was changed; if that cluster's disks are lost, use `stampede backup restore` \
+     (docs/operate/disaster-recovery.md); a separate cluster needs both a new serial key and an \
+     empty target (docs/operate/new-cluster.md)";
 
 pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
     match (reason, status) {
@@ -14,6 +18,12 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
         (MEMBERS_INVALID, _) => (
             Code::Failed,
             "nothing was changed: retry when every member is running and correctly configured",
+        ),
+        ("TARGET_IN_USE", _) => (Code::RefusedForSafety, RESTORE_INSTEAD),
+        ("TARGET_UNREADABLE", _) => (
+            Code::Failed,
+            "nothing was changed; check the target's mount, or its bucket and credentials, and \
+             retry; if this cluster has ever sold, use `stampede backup restore` instead",
         ),
         ("CHANGE_IN_PROGRESS", _) => (
             Code::RefusedForSafety,

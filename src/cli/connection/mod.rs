@@ -8,6 +8,7 @@ pub(super) mod addresses;
 mod advice;
 mod clients;
 pub(super) mod credentials;
+pub(super) mod known_clusters;
 pub(super) mod resolve;
 pub(super) mod sealer;
 

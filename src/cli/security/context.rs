@@ -99,7 +99,7 @@ impl Context {
             .filter(|_| !tls_dir.as_ref().is_some_and(|folder| folder.join("tls.crt").exists()));
         Ok(Self {
             server: or(SERVER.resolve(&flags.server)?, self.server),
-            admin: or(ADMIN.resolve(&flags.admin)?, self.admin),
+            admin: or(ADMIN.resolve_hosts(&flags.admin)?, self.admin),
             webhook: self.webhook,
             sealer: self.sealer,
             tls_dir: tls_dir.or(self.tls_dir),
@@ -115,7 +115,7 @@ struct Contexts {
     contexts: BTreeMap<String, Context>,
 }
 
-fn file() -> Option<PathBuf> {
+pub(crate) fn file() -> Option<PathBuf> {
     let variable =
         |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let folder = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
@@ -192,15 +192,15 @@ impl Contexts {
     }
 }
 
-/// Returns the context with this name, or else the current one. Without either it is empty.
-pub(crate) fn selected(name: Option<&str>) -> Result<Context, Failure> {
+/// Returns the context with this name, or else the current one.
+pub(crate) fn selected(name: Option<&str>) -> Result<Option<Context>, Failure> {
     let name =
         name.map(|name| input::unquote(name).to_ascii_lowercase()).filter(|name| !name.is_empty());
     if name.as_deref() == Some(NONE) {
-        return Ok(Context::default());
+        return Ok(None);
     }
     let all = Contexts::read()?;
-    name.or(all.current.clone()).map_or(Ok(Context::default()), |name| all.get(&name))
+    name.or(all.current.clone()).map(|name| all.get(&name)).transpose()
 }
 
 /// Checks that [`select`] would not take the name from a context of another cluster, whose

@@ -30,6 +30,9 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
         );
         return Err(Failure::new(Code::Unhealthy, message, next));
     }
+    if answers.iter().all(is_uninitialized) {
+        return Err(not_initialized(answers));
+    }
     if let Some((message, next)) = cluster_problem(answers) {
         return Err(Failure::new(Code::Unhealthy, message, next));
     }
@@ -105,6 +108,45 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
     Err(Failure::new(Code::Degraded, message, next))
 }
 
+/// Empty nodes look the same on a cluster's first day and after the loss of its disks.
+fn not_initialized(answers: &[GetStatusResponse]) -> Failure {
+    let next = match answers.iter().find(|status| is_restored_and_waiting(status)) {
+        Some(restored) => format!(
+            "node {} holds a restored ledger: start all members, and run `stampede init`",
+            restored.node_id
+        ),
+        None => "if this cluster has ever sold, start its nodes on their own disks, or if those \
+                 are lost, use `stampede backup restore` (docs/operate/disaster-recovery.md); \
+                 only if it is new, run `stampede init`"
+            .to_owned(),
+    };
+    Failure::new(Code::Unhealthy, "the cluster is not initialised", next)
+}
+
+/// Whether the node holds a restored ledger, around which `init` has not formed a cluster yet.
+pub fn is_restored_and_waiting(status: &GetStatusResponse) -> bool {
+    is_uninitialized(status) && status.applied_index > 0
+}
+
+/// Returns the warning for a cluster with a node that has no backup target. It does not change the
+/// verdict, because the nodes cannot see a job that takes backups for them.
+pub fn backup_warning(answers: &[GetStatusResponse]) -> Option<String> {
+    let lacks_target = |status: &&GetStatusResponse| {
+        let is_rehearsal = status.recovery.as_ref().is_some_and(|recovery| recovery.rehearsal);
+        status.takes_no_backups && !is_rehearsal
+    };
+    let first = answers.iter().find(lacks_target)?;
+    let subject = if answers.iter().all(|status| status.takes_no_backups) {
+        "the nodes take".to_owned()
+    } else {
+        format!("node {} takes", first.node_id)
+    };
+    Some(format!(
+        "{subject} no backups, so sales can be lost with the disks; set backup.target on every \
+         node, as docs/operate/backup.md describes"
+    ))
+}
+
 fn no_leader(answers: &[GetStatusResponse], voters: &BTreeSet<u64>, asked: usize) -> Failure {
     let symptom = "no node is in contact with a leader";
     if let Some((cause, next)) = repairs::cause_of_no_leader(answers, voters, asked > answers.len())
@@ -118,7 +160,7 @@ fn no_leader(answers: &[GetStatusResponse], voters: &BTreeSet<u64>, asked: usize
 }
 
 /// A node that rebuilds its stores is as empty as a new one, but belongs to its cluster.
-fn is_uninitialized(status: &GetStatusResponse) -> bool {
+pub fn is_uninitialized(status: &GetStatusResponse) -> bool {
     status.role() == NodeRole::Uninitialized && status.repair.is_none()
 }
 
@@ -239,12 +281,6 @@ fn healthy_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
 /// description and the next step.
 fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, String)> {
     let without_cluster = answers.iter().find(|status| is_uninitialized(status));
-    if answers.iter().all(is_uninitialized) {
-        return Some((
-            "the cluster is not initialised".to_owned(),
-            "stampede init --name NAME".to_owned(),
-        ));
-    }
     if let Some(stopped) = answers.iter().find(|status| status.role() == NodeRole::Shutdown) {
         let message = format!("node {} has stopped after a fatal error", stopped.node_id);
         return Some((message, "find the cause in its log, then restart or replace it".to_owned()));

@@ -138,7 +138,7 @@ pub(crate) fn readiness_with(
             status.fatal.clone().unwrap_or_else(|| "consensus has stopped".to_owned())
         }),
         check("initialized", status.initialized || is_in_repair, || {
-            "waiting for `stampede init`".to_owned()
+            "waiting for `stampede init`; a cluster that was lost must be restored first".to_owned()
         }),
         check("voter", status.role != Role::Learner || is_in_repair, || {
             format!(

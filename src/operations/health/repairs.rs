@@ -42,7 +42,7 @@ pub(super) fn fork_failure(code: Code, fork: &Fork) -> Failure {
         HaltCause::RestoredElsewhere => (
             halted("a restore has marked the backup target, so another cluster continues this one"),
             "stop these nodes and keep their data; if the restored cluster was never used, go on \
-             with `stampede recover`",
+             with `stampede recover`, and pass its id to --unused-restore",
         ),
     };
     Failure::new(code, message, next)

@@ -10,7 +10,7 @@ const DISK: &str = "check the disk and the kernel log; restart the node once the
 const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a \
                        new id, and keep the data until `stampede health` reports a healthy cluster";
 const TORN: &str = "after a power cut, run `stampede repair log`; if there was none, the disk is \
-                    faulty: replace the node";
+                    faulty: replace the node, and keep its data until the cluster is healthy";
 const UNUSABLE: &str = "use the node's own data directory, or the node id and version that this \
                         directory belongs to; if the node's own directory is lost, replace the \
                         node";

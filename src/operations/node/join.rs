@@ -31,8 +31,8 @@ const KEEP_DATA: &str = "keep this data directory until `stampede health` report
                          with `stampede member add`, and start it on another, new directory with \
                          `stampede node --join TOKEN`";
 const RESTORE_ONE_NODE: &str = "a restore is run on one node only: keep the data directory that \
-                                was restored last, empty those of the other members, start all \
-                                nodes, and run `stampede init` on the restored one";
+                                was restored last, move those of the other members aside, start \
+                                all nodes, and run `stampede init` on the restored one";
 const USE_NEW_DIRECTORY: &str =
     "set node.data_dir to a new directory, and retry with the same --join TOKEN";
 

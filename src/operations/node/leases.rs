@@ -10,7 +10,7 @@ use stampede_base::exit::{Code, Failure};
 use stampede_transport::ClusterNode;
 use tokio::sync::watch;
 
-use super::RunningNode;
+use super::{RunningNode, new_cluster};
 use crate::config::Config;
 
 /// Keeps a node that has a target from proposing, until the guard has compared its history.
@@ -47,6 +47,7 @@ pub(super) fn start(
     };
     let admin = admin.with_leases(task.stats.hints.clone());
     task.prepare();
+    new_cluster::prepare(&task);
     let cannot = |error| {
         Failure::new(
             Code::Failed,
@@ -61,8 +62,9 @@ pub(super) fn start(
         .map_err(cannot)?;
     let run = move || {
         runtime.block_on(async {
+            let work = futures_util::future::join(task.run(), new_cluster::watch_target(&task));
             tokio::select! {
-                () = task.run() => {}
+                _ = work => {}
                 _ = closed.wait_for(|is_closed| *is_closed) => {}
             }
         });

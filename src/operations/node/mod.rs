@@ -18,6 +18,7 @@ mod early_payments;
 pub mod fatal;
 mod join;
 mod leases;
+mod new_cluster;
 mod observe;
 mod ports;
 mod protection;
@@ -178,7 +179,7 @@ fn announce_ready(running: &RunningNode, config: &Config) {
     if !running.node.status().initialized {
         tracing::info!(
             event = "waiting_for_init",
-            "the cluster is not initialised: run `stampede init` on one node"
+            "this node is not initialised: `stampede health` gives the next step"
         );
     }
     tracing::info!(event = "node_ready", node = running.identity.data().identity().node_id, client = %config.listen.client, "all ports are open");
@@ -213,7 +214,8 @@ pub fn read_keys(config: &Config) -> Result<KeyRing, Failure> {
         Failure::new(
             Code::Configuration,
             problem,
-            "see docs/operate/deploy.md for how to generate a key",
+            "a cluster that has sold needs its own keys, from your saved copy; for a new one, see \
+             docs/operate/deploy.md for how to generate a key",
         )
     })?;
     if has_development_key {

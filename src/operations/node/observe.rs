@@ -21,6 +21,7 @@ use crate::health::{Lifecycle, backups};
 use crate::limits::REFUND_SURVEY_PAUSE;
 use crate::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats};
 use crate::peer_watch::SharedFindings;
+use crate::serial_key;
 use crate::status_watcher::StatusWatcher;
 use crate::storage_stats::StorageStatsCache;
 
@@ -142,8 +143,7 @@ pub(super) fn start_refund_survey(
     });
 }
 
-/// Returns a function that adds the peer watch's findings and the configured admin addresses to a
-/// status.
+/// Returns a function that adds the node's problems and facts of its configuration to a status.
 pub(super) fn complete_status(
     config: &Config,
     findings: SharedFindings,
@@ -155,7 +155,10 @@ pub(super) fn complete_status(
     let addresses: Vec<AdminAddress> = config.cluster.members.iter().filter_map(address).collect();
     let backup_problems = lifecycle.backup_problems();
     let leases = lifecycle.leases();
-    move |status| {
+    let takes_no_backups = config.backup.target.is_empty();
+    let development_checks = serial_key::development_checks(&config.serials);
+    move |mut status| {
+        status.serial_key_checks.retain(|check| !development_checks.contains(check));
         let mut findings = findings.lock().clone();
         findings.problems.extend(
             backup_problems.first().map(|failure| backups::problem(status.node_id, failure)),
@@ -167,6 +170,7 @@ pub(super) fn complete_status(
             problems: findings.problems,
             admin_addresses: addresses.clone(),
             round_trip_us,
+            takes_no_backups,
             ..status
         }
     }

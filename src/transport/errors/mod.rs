@@ -156,6 +156,8 @@ reasons! {
     // Admin calls.
     AlreadyInitialized "ALREADY_INITIALIZED" FailedPrecondition None;
     MembersInvalid "MEMBERS_INVALID" FailedPrecondition None;
+    TargetInUse "TARGET_IN_USE" FailedPrecondition None;
+    TargetUnreadable "TARGET_UNREADABLE" FailedPrecondition None;
     NotEligible "NOT_ELIGIBLE" FailedPrecondition None;
     NothingApplied "NOTHING_APPLIED" FailedPrecondition None;
     LogPurged "LOG_PURGED" OutOfRange None;

@@ -1,0 +1,99 @@
+//! Record of the clusters that were initialised, kept on the administrator's machine.
+//!
+//! Nodes on empty disks cannot know that their cluster has sold before, but the folder from
+//! `generate cluster` and the contexts outlive those disks. Each has one file for each serial key
+//! that a cluster has held, because the key decides which codes a new cluster would issue.
+
+use std::path::{Path, PathBuf};
+
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+
+use super::advice::RESTORE_INSTEAD;
+
+/// Name of the folder of records, and its extension beside the file of contexts.
+const RECORDS: &str = "initialised";
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct KnownClusters {
+    /// The folder from `generate cluster`, if the certificate in use lies there.
+    pub(crate) cluster_dir: Option<PathBuf>,
+    /// The file of contexts, if one of them is selected.
+    contexts_file: Option<PathBuf>,
+}
+
+impl KnownClusters {
+    pub(crate) fn new(tls_dir: Option<&Path>, contexts_file: Option<PathBuf>) -> Self {
+        Self { cluster_dir: tls_dir.and_then(cluster_dir_of), contexts_file }
+    }
+
+    fn folders(&self) -> impl Iterator<Item = PathBuf> {
+        let of_cluster = self.cluster_dir.as_ref().map(|dir| dir.join(RECORDS));
+        let of_contexts = self.contexts_file.as_ref().map(|file| file.with_extension(RECORDS));
+        of_cluster.into_iter().chain(of_contexts)
+    }
+
+    /// Records an initialised cluster. A folder that cannot be written does not stop the other.
+    pub(crate) fn remember(&self, key_checks: &[Vec<u8>], cluster: &str) -> Result<(), Failure> {
+        let mut result = Ok(());
+        for folder in self.folders() {
+            let written = write_records(&folder, key_checks, cluster);
+            result = result.and(written);
+        }
+        result
+    }
+
+    /// Refuses the serial keys of an empty node if a cluster has held one of them.
+    pub(crate) fn check_unused(&self, key_checks: &[Vec<u8>]) -> Result<(), Failure> {
+        for folder in self.folders() {
+            let mut files = key_checks.iter().map(|check| folder.join(hex::encode(check)));
+            if let Some(file) = files.find(|file| file.exists()) {
+                let message = format!(
+                    "the node is empty, but {} records a cluster with its serial key, whose codes \
+                     a new cluster would sell again",
+                    file.display()
+                );
+                return Err(Failure::new(Code::RefusedForSafety, message, RESTORE_INSTEAD));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether a folder from `generate cluster` records that its cluster was initialised.
+pub(crate) fn was_initialized(cluster_dir: &Path) -> bool {
+    cluster_dir.join(RECORDS).exists()
+}
+
+/// Records in a folder from `generate cluster` that its cluster was initialised.
+pub(crate) fn record(
+    cluster_dir: &Path,
+    key_checks: &[impl AsRef<[u8]>],
+    cluster: &str,
+) -> Result<(), Failure> {
+    write_records(&cluster_dir.join(RECORDS), key_checks, cluster)
+}
+
+/// `cluster` is an id or a name, for a person who opens the file.
+fn write_records(
+    folder: &Path,
+    key_checks: &[impl AsRef<[u8]>],
+    cluster: &str,
+) -> Result<(), Failure> {
+    for check in key_checks {
+        let file = folder.join(hex::encode(check));
+        if !file.exists() {
+            write_file(&file, &format!("{cluster}\n"), PRIVATE, true)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns `DIR` for a certificate in `DIR/certs/NAME`, if `generate cluster` made that folder.
+fn cluster_dir_of(tls_dir: &Path) -> Option<PathBuf> {
+    let tls_dir = tls_dir.canonicalize().ok()?;
+    let certs = tls_dir.ancestors().take(2).find(|folder| folder.ends_with("certs"))?;
+    let dir = certs.parent()?;
+    let is_generated = dir.join("machines").is_dir() || was_initialized(dir);
+    is_generated.then(|| dir.to_owned())
+}
