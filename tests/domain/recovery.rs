@@ -391,6 +391,14 @@ fn lost_payout_of_a_lost_void_voids_the_order_or_else_is_a_loss() {
 }
 
 #[test]
+fn payout_during_the_hold_voids_the_stamps_before_traffic_resumes() {
+    let terms = RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() };
+    let mut story = Story::sold().restored(50, terms);
+    story.all([payout("p1", 22_500, "t1"), RecoveryCommand::Resume.into()]);
+    story.refuses(stamp_document(1, 1), Refusal::OrderVoided);
+}
+
+#[test]
 fn hold_ends_and_a_rehearsal_never_does() {
     let traffic = [
         place(2, "ani", "A24", 1),

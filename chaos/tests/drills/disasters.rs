@@ -54,7 +54,8 @@ fn restore_from_backup_continues_above_the_lease() {
 fn recovery_from_a_lost_majority_holds_traffic_and_loses_only_what_it_announces() {
     let restore = rehearse("lose-majority", "");
     assert_eq!(restore["bases"], json!({ "EM1": "floor", "EM2": "sealed" }), "{restore}");
-    assert!(commands(&restore).contains(&"recover resume"), "{restore}");
+    let during_hold = ["recover status", "recover finish --keep-open", "recover resume"];
+    assert!(commands(&restore).starts_with(&during_hold), "{restore}");
 }
 
 #[test]

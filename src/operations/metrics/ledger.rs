@@ -76,12 +76,18 @@ fn publish_recovery(stats: &LedgerStats) {
         "Value of the stampings that receipts put back when their order had no unused stamp left",
         counts.surplus_value.as_idr(),
     );
+    let (gap_serials, gap_value) = unexplained_gaps(&stats.series);
+    publish::gauge(
+        "stampede_restore_gap_serials",
+        "Serials that restores skipped, and that no receipt accounts for",
+        gap_serials,
+    );
     publish::gauges(
         "stampede_restore_possible_loss_idr",
-        "Upper bound of the value of stamps that a lost history may have used or sold, by cause",
+        "Face value of unconfirmed stamps, which is money at risk, and of gaps, which is stock",
         [
             ([("cause", "unconfirmed_stamps")], counts.unconfirmed_value.as_idr()),
-            ([("cause", "gaps")], unexplained_gaps(&stats.series).1.as_idr()),
+            ([("cause", "gaps")], gap_value.as_idr()),
         ],
     );
 }

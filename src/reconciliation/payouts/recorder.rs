@@ -5,7 +5,7 @@
 //! and failures need only the admin port. Any other row is first compared with its payment.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use futures_util::{StreamExt as _, stream};
 use stampede_base::exit::{Code, Failure, has_reason, rupiah};
@@ -70,6 +70,8 @@ pub enum Verdict {
     CameBack,
     NotPaidOut,
     Pending,
+    /// It is a bounce, or follows one, and the ledger takes no bounce while it holds traffic.
+    Deferred,
     WouldRecord,
     Approved,
     PaymentUnknown(String),
@@ -106,6 +108,10 @@ pub struct Recorder<L> {
     mode: Mode,
     /// The payouts are those of a history that a restore lost.
     are_lost: bool,
+    /// The cluster holds traffic, so it records no failed transfer.
+    is_held: bool,
+    /// The payments whose bounce has to wait for the end of the hold.
+    deferred: RefCell<HashSet<(String, String)>>,
     /// Why the client port did not answer. It is not tried again for each row.
     unreadable: RefCell<Option<String>>,
     /// Each payment's first entry that was approved or foreseen, which the ledger does not show.
@@ -118,9 +124,17 @@ impl<L: Ledger> Recorder<L> {
             ledger,
             mode,
             are_lost,
+            is_held: false,
+            deferred: RefCell::default(),
             unreadable: RefCell::default(),
             proposed: RefCell::default(),
         }
+    }
+
+    /// Leaves the failed transfers to a later run, because the cluster holds traffic.
+    #[must_use]
+    pub fn during_hold(self) -> Self {
+        Self { is_held: true, ..self }
     }
 
     /// Returns the verdicts by the indexes of their rows. It stops if the cluster does not answer,
@@ -138,7 +152,7 @@ impl<L: Ledger> Recorder<L> {
             .for_each(|(index, payout)| rounds.entry(payout.round).or_default().push(index));
         for round in rounds.into_values() {
             let attempt = async |index: usize| {
-                (index, self.verdict(&payouts[index], is_at_gateway(index)).await)
+                (index, self.verdict_in_turn(&payouts[index], is_at_gateway(index)).await)
             };
             let mut results = stream::iter(round).map(&attempt).buffered(L::ROWS_IN_FLIGHT);
             while let Some((index, result)) = results.next().await {
@@ -149,6 +163,24 @@ impl<L: Ledger> Recorder<L> {
             }
         }
         (verdicts, None)
+    }
+
+    /// Defers a payout behind its payment's bounce. Ahead of that, it would count as a second one.
+    async fn verdict_in_turn(
+        &self,
+        payout: &Payout,
+        is_at_gateway: bool,
+    ) -> Result<Verdict, Failure> {
+        let payment = (payout.gateway.clone(), payout.payment_id.clone());
+        if payout.has_arrived() && self.deferred.borrow().contains(&payment) {
+            return Ok(Verdict::Deferred);
+        }
+        let verdict = self.verdict(payout, is_at_gateway).await?;
+        let is_unrecorded = matches!(verdict, Verdict::Deferred | Verdict::Refused(_));
+        if self.is_held && payout.status.is_failure() && is_unrecorded {
+            self.deferred.borrow_mut().insert(payment);
+        }
+        Ok(verdict)
     }
 
     async fn verdict(&self, payout: &Payout, is_at_gateway: bool) -> Result<Verdict, Failure> {
@@ -208,6 +240,7 @@ impl<L: Ledger> Recorder<L> {
             (Step::Pay(reference), _) => {
                 self.foresee(&payment, &request(payout, own_id, &reference)).await?
             }
+            (Step::Undo(_), _) if self.is_held => Verdict::Deferred,
             (Step::Undo(reference), _) => self.undo(payout, &payment, reference).await?,
             (Step::Remember(reference), Mode::Record) if self.has_failures().await? => {
                 self.fail(payout, reference).await?
@@ -244,7 +277,7 @@ impl<L: Ledger> Recorder<L> {
 
     /// Whether the ledger can record that a transfer failed.
     async fn has_failures(&self) -> Result<bool, Failure> {
-        Ok(self.ledger.feature_level().await? >= FeatureLevel::TWO)
+        Ok(!self.is_held && self.ledger.feature_level().await? >= FeatureLevel::TWO)
     }
 
     async fn pay(&self, message: &SettleRefundRequest) -> Result<Verdict, Failure> {

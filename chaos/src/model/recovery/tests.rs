@@ -231,6 +231,22 @@ fn hold_refuses_traffic_but_not_receipts() {
 }
 
 #[test]
+fn payout_during_the_hold_voids_the_stamps_before_traffic_resumes() {
+    let terms = RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() };
+    check(&[
+        (place(1, 1), "placed"),
+        (pay("p", 1, 10_000), "Applied"),
+        (recovery(Command::Begin(terms)), "done"),
+        (payout("p", 7_500), "[voided, refund of 7500 IDR due; refund settled]"),
+        (finish(), "TRAFFIC_HELD"),
+        (recovery(Command::Resume(ResumeTrafficRequest {})), "done"),
+        (stamp(1, 1), "ORDER_VOIDED"),
+        (void(1), "again"),
+        (settle("p", 7_500), "again"),
+    ]);
+}
+
+#[test]
 fn series_issues_only_below_its_ceiling() {
     check(&[
         (lease(0, 102), "done"),

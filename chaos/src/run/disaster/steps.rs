@@ -39,7 +39,11 @@ impl Rehearsal<'_> {
         restore::verify_lost_serials(market, kept_through).await?;
         operator.recover(&["status"]).await?;
         restore::redeem_receipts(market, kept_through, self.seed).await?;
+        let payouts = root.join("payouts.csv");
         if self.disaster.hold {
+            if restore::write_payouts(market, &payouts).await? {
+                operator.record_payouts_during_hold().await?;
+            }
             operator.recover(&["resume"]).await?;
         }
         restore::catch_up(market, kept_through, self.seed).await?;
@@ -51,7 +55,6 @@ impl Rehearsal<'_> {
         drop(recorded_by_command);
         operator.note(RecoveryStep::RECONCILE.to_owned(), &output)?;
 
-        let payouts = root.join("payouts.csv");
         let has_payouts = restore::write_payouts(market, &payouts)?;
         let payouts = if has_payouts { "--payouts=payouts.csv" } else { "--no-payouts" };
         // The row of a payout link is compared with its payment, which the client port serves.
@@ -82,6 +85,16 @@ impl Operator<'_> {
         let output = self.commands.recover(arguments).await?;
         self.note(format!("recover {}", arguments[0]), &output)?;
         Ok(output.stdout)
+    }
+
+    /// Skips the step if the program is a release that lacks it.
+    async fn record_payouts_during_hold(&mut self) -> anyhow::Result<()> {
+        let arguments = ["finish", "--payouts=payouts.csv", "--keep-open"];
+        let output = self.commands.recover(&arguments).await?;
+        if String::from_utf8_lossy(&output.stderr).contains("unexpected argument '--keep-open'") {
+            return Ok(());
+        }
+        self.note("recover finish --keep-open".to_owned(), &output)
     }
 
     fn note(

@@ -176,7 +176,7 @@ pub fn redeem_receipts(
 }
 
 /// Repeats the lost requests, but for the payments that are left to reconciliation. The voids and
-/// the settlements among them must be refused, because the recovery is open.
+/// the settlements among them must have no effect, because the recovery is open.
 ///
 /// # Errors
 /// A call got no definite response.

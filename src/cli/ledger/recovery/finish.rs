@@ -2,6 +2,9 @@
 //!
 //! A refund that is released although it was paid out is paid a second time. So the recovery stays
 //! open unless every transfer in the files is either in the ledger or known to have failed.
+//!
+//! With `--keep-open` it only records. That is a flag, and does not follow from a hold on traffic,
+//! because an operator may end the hold while a clerk types the command.
 
 use std::path::{Path, PathBuf};
 
@@ -36,6 +39,10 @@ pub(crate) struct FinishArgs {
     /// Finish although payments still wait for their orders. They become refunds due
     #[arg(long)]
     refund_waiting: bool,
+    /// Record the payouts, and leave the recovery open. This works while traffic is held, so that
+    /// refunded stamps are void before a buyer can use them
+    #[arg(long, conflicts_with = "no_payouts")]
+    keep_open: bool,
     /// Show which transfers the ledger lacks, and change nothing
     #[arg(long)]
     dry_run: bool,
@@ -60,6 +67,9 @@ const COLUMNS: [&str; 9] = [
 const PLACE_THE_ORDERS: &str = "have the portals place the orders that `stampede refund list \
                                 --held` shows as unknown, or add --refund-waiting";
 
+const FOLLOW_THE_ROWS: &str = "follow each row's message, and run the command again; \
+                               docs/operate/after-a-restore.md has the details";
+
 /// The file of a row.
 #[derive(Clone, Copy)]
 struct Origin<'a> {
@@ -78,6 +88,7 @@ const fn outcome(verdict: &Verdict) -> &'static str {
         Verdict::Approved => "approved",
         Verdict::NotPaidOut | Verdict::CameBack => "not_paid_out",
         Verdict::Pending => "pending",
+        Verdict::Deferred => "deferred",
         Verdict::PaymentUnknown(_) => "payment_unknown",
         Verdict::Refused(_) => "refused",
     }
@@ -89,6 +100,9 @@ fn obstacle(verdict: &Verdict) -> Option<&str> {
         Verdict::Pending => {
             Some("wait until the transfer has succeeded or failed, and export the file again")
         }
+        Verdict::Deferred => {
+            Some("a transfer of this payment came back: give the file again after the hold")
+        }
         Verdict::PaymentUnknown(_) => Some(
             "record its payment first, with `stampede reconcile --apply` or `stampede order pay`",
         ),
@@ -99,27 +113,33 @@ fn obstacle(verdict: &Verdict) -> Option<&str> {
 
 pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failure> {
     let (payouts, origins) = read(args)?;
+    let recovery = super::fetch(global).await?;
     // Before any payout: one for a payment that lacks its order would be taken for that refund.
-    check_ready(&super::fetch(global).await?, args)?;
+    check_ready(&recovery, args)?;
     let mode = match (args.dry_run, args.approval.approve) {
         (true, _) => Mode::DryRun,
         (_, true) => Mode::Approve,
         _ => Mode::Record,
     };
-    let recorder = Recorder::new(RemoteLedger::new(global), mode, true);
+    let mut recorder = Recorder::new(RemoteLedger::new(global), mode, true);
+    if args.keep_open && recovery.state.is_some_and(|state| state.traffic_held) {
+        recorder = recorder.during_hold();
+    }
     let (verdicts, stopped) = recorder.run(&payouts, |index| origins[index].is_at_gateway).await;
+    let left = verdicts.values().filter_map(obstacle).count();
     let outcome = match stopped {
         Some((_, failure)) => Err(Failure {
             next: format!("the command is safe to repeat; {}", failure.next),
             ..failure
         }),
-        None => finish(global, args, verdicts.values().filter_map(obstacle).count(), mode).await,
+        None if args.keep_open => check_none_refused(verdicts.values()),
+        None => finish(global, args, left, mode).await,
     };
     let rows: Vec<Record> = verdicts
         .iter()
         .map(|(index, verdict)| describe(origins[*index], &payouts[*index], verdict))
         .collect();
-    let is_finished = outcome.is_ok() && mode == Mode::Record;
+    let is_finished = outcome.is_ok() && mode == Mode::Record && !args.keep_open;
     if matches!(global.output, Format::Json | Format::Yaml) {
         let record = vec![
             ("finished", json!(is_finished)),
@@ -131,7 +151,22 @@ pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failur
         output::print_records(global.output, &COLUMNS, rows);
     }
     outcome?;
-    let next = match mode {
+    if left > 0 {
+        note!(
+            "warning: {} cannot be recorded yet, and no stamp is voided for such a row",
+            counted(left, "transfer")
+        );
+    }
+    note!("{}", next_step(mode, args.keep_open));
+    Ok(())
+}
+
+const fn next_step(mode: Mode, keep_open: bool) -> &'static str {
+    match mode {
+        Mode::Record if keep_open => {
+            "no refund was released: take the steps that `stampede recover status` lists, and \
+             give these files again in the last one"
+        }
         Mode::Record => {
             "the recovery is finished: `stampede refund list` shows the refunds that are still due"
         }
@@ -139,12 +174,13 @@ pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failur
             "approved, and not yet recorded: another clerk now runs the same command without \
              --approve"
         }
+        Mode::DryRun if keep_open => {
+            "nothing was changed; run the command without --dry-run to record the payouts"
+        }
         Mode::DryRun => {
             "nothing was changed; run the command without --dry-run to finish the recovery"
         }
-    };
-    note!("{next}");
-    Ok(())
+    }
 }
 
 fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<Origin<'_>>), Failure> {
@@ -190,9 +226,10 @@ fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), 
             "this cluster is a rehearsal, whose recovery never finishes",
             "check --admin, or add --dry-run",
         ),
-        Some(state) if state.traffic_held && !args.dry_run => refuse(
+        Some(state) if state.traffic_held && !args.dry_run && !args.keep_open => refuse(
             "traffic is still held, so the lost orders and payments cannot have arrived",
-            "run `stampede recover resume`, and take the steps that `stampede recover status` \
+            "record any payouts now by adding --keep-open, which voids the refunded stamps; then \
+             run `stampede recover resume`, and take the steps that `stampede recover status` \
              lists",
         ),
         Some(_) if recovery.payments_waiting > 0 && !args.refund_waiting => refuse(
@@ -208,6 +245,16 @@ fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), 
     }
 }
 
+/// A refused row needs a clerk now. Any other row that is left waits for a later step.
+fn check_none_refused<'a>(verdicts: impl Iterator<Item = &'a Verdict>) -> Result<(), Failure> {
+    let refused = verdicts.filter(|verdict| matches!(verdict, Verdict::Refused(_))).count();
+    if refused == 0 {
+        return Ok(());
+    }
+    let message = format!("the ledger refused {}", counted(refused, "transfer"));
+    Err(Failure::new(Code::VerificationFailed, message, FOLLOW_THE_ROWS))
+}
+
 /// Finishes the recovery unless some transfers are `left`.
 async fn finish(
     global: &Global,
@@ -220,9 +267,7 @@ async fn finish(
             "the recovery was not finished: the ledger cannot account for {}",
             counted(left, "transfer")
         );
-        let next = "follow each row's message, and run the command again; \
-                    docs/operate/after-a-restore.md has the details";
-        return Err(Failure::new(Code::VerificationFailed, message, next));
+        return Err(Failure::new(Code::VerificationFailed, message, FOLLOW_THE_ROWS));
     }
     if mode != Mode::Record {
         return Ok(());

@@ -25,6 +25,9 @@ pub(crate) enum AfterRestoreCommand {
     /// Show what is left to do after a restore, with the commands for it, and what may be lost
     Status,
     /// Accept orders, payments, stampings and voids again, after a restore with --hold
+    ///
+    /// First redeem the receipts, and record the payouts with `stampede recover finish
+    /// --keep-open`. Otherwise a buyer can use a stamp that the lost history used or refunded.
     Resume,
     /// Put lost sales and stampings back from the receipts that portals kept
     ///
@@ -44,6 +47,7 @@ pub(crate) enum AfterRestoreCommand {
     /// the recovery stays open, and the command exits with 12. It is safe to repeat.
     #[command(after_help = examples!(
         "stampede recover finish --payouts bank.csv --dry-run",
+        "stampede recover finish --payouts bank.csv --keep-open",
         "stampede recover finish --no-payouts",
     ))]
     Finish(finish::FinishArgs),

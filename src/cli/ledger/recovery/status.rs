@@ -67,6 +67,9 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
         _ => Vec::new(),
     };
     let mut record = describe(&recovery);
+    if global.output != Format::Table {
+        record.extend(gaps_at_face_value(&recovery));
+    }
     if matches!(global.output, Format::Json | Format::Yaml) {
         record.push(("steps", output::array(steps.iter().map(Step::record).collect())));
     }
@@ -82,11 +85,7 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
         Some(state) if state.rehearsal => {
             note!("this cluster is a rehearsal: check its data, and then delete it")
         }
-        Some(_) => output::note_lines(
-            "The possible loss is an upper bound. Only gap_idr covers the old codes of lost \
-             orders that were sold again.\ndocs/operate/after-a-restore.md explains each step and \
-             each sum.",
-        ),
+        Some(_) => output::note_lines(&explain_loss(&recovery)),
     }
     Ok(())
 }
@@ -113,9 +112,29 @@ fn describe(recovery: &GetRecoveryResponse) -> Record {
         ("unconfirmed_stamps", json!(recovery.unconfirmed_stamps)),
         ("unconfirmed_idr", json!(recovery.unconfirmed_idr)),
         ("gap_serials", json!(recovery.gap_serials)),
+    ]
+}
+
+/// Returns the sums that value every skipped serial as a sold stamp. A restore skips a whole lease,
+/// so a person would take them for a vast loss, and only scripts get them.
+fn gaps_at_face_value(recovery: &GetRecoveryResponse) -> Record {
+    vec![
         ("gap_idr", json!(recovery.gap_idr)),
         ("possible_loss_idr", json!(recovery.unconfirmed_idr.saturating_add(recovery.gap_idr))),
     ]
+}
+
+fn explain_loss(recovery: &GetRecoveryResponse) -> String {
+    let lost = rupiah(recovery.surplus_idr);
+    let at_risk = rupiah(recovery.unconfirmed_idr);
+    let skipped = counted(recovery.gap_serials, "serial");
+    format!(
+        "Money: stamps that were used twice have cost {lost}, and unconfirmed stamps may cost up \
+         to {at_risk} more.\n\
+         Stock: the restore skipped {skipped}. Only receipts and the gateways' statements show \
+         whether any of them was sold.\n\
+         docs/operate/after-a-restore.md explains each step and each sum."
+    )
 }
 
 /// Returns the steps in the order in which to take them.
@@ -143,10 +162,12 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
         counted(recovery.stampings_restored, "stamping")
     );
     let resume = if state.traffic_held {
-        "End the hold on orders, payments and stampings."
+        "Record any refunds that were paid out, so that their stamps are void. Then end the hold \
+         on orders, payments and stampings."
     } else {
         "Traffic is not held."
     };
+    let resuming = ["recover finish --payouts PAYOUTS_FILE --keep-open", "recover resume"];
     let orders = format!(
         "Have every portal repeat its orders and cancellations {since}, with the same ids. \
          Waiting for an order: {}, {}.",
@@ -179,7 +200,7 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
         series_step(series, recovery.unconfirmed_stamps, state.needs_floor),
         Step::new("backup", manual, backup, &["backup create NEW_TARGET"]),
         Step::new("receipts", manual, receipts, &["recover receipts RECEIPTS_FILE"]),
-        Step::new("resume", todo_if(state.traffic_held, Done), resume, &["recover resume"]),
+        Step::new("resume", todo_if(state.traffic_held, Done), resume, &resuming),
         Step::new(
             "orders",
             todo_if(recovery.payments_waiting > 0, manual),

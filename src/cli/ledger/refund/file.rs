@@ -111,7 +111,10 @@ const fn outcome(verdict: &Verdict) -> &'static str {
         Verdict::AlreadyBounced => "already_bounced",
         Verdict::NotPaidOut | Verdict::Pending | Verdict::WouldRecord => "not_paid_out",
         Verdict::Approved => "approved",
-        Verdict::CameBack | Verdict::PaymentUnknown(_) | Verdict::Refused(_) => "refused",
+        Verdict::CameBack
+        | Verdict::Deferred
+        | Verdict::PaymentUnknown(_)
+        | Verdict::Refused(_) => "refused",
     }
 }
 

@@ -29,7 +29,8 @@ fn finish(cluster: &Cluster, rows: &[String], flags: &[&str]) -> (i32, Value) {
     );
     let (code, printed) =
         attempt(cluster, &[&["recover", "finish", "--payouts", &file], flags].concat());
-    assert_eq!(printed["finished"], code == 0 && !flags.contains(&"--dry-run"));
+    let stays_open = flags.contains(&"--dry-run") || flags.contains(&"--keep-open");
+    assert_eq!(printed["finished"], code == 0 && !stays_open);
     (code, column(&printed["payouts"], "outcome"))
 }
 
@@ -135,6 +136,40 @@ fn payout_of_a_lost_void_voids_the_order_again_or_is_a_loss() {
     assert_eq!(finish(&new, &rows, &[]), (0, json!(["already_recorded", "already_recorded"])));
     assert_eq!(new.json(None, &["order", "get", &unused])["state"], "voided");
     assert_eq!(new.json(None, &["payment", "get", &format!("manual/{used}")])["lost_idr"], 7_500);
+    assert_eq!(new.json(None, &["refund", "list"]), json!([]));
+    assert_sound(&new);
+}
+
+#[test]
+fn payouts_during_the_hold_void_the_refunded_stamps_and_leave_bounces_for_later() {
+    let old = one_node();
+    let refunded = buy(&old, "1");
+    let repaid = voided(&old);
+    old.json(None, &settle(&repaid, "T-1"));
+    let folder = backed_up(&old);
+    let new = restored(old, &folder, &[FLOOR[0], FLOOR[1], "--hold"]);
+
+    let rows = [
+        format!("manual/{refunded},7500,T-2,failed"),
+        format!("manual/{refunded},7500,T-3,success"),
+        format!("{repaid},7500,T-1,returned"),
+        format!("{repaid},7500,T-4,success"),
+    ];
+    let outcomes = json!(["not_paid_out", "voided_and_settled", "deferred", "deferred"]);
+    assert_eq!(finish(&new, &rows, &["--keep-open"]), (0, outcomes));
+    let unknown = ["manual/none,7500,T-5,success".to_owned()];
+    assert_eq!(finish(&new, &unknown, &["--keep-open"]), (0, json!(["payment_unknown"])));
+    let second = [format!("{repaid},7500,T-6,success")];
+    assert_eq!(finish(&new, &second, &["--keep-open"]), (12, json!(["refused"])));
+    assert_eq!(status(&new, &["traffic_held", "open"]), json!([true, true]));
+
+    new.json(None, &["recover", "resume"]);
+    let stamping = new.stampede(&["stamp", "apply", &refunded, "--sha256", &"e".repeat(64)]);
+    assert_refused(&stamping, 1, &["ORDER_VOIDED"]);
+    let outcomes = json!(["not_paid_out", "already_recorded", "bounced", "settled"]);
+    assert_eq!(finish(&new, &rows, &["--keep-open"]), (0, outcomes));
+    assert_eq!(status(&new, &["open"]), json!([true]));
+    assert_eq!(finish(&new, &rows, &[]).0, 0);
     assert_eq!(new.json(None, &["refund", "list"]), json!([]));
     assert_sound(&new);
 }

@@ -27,6 +27,10 @@ fn code_of_a_lost_stamping_goes_onto_no_other_document() {
         status(&new, &["unconfirmed_idr", "gap_serials", "possible_loss_idr"]),
         json!([10_000, 999, 10_000_000])
     );
+    let shown = new.stampede(&["recover", "status"]);
+    assert_refused(&shown, 0, &["Money: ", "skipped 999 serials"]);
+    let table = String::from_utf8(shown.stdout).unwrap();
+    assert!(!table.contains("possible_loss") && !table.contains("gap_idr"), "{table}");
     let next = new.json(None, &["stamp", "apply", "--account", "cli", "--sha256", &"e".repeat(64)]);
     assert_eq!(next["number"], 1000);
     assert_eq!(verified(&new, &deed)[0], "gap");
@@ -38,6 +42,7 @@ fn code_of_a_lost_stamping_goes_onto_no_other_document() {
         json!([1, 10_000, 0])
     );
     assert_eq!(new.metric(1, "stampede_restore_certain_loss_idr"), Some(10_000));
+    assert_eq!(new.metric(1, "stampede_restore_gap_serials"), Some(999));
     let series = new.json(None, &["series", "list"]);
     assert_eq!(
         fields(&series[0], &["issued", "skipped", "replacements", "free", "sealed"]),
