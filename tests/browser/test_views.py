@@ -220,6 +220,7 @@ def test_older_node_repairs_and_a_fork_are_shown(new_cluster: Callable[..., Clus
     """The node's response is altered in the browser, so that each state lasts as long as needed."""
     page = tabs.open(new_cluster().init().url("admin", "/console/"))
     expect(page.get_by_role("region", name="Nodes", exact=True)).to_contain_text("Ready")
+    expect(page.locator("#view > .notice")).to_contain_text("The nodes take no backups.")
     expect(page.get_by_role("region", name="Recent repairs")).to_have_count(0)
     response = page.request.get(page.url.split("#")[0] + "api/cluster").json()
     report = response["members"][0]["report"]

@@ -154,6 +154,8 @@ export const CLUSTER = {
   Restart: "Dimulai ulang",
   Role: "Peran",
   "Run {command} for the cause.": "Jalankan {command} untuk melihat penyebabnya.",
+  "Sales can be lost with the disks. Set backup.target on every node.":
+    "Data penjualan dapat hilang bersama disk. Atur backup.target di setiap node.",
   "Set backup.target to schedule backups": "Atur backup.target untuk menjadwalkan pencadangan",
   "Shed calls": "Panggilan ditolak",
   "Shed calls are counted since the node started.":
@@ -187,6 +189,7 @@ export const CLUSTER = {
   "The node started": "Node mulai berjalan",
   "The node was drained or undrained": "Status drain node diubah",
   "The node was removed from the cluster": "Node dikeluarkan dari klaster",
+  "The nodes take no backups.": "Node tidak membuat cadangan.",
   "The Raft timing is too short for this network": "Batas waktu Raft terlalu singkat untuk jaringan ini",
   "The recovery after a restore was finished": "Proses pemulihan dari cadangan selesai",
   "The serial key is the public development key":

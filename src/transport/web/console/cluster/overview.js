@@ -60,10 +60,11 @@ function summary({ cluster_name, leader_id }, nodes) {
 }
 
 /**
+ * @param {Cluster} cluster
  * @param {Node[]} nodes
  * @param {number} nowMs
  */
-function warnings(nodes, nowMs) {
+function warnings(cluster, nodes, nowMs) {
   /** @param {(node: Node) => unknown} has */
   const named = (has) =>
     nodes
@@ -72,10 +73,13 @@ function warnings(nodes, nowMs) {
       .join(", ");
   const expiring = named((node) => node.details?.certificates.some((it) => health.expiresSoon(it, nowMs)));
   const failing = named((node) => node.details?.backup.has_problem);
+  const hasNoTarget = cluster.backup.interval_ms === 0 && nodes.every((node) => node.details);
+  const risk = t("Sales can be lost with the disks. Set backup.target on every node.");
   const advice = rich("Run {command} for the cause.", { command: code("stampede health") });
   return [
     Boolean(expiring) && notice("bad", t("A certificate expires soon, or has expired."), `${expiring}.`),
     Boolean(failing) && notice("warn", t("Backups have a problem."), `${failing}. `, ...advice),
+    hasNoTarget && notice("warn", t("The nodes take no backups."), risk),
   ];
 }
 
@@ -176,7 +180,7 @@ export function clusterView({ cluster, render }) {
     return [
       historyNotice(cluster.data),
       summary(cluster.data, nodes),
-      ...warnings(nodes, nowMs),
+      ...warnings(cluster.data, nodes, nowMs),
       stats(cluster.data, nodes),
       health.charts(nodes, nowMs),
       members(nodes, nowMs),
