@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::schedule::{ARCHIVED_AT, BACKUP_AT, scheduled_with, sell_and_archive};
-use super::{Folder, assert_refused, flip_a_bit, id_of, sell, truncate};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};
 use crate::harness::{Cluster, until};
 
 const OFTEN: &str = "backup.check_interval=200ms";
@@ -116,16 +116,20 @@ fn damage_that_cannot_be_repaired_is_reported_until_it_is_gone() {
 
 #[test]
 fn another_clusters_target_degrades_a_healthy_cluster() {
-    let mut old = Cluster::new(1);
+    let old = one_node();
     let target = Folder::new();
-    // With the same serial key, the new cluster could open no series without a floor.
-    old.write_key("08");
-    old.start(1);
-    old.until_started(1);
-    old.form();
     let theirs = target.json(&old, "create", &[]);
     let before = target.contents();
-    let cluster = scheduled_with(3, target.arg(), &[OFTEN]);
+    let mut cluster = Cluster::running();
+    let setting = format!("backup.target={}", target.arg());
+    for node in cluster.nodes() {
+        cluster.kill(node);
+        cluster.start_with(node, &[&setting, OFTEN, "backup.archive_interval=100ms"]);
+    }
+    until("only the backups have a problem", || {
+        let health = cluster.stampede(&["health"]);
+        String::from_utf8_lossy(&health.stderr).contains("error: backups on node")
+    });
     for node in cluster.nodes() {
         until_reported(&cluster, node, &["holds cluster", theirs["cluster_id"].as_str().unwrap()]);
     }
@@ -188,7 +192,13 @@ fn volume_in_fstab_must_be_mounted_at_the_first_start_too() {
         Cluster::with_settings(1, &[&setting, OFTEN, "backup.archive_interval=100ms"]);
     cluster.start_in(1, &[("LIBMOUNT_FSTAB", fstab.as_os_str())]);
     cluster.until_started(1);
+    assert_refused(&cluster.stampede(&["init"]), 1, &["is not mounted at"]);
+    cluster.kill(1);
+    cluster.start_with(1, &["backup.target="]);
+    cluster.until_started(1);
     cluster.form();
+    cluster.kill(1);
+    cluster.start_in(1, &[("LIBMOUNT_FSTAB", fstab.as_os_str())]);
     until_reported(&cluster, 1, &["is not mounted at"]);
     let created = cluster
         .client()

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::json;
 
-use super::{Folder, assert_refused, flip_a_bit, id_of, sell, truncate};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};
 use crate::harness::{Cluster, until};
 
 pub(super) const BACKUP_AT: &str = "stampede_backup_timestamp_seconds";
@@ -115,7 +115,10 @@ fn damaged_archive_is_refused_and_old_segments_are_pruned() {
 fn unavailable_target_is_reported_and_backups_resume() {
     let volume = Folder::new();
     let path = volume.path("mounted/backups");
-    let mut cluster = scheduled(1, path.to_str().unwrap(), "1s");
+    let mut cluster = one_node();
+    cluster.kill(1);
+    let target = format!("backup.target={}", path.display());
+    cluster.start_with(1, &[&target, "backup.archive_interval=100ms", "backup.interval=1s"]);
     for task in ["backup", "archive"] {
         until("a failure is counted", || {
             cluster.metric(1, &format!("stampede_backup_failures_total{{task=\"{task}\"}}"))

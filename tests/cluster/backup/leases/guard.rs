@@ -7,7 +7,7 @@ use super::{
     FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says,
 };
 use crate::backup::restored::NewCluster;
-use crate::backup::{assert_refused, flip_a_bit};
+use crate::backup::{flip_a_bit, one_node};
 use crate::harness::{Cluster, until};
 
 const ARCHIVE: [&str; 1] = ["backup.archive_interval=100ms"];
@@ -134,22 +134,19 @@ fn restarts_and_changes_of_leader_during_renewals_halt_nothing() {
 }
 
 #[test]
-fn unrelated_cluster_neither_halts_nor_takes_the_lease_nor_opens_the_same_series() {
+fn unrelated_cluster_neither_halts_nor_takes_the_lease() {
     let volume = Volume::new();
     let first = formed(1, &volume, &LEASES);
     volume.until_bounded();
     let holder = volume.newest()["holder"].clone();
-    let mut second = Cluster::with_settings(1, &[&volume.setting(), LEASES[0], LEASES[3]]);
-    start_all(&mut second, &[]);
-    second.json(None, &["init", "--name", "other"]);
-    until_status_says(&second, &["belongs to cluster", holder.as_str().unwrap()]);
-    assert_refused(
-        &second.stampede(&["series", "open", "CPN", "--capacity", "100"]),
-        1,
-        &["FLOOR_REQUIRED", "another cluster"],
+    let mut second = one_node();
+    kill_all(&mut second);
+    start_all(&mut second, &[&volume.setting(), LEASES[0], LEASES[3]]);
+    until_status_says(
+        &second,
+        &["belongs to cluster", holder.as_str().unwrap(), "without a restore"],
     );
-    second.json(None, &["series", "open", "NEW", "--capacity", "100"]);
-    pay(&second, &placed(&second, "NEW", 1));
+    pay(&second, &placed(&second, "CPN", 1));
     pay(&first, &placed(&first, "CPN", 500));
     assert_eq!(volume.newest()["holder"], holder);
 }
@@ -203,21 +200,4 @@ fn lost_or_damaged_newest_record_proves_no_ceiling() {
         let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         assert!(said.contains(reason) && !said.contains("\"lease\""), "{said}");
     }
-}
-
-#[test]
-fn init_on_empty_disks_opens_no_series_without_a_floor() {
-    let volume = Volume::new();
-    let mut cluster = formed(1, &volume, &ARCHIVE);
-    until("a backup is taken", || cluster.log(1).contains("backup_created"));
-    kill_all(&mut cluster);
-    cluster.wipe_disk(1);
-    start_all(&mut cluster, &[]);
-    assert_refused(&cluster.stampede(&["init", "--name", "test"]), 0, &[]);
-    assert_refused(
-        &cluster.stampede(&["series", "open", "CPN", "--capacity", "100"]),
-        1,
-        &["FLOOR_REQUIRED", "another cluster"],
-    );
-    cluster.json(None, &["series", "open", "CPN", "--capacity", "100", "--floor", "50"]);
 }

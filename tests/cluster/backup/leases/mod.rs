@@ -1,7 +1,9 @@
 //! Serial leases and the history guard, on real nodes.
 
+mod abandoned;
 mod guard;
 mod keeper;
+mod new_cluster;
 mod s3;
 
 use std::fs;

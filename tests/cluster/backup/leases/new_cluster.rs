@@ -1,0 +1,217 @@
+//! The guards that keep an empty cluster from replacing a lost one, and selling its codes again.
+
+use std::fs;
+use std::process::Output;
+
+use serde_json::json;
+
+use super::{LEASES, Volume, formed, kill_all, start_all};
+use crate::backup::restored::{NewCluster, code_of, serial_status, sold};
+use crate::backup::{Folder, assert_refused, one_node};
+use crate::harness::{Cluster, XENDIT_TOKEN, until};
+
+const RESTORE: &str = "stampede backup restore";
+const REMEMBERED: &str = "records a cluster with its serial key";
+const OPEN_SERIES: &str = "series open CPN --capacity 100";
+
+/// Runs a command line in the cluster's folder, which also holds the contexts.
+fn run(cluster: &Cluster, line: &str) -> Output {
+    let mut command = cluster.client();
+    command.env_remove("STAMPEDE_CONTEXT");
+    command.env("STAMPEDE_CONTEXTS_FILE", cluster.path("contexts.toml"));
+    command.current_dir(cluster.path(""));
+    command.args(line.split_whitespace()).args(["--timeout", "90s"]).output().unwrap()
+}
+
+#[track_caller]
+fn succeed(cluster: &Cluster, line: &str) -> String {
+    let output = run(cluster, line);
+    assert_refused(&output, 0, &[]);
+    String::from_utf8(output.stderr).unwrap()
+}
+
+fn lose_disks(cluster: &mut Cluster) {
+    kill_all(cluster);
+    cluster.nodes().into_iter().for_each(|node| cluster.wipe_disk(node));
+}
+
+/// Returns a stopped node without its disk, the target with its backups, and a code that it sold.
+fn lost_cluster() -> (Cluster, Volume, String) {
+    let volume = Volume::new();
+    let mut cluster = formed(1, &volume, &LEASES);
+    let order = sold(&cluster, "CPN");
+    until("a backup is taken", || cluster.log(1).contains("backup_created"));
+    lose_disks(&mut cluster);
+    (cluster, volume, code_of(&order).to_owned())
+}
+
+/// The node must neither call a sold stamp unknown, nor take a payment that it would refund.
+fn assert_takes_no_traffic(cluster: &Cluster, code: &str) {
+    let invoice = json!({"id": "inv-1", "external_id": uuid::Uuid::now_v7().to_string(), "status": "PAID", "amount": 20_000});
+    let headers = json!({"x-callback-token": XENDIT_TOKEN});
+    let notice = json!({"gateway": "xendit", "headers": headers, "body": invoice.to_string()});
+    let file = cluster.path("notice.json");
+    fs::write(&file, notice.to_string()).unwrap();
+    let webhook = cluster.webhook_address(1);
+    let briefly = |args: &[&str]| cluster.stampede(&[args, &["--timeout", "1s"]].concat());
+
+    let paid = briefly(&["webhook", "replay", file.to_str().unwrap(), "--webhook", &webhook]);
+    assert!(!paid.status.success(), "{paid:?}");
+    let verified = briefly(&["stamp", "verify", code]);
+    assert!(!verified.status.success() && verified.stdout.is_empty(), "{verified:?}");
+    let opened = briefly(&["series", "open", "CPN", "--capacity", "100"]);
+    assert!(!opened.status.success(), "{opened:?}");
+    assert_eq!(cluster.http(1, "/readyz").unwrap().0, 503);
+    assert_eq!(cluster.statuses()[0]["role"], "uninitialized");
+}
+
+#[test]
+fn target_of_the_lost_cluster_refuses_init_and_the_node_takes_no_traffic() {
+    let (mut cluster, volume, code) = lost_cluster();
+    start_all(&mut cluster, &[]);
+    assert_refused(&run(&cluster, "health"), 10, &["has ever sold", RESTORE]);
+    let init = run(&cluster, "init --wait --portal-limit 5");
+    assert_refused(&init, 5, &["TARGET_IN_USE", "holds cluster test", RESTORE]);
+    assert_takes_no_traffic(&cluster, &code);
+
+    kill_all(&mut cluster);
+    fs::remove_file(volume.target().join("cluster.json")).unwrap();
+    start_all(&mut cluster, &[]);
+    assert_refused(&run(&cluster, "init"), 5, &["TARGET_IN_USE", "of another cluster"]);
+}
+
+#[test]
+fn target_that_is_away_refuses_init() {
+    let (mut cluster, volume, code) = lost_cluster();
+    volume.unmount();
+    start_all(&mut cluster, &[]);
+    assert_refused(&run(&cluster, "init"), 1, &["TARGET_UNREADABLE", RESTORE]);
+    assert_takes_no_traffic(&cluster, &code);
+    volume.mount();
+    assert_refused(&run(&cluster, "init --wait"), 5, &["TARGET_IN_USE"]);
+}
+
+#[test]
+fn target_that_is_set_after_init_refuses_the_first_series() {
+    let (mut cluster, volume, _) = lost_cluster();
+    start_all(&mut cluster, &["backup.target="]);
+    succeed(&cluster, "init");
+    cluster.until_leader();
+    kill_all(&mut cluster);
+    volume.unmount();
+    start_all(&mut cluster, &[]);
+    assert_refused(&run(&cluster, OPEN_SERIES), 1, &["TARGET_UNREADABLE"]);
+    volume.mount();
+    until("the node finds the lost cluster", || {
+        let opened = run(&cluster, OPEN_SERIES);
+        assert!(!opened.status.success());
+        String::from_utf8_lossy(&opened.stderr).contains("TARGET_IN_USE")
+    });
+}
+
+#[test]
+fn new_cluster_waits_for_its_target_but_one_that_sells_does_not() {
+    let volume = Volume::new();
+    volume.unmount();
+    let mut cluster = Cluster::with_settings(1, &[&volume.setting()]);
+    start_all(&mut cluster, &[]);
+    assert_refused(&run(&cluster, "init"), 1, &["TARGET_UNREADABLE"]);
+    volume.mount();
+    assert!(!succeed(&cluster, "init --wait").contains("no backups"));
+    succeed(&cluster, OPEN_SERIES);
+
+    kill_all(&mut cluster);
+    volume.unmount();
+    start_all(&mut cluster, &[]);
+    succeed(&cluster, "series open NEW --capacity 100");
+    for series in ["CPN", "NEW"] {
+        let order = sold(&cluster, series);
+        assert_eq!(serial_status(&cluster, &order), "issued");
+    }
+}
+
+#[test]
+fn old_context_refuses_a_new_target_until_the_serial_key_is_new_too() {
+    let mut cluster = one_node();
+    let old_order = sold(&cluster, "CPN");
+    // This context was not used for `init`, and learns of the cluster from its status.
+    succeed(&cluster, "context set prod");
+    succeed(&cluster, "health --wait --allow-degraded");
+    lose_disks(&mut cluster);
+    let new_target = Volume::new();
+    start_all(&mut cluster, &[&new_target.setting()]);
+    assert_refused(&run(&cluster, "init --wait"), 5, &[REMEMBERED, RESTORE]);
+    assert_takes_no_traffic(&cluster, code_of(&old_order));
+
+    kill_all(&mut cluster);
+    cluster.write_key("08");
+    start_all(&mut cluster, &[&new_target.setting()]);
+    succeed(&cluster, "init");
+    succeed(&cluster, OPEN_SERIES);
+    let new_order = sold(&cluster, "CPN");
+    assert_ne!(code_of(&new_order), code_of(&old_order));
+}
+
+#[test]
+fn old_folder_refuses_a_new_target_without_the_context() {
+    let mut cluster = Cluster::new(1);
+    // Any file will do as the program, because no machine is installed.
+    let generate = "generate cluster test --dir prod --hosts node1.example --public-url \
+                    https://a.example --program xendit.tokens";
+    succeed(&cluster, generate);
+    cluster.settings = vec![
+        format!("security.tls_dir={}", cluster.path("prod/certs/node1.example").display()),
+        "security.metrics_tls=false".to_owned(),
+    ];
+    start_all(&mut cluster, &[]);
+    assert!(succeed(&cluster, "init").contains("records that its cluster exists"));
+
+    lose_disks(&mut cluster);
+    let new_target = Volume::new();
+    start_all(&mut cluster, &[&new_target.setting()]);
+    let init = run(&cluster, "init --context none --tls-dir prod/certs/admin-ops");
+    assert_refused(&init, 5, &["prod/initialised", REMEMBERED, RESTORE]);
+}
+
+#[test]
+fn development_key_forms_any_number_of_clusters() {
+    let mut cluster = Cluster::new(1);
+    fs::write(cluster.path("serial.key"), format!("# DEVELOPMENT\n{}", "07".repeat(32))).unwrap();
+    succeed(&cluster, "context set local");
+    for _ in 0..2 {
+        start_all(&mut cluster, &[]);
+        succeed(&cluster, "init");
+        lose_disks(&mut cluster);
+    }
+}
+
+#[test]
+fn init_finds_the_restored_node_despite_the_context_and_keeps_its_limits() {
+    let mut cluster = Cluster::running();
+    succeed(&cluster, "context set prod");
+    succeed(&cluster, "health --wait");
+    succeed(&cluster, "portal quota set --portal-limit 500");
+    let order = sold(&cluster, "CPN");
+    let backups = Folder::new();
+    backups.json(&cluster, "create", &[]);
+    lose_disks(&mut cluster);
+
+    let mut new = NewCluster::with(cluster).restoring_node(2);
+    new.json(&["backup", "restore", backups.arg()]);
+    new.start();
+    let cluster = new.cluster;
+    assert_refused(&run(&cluster, "health"), 10, &["node 2 holds a restored ledger"]);
+    let stderr = succeed(&cluster, "init --wait --portal-limit 7");
+    assert!(stderr.contains("the restored limits"), "{stderr}");
+    succeed(&cluster, "health --wait");
+    assert_eq!(cluster.json(None, &["portal", "quota", "list"])[0]["portal_limit"], 500);
+    assert_eq!(serial_status(&cluster, &order), "issued");
+}
+
+#[test]
+fn cluster_without_backups_says_so() {
+    let cluster = one_node();
+    for command in ["status", "health"] {
+        assert_refused(&run(&cluster, command), 11, &["warning: the nodes take no backups"]);
+    }
+}
