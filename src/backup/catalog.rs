@@ -14,9 +14,9 @@ use crate::limits::{BACKUP_MANIFEST_BYTES_MAX, BACKUP_SMALL_REQUESTS_MAX};
 pub(super) const OWNER: &str = "cluster.json";
 
 /// The next step for a cluster that finds another one in its target.
-pub(crate) const OTHER_CLUSTER_ADVICE: &str = "if this cluster has replaced that one without a restore, stop it, because it sells the same \
-     codes again: see docs/operate/new-cluster.md; otherwise give each cluster its own folder or \
-     prefix";
+pub(crate) const OTHER_CLUSTER_ADVICE: &str = "if this cluster has replaced that one without a \
+    restore, stop it, because it sells the same codes again: see docs/operate/new-cluster.md; \
+    otherwise give each cluster its own folder or prefix";
 
 /// The cluster whose backups a target holds.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -125,7 +125,9 @@ fn obstacle(statuses: &[GetStatusResponse], drill_id: u64) -> Option<String> {
         ));
     }
     if statuses.iter().all(|status| status.role() == NodeRole::Uninitialized) {
-        return Some("the cluster is not formed: run `stampede init`".to_owned());
+        return Some(
+            "the cluster is not formed: run `stampede init` only if it has never sold".to_owned(),
+        );
     }
     let level = statuses.iter().map(|status| status.level).max().unwrap_or_default();
     (level < LEVEL_MIN).then(|| {
