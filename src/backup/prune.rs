@@ -106,7 +106,15 @@ pub async fn prune_with(
         return Ok(pruned);
     }
     let mut marker = Marker::of_prune(target);
-    let swept = sweep(target, &owner, &mut marker, &contained, &mut pruned).await;
+    let swept = match marker.write().await {
+        Ok(now_ms) => sweep(target, &owner, &mut marker, now_ms, &contained, &mut pruned).await,
+        Err(Failure { message, .. }) => {
+            observer.note(&format!(
+                "warning: the target may be full, so it is pruned without a marker: {message}"
+            ));
+            sweep_full(target, &owner, &mut marker, &contained, &mut pruned).await
+        }
+    };
     marker.remove().await;
     swept?;
     for id in &pruned.removed {
@@ -204,14 +212,15 @@ async fn contained_segments(
     Ok(contained)
 }
 
+/// Removes objects under `marker`, which was written at the target's time `now_ms`.
 async fn sweep(
     target: &Target,
     owner: &Owner,
     marker: &mut Marker<'_>,
+    now_ms: u64,
     contained: &[Segment],
     pruned: &mut Pruned,
 ) -> Result<(), Failure> {
-    let now_ms = marker.write().await?;
     for keys in plan(target, owner, now_ms, contained, pruned).await? {
         for batch in keys.chunks(BACKUP_SMALL_REQUESTS_MAX) {
             // Once the marker has expired, a backup may have started that the plan does not know.
@@ -225,6 +234,48 @@ async fn sweep(
         }
         target.sync()?;
     }
+    remove_abandoned_parts(target, now_ms)
+}
+
+/// Removes objects from a target that has no room for `marker`, and so for no backup's either.
+///
+/// A backup can start once there is room, and may rely on a file that the plan removes. So each
+/// batch looks for one first. A backup that starts during a batch checks its files at its end.
+async fn sweep_full(
+    target: &Target,
+    owner: &Owner,
+    marker: &mut Marker<'_>,
+    contained: &[Segment],
+    pruned: &mut Pruned,
+) -> Result<(), Failure> {
+    let known = manifest_names(target).await?;
+    let now_ms = clock::unix_ms();
+    for keys in plan(target, owner, now_ms, contained, pruned).await? {
+        for batch in keys.chunks(BACKUP_SMALL_REQUESTS_MAX) {
+            if !manifest_names(target).await?.is_subset(&known) {
+                let now_ms = marker.write().await?;
+                let mut rest = Pruned {
+                    removed: pruned.removed.clone(),
+                    verified: pruned.verified.clone(),
+                    ..Pruned::default()
+                };
+                return sweep(target, owner, marker, now_ms, contained, &mut rest).await;
+            }
+            try_join_all(batch.iter().map(|key| target.delete(key))).await?;
+        }
+        target.sync()?;
+    }
+    remove_abandoned_parts(target, now_ms)
+}
+
+/// Lists the backups in progress and then the finished ones, so that none is missed between them.
+async fn manifest_names(target: &Target) -> Result<BTreeSet<String>, Failure> {
+    let pending = target.list(PENDING).await?;
+    let finished = target.list(BACKUPS).await?;
+    Ok(pending.into_iter().chain(finished).map(|manifest| manifest.name).collect())
+}
+
+fn remove_abandoned_parts(target: &Target, now_ms: u64) -> Result<(), Failure> {
     target.remove_partial_files(now_ms.saturating_sub(BACKUP_ABANDONED_AFTER.as_secs() * 1_000))
 }
 

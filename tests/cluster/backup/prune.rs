@@ -115,3 +115,32 @@ fn backup_waits_for_a_prune_and_resends_what_it_removed() {
     assert_eq!(waiting.wait().0, Some(0));
     assert_eq!(target.json(&cluster, "verify", &[])["orders"], 1);
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn full_target_is_pruned() {
+    use crate::support::own_disks::{unshare_options, with_disk};
+
+    /// Copies the target `$1` to the disk `$2`, fills that, and runs the program `$0` on it.
+    const SCRIPT: &str = r#"
+        cp -r "$1"/. "$2"
+        cat /dev/zero > "$2/filler" || true
+        "$0" backup prune "$2" --keep-last 1 >&2
+        "$0" backup verify "$2" >&2
+        ls "$2/files""#;
+
+    let Some(options) = unshare_options() else { return };
+    let cluster = one_node();
+    let target = Folder::new();
+    let disk = Folder::new();
+    let ids = [(); 2].map(|()| sell_and_back_up(&cluster, &target));
+    let mut command = with_disk(options, 16, disk.arg());
+    command.args(["sh", "-ec", SCRIPT, env!("CARGO_BIN_EXE_stampede"), target.arg(), disk.arg()]);
+    let output = command.env("STAMPEDE_CONTEXT", "none").output().unwrap();
+    assert_refused(&output, 0, &["the target may be full"]);
+    let listed = String::from_utf8(output.stdout).unwrap();
+    let left: BTreeSet<String> = listed.lines().map(str::to_owned).collect();
+    let needed: BTreeSet<String> =
+        target.manifest(&ids[1]).files.into_iter().map(|file| file.blake3).collect();
+    assert_eq!(left, needed);
+}

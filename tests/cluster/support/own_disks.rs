@@ -20,7 +20,7 @@ const SCRIPT: &str = r#"
     awk '$1 ~ "^/dev/loop" { print $2 }' /proc/self/mounts | xargs -r umount -l
     mount -t tmpfs -o size="$0"m node "$1" && shift && exec "$@""#;
 
-fn with_disk(way: &[&str], mib: u32, at: &str) -> Command {
+pub(crate) fn with_disk(way: &[&str], mib: u32, at: &str) -> Command {
     let mut command = Command::new("unshare");
     command.args(way).args(["sh", "-c", SCRIPT]).arg(mib.to_string()).arg(at);
     command
