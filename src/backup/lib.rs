@@ -4,6 +4,7 @@
 //!
 //! ```text
 //! cluster.json                 the cluster that owns the target
+//! heartbeat.json               rewritten by the leader while the cluster runs
 //! files/<hash>                 a ledger file, shared by all backups that contain it
 //! backups/<id>.json            a manifest; it is written last, and makes the backup exist
 //! audit/<first>-<last>-<hash>  audit records that continue the backups

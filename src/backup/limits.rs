@@ -88,6 +88,15 @@ pub(crate) const HISTORY_FIRST_RESPONSE_WAIT: Duration = Duration::from_secs(5);
 /// minute.
 pub(crate) const HISTORY_READ_TIMEOUT: Duration = Duration::from_secs(2 * 60);
 
+// Limits of the heartbeat in a target. Its interval is that of the lease log's reads.
+
+/// Intervals without a heartbeat after which a cluster counts as stopped. One write may be lost.
+pub(crate) const HEARTBEAT_INTERVALS_MISSED: u32 = 2;
+/// Time beyond those intervals. A store may round an object's time to a second.
+pub(crate) const HEARTBEAT_GRACE: Duration = Duration::from_secs(1);
+/// Wait for a heartbeat from which its reason is shown, so that the command does not seem to hang.
+pub(crate) const HEARTBEAT_SILENT_WAIT_MAX: Duration = Duration::from_secs(5);
+
 // Metrics
 
 /// Longest time that a lease is reported to last. A year stands for one that does not run out.

@@ -42,6 +42,11 @@ impl<'a> Marker<'a> {
         }
     }
 
+    /// A marker that excludes nothing, and only serves to read the target's clock.
+    pub(super) fn of_clock(target: &'a Target) -> Self {
+        Self { target, key: "clock".to_owned(), content: b"\n".to_vec(), written: Instant::now() }
+    }
+
     /// Writes the marker, and returns the target's time.
     pub(super) async fn write(&mut self) -> Result<u64, Failure> {
         self.written = Instant::now();

@@ -17,9 +17,7 @@ const CREDENTIALS: [&[Key]; 5] = [
 
 /// Builds the client. It sends nothing yet.
 pub(super) fn client(bucket: &str) -> Result<AmazonS3, Failure> {
-    let variables = std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    let builder = configure(variables)?.with_bucket_name(bucket);
+    let builder = configure(variables())?.with_bucket_name(bucket);
     stampede_transport::security::install_provider();
     builder.build().map_err(|error| {
         let next = "check the AWS_* variables and the machine's CA certificates; see \
@@ -30,6 +28,36 @@ pub(super) fn client(bucket: &str) -> Result<AmazonS3, Failure> {
             next,
         )
     })
+}
+
+/// Returns the identity of the endpoint in the environment, unless the settings are invalid.
+pub(super) fn endpoint_id() -> Option<u64> {
+    let builder = configure(variables()).ok()?;
+    Some(id_of(endpoint(&builder).as_deref()))
+}
+
+/// Hashes the host, port and path of an endpoint. Leases store the result, so it must never change.
+fn id_of(endpoint: Option<&str>) -> u64 {
+    let mut hasher = blake3::Hasher::new();
+    if let Some(url) = endpoint.and_then(|text| reqwest::Url::parse(text).ok()) {
+        let host = url.host_str().unwrap_or_default();
+        // The default port of either scheme counts as 0, so a move to TLS keeps the identity.
+        let port = url.port().unwrap_or(0);
+        let path = url.path().trim_end_matches('/');
+        hasher.update(format!("{host}:{port}{path}").as_bytes());
+    }
+    let mut id = [0; 8];
+    hasher.finalize_xof().fill(&mut id);
+    u64::from_be_bytes(id)
+}
+
+fn endpoint(builder: &AmazonS3Builder) -> Option<String> {
+    builder.get_config_value(&Key::S3Endpoint).or_else(|| builder.get_config_value(&Key::Endpoint))
+}
+
+fn variables() -> impl Iterator<Item = (String, String)> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
 }
 
 fn configure(
@@ -70,13 +98,10 @@ fn configure(
             next,
         ));
     }
-    let endpoint = builder
-        .get_config_value(&Key::S3Endpoint)
-        .or_else(|| builder.get_config_value(&Key::Endpoint));
     let allows_http = builder
         .get_config_value(&Key::Client(ClientConfigKey::AllowHttp))
         .is_some_and(|value| value != "false");
-    match endpoint {
+    match endpoint(&builder) {
         Some(url)
             if reqwest::Url::parse(&url)
                 .map_or(true, |url| !["http", "https"].contains(&url.scheme())) =>
@@ -133,6 +158,19 @@ mod tests {
             None
         );
         assert_eq!(problem(&[("AWS_METADATA_ENDPOINT", "http://127.0.0.1:1")]), None);
+    }
+
+    #[test]
+    fn endpoint_is_identified_by_its_host_port_and_path() {
+        let id = id_of(Some("https://a.example"));
+        for same in ["https://A.example/", "https://a.example:443", "http://a.example"] {
+            assert_eq!(id_of(Some(same)), id, "{same}");
+        }
+        for other in ["https://b.example", "https://a.example:9000", "https://a.example/b"] {
+            assert_ne!(id_of(Some(other)), id, "{other}");
+        }
+        assert_ne!(id_of(None), id);
+        assert!(blake3::hash(b"a.example:0").as_bytes().starts_with(&id.to_be_bytes()));
     }
 
     #[test]

@@ -117,12 +117,7 @@ impl Volume {
                      it"
                 );
             }
-            let temporary = data_dir.join(format!("{MEMORY}.tmp"));
-            let mut file = File::create(&temporary)?;
-            file.write_all(&serde_json::to_vec(&memory)?)?;
-            file.sync_all()?;
-            fs::rename(temporary, data_dir.join(MEMORY))?;
-            File::open(data_dir)?.sync_all()
+            replace_file(data_dir, MEMORY, &serde_json::to_vec(&memory)?)
         };
         write().map_err(|error: io::Error| {
             let message = format!(
@@ -136,6 +131,16 @@ impl Volume {
             )
         })
     }
+}
+
+/// Replaces a file in a data directory, so that a crash leaves its old or its new content.
+pub(super) fn replace_file(data_dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
+    let temporary = data_dir.join(format!("{name}.tmp"));
+    let mut file = File::create(&temporary)?;
+    file.write_all(content)?;
+    file.sync_all()?;
+    fs::rename(temporary, data_dir.join(name))?;
+    File::open(data_dir)?.sync_all()
 }
 
 /// Returns a mount point of fstab, at or above `folder`, on which nothing is mounted.

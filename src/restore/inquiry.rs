@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use stampede_backup::leases::{Chain, Doubt, RestoreMark, Search};
+use stampede_backup::leases::{Chain, Doubt, Heartbeat, RestoreMark, Search};
 use stampede_backup::location::Location;
 use stampede_backup::target::Target;
 use stampede_backup::{Observer, archive, catalog};
@@ -16,7 +16,7 @@ use stampede_domain::series::SeriesTerms;
 
 use super::evidence::Evidence;
 use super::loss::Leases;
-use super::old_members::OldMember;
+use super::old_members::{OldMember, still_running};
 use super::target_history::TargetHistory;
 use super::trail::Trail;
 use super::{NewNode, Options, survivor_marks};
@@ -164,6 +164,7 @@ impl<'a> Inquiry<'a> {
                 known: self.evidence.leases.clone(),
                 own_target: own_target.cloned(),
                 unused_restores: self.unused_restores.clone(),
+                distrusts_leases: self.options.distrusts_leases,
             })
             .await;
             let mut unread = chain.locations();
@@ -324,9 +325,30 @@ impl<'a> Inquiry<'a> {
                 .flat_map(|restore| OldMember::listed(&restore.cluster_id, &restore.members)),
         );
         node.probe.check_stopped(&members, self.observer).await?;
-        for (location, before) in
-            self.archives.iter().filter(|_| !RestoreBug::IgnoreLiveMembers.is_active())
-        {
+        if RestoreBug::IgnoreLiveMembers.is_active() {
+            return Ok(());
+        }
+        self.check_archives_stopped().await?;
+        self.check_heartbeats_stopped(chain).await
+    }
+
+    async fn check_heartbeats_stopped(&self, chain: &Chain) -> Result<(), Failure> {
+        for location in chain.locations() {
+            let target = self.open(&location)?;
+            let next = Heartbeat::wait_for_next(&target, self.observer).await?;
+            if let Some(Heartbeat { cluster_id, node_id, .. }) = next {
+                return Err(still_running(format!(
+                    "cluster {cluster_id} is still running: its node {node_id} has just written \
+                     to {location}"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// A cluster of release 0.3.0 has no heartbeat, and shows itself only in this way.
+    async fn check_archives_stopped(&self) -> Result<(), Failure> {
+        for (location, before) in &self.archives {
             let target = self.open(location)?;
             // A small restore ends before a running cluster writes its next segment.
             let written_at =
@@ -337,9 +359,7 @@ impl<'a> Inquiry<'a> {
                     "the archive in {location} grew during the restore, so its cluster is still \
                      running"
                 );
-                let next = "nothing was changed; stop every old node for good, or add --rehearsal \
-                            for a copy that cannot sell";
-                return Err(Failure::new(Code::RefusedForSafety, message, next));
+                return Err(still_running(message));
             }
         }
         Ok(())

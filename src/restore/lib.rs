@@ -46,6 +46,9 @@ use self::old_members::MemberProbe;
 /// For each series that is not to be sealed, the first number to issue.
 pub type Floors = BTreeMap<SeriesCode, u64>;
 
+/// A question that shows the loss to the operator. An error cancels the restore.
+pub type Confirmation = fn(&Loss) -> Result<(), Failure>;
+
 /// The operator's choices, which both commands share.
 #[derive(Default)]
 pub struct Options {
@@ -54,6 +57,10 @@ pub struct Options {
     pub is_rehearsal: bool,
     /// Earlier restores whose clusters never ran.
     pub unused_restores: Vec<String>,
+    /// The old cluster may have sold above the ceilings in its targets.
+    pub distrusts_leases: bool,
+    /// It is asked before any target is marked, but not for a rehearsal.
+    pub confirmation: Option<Confirmation>,
     /// `None` puts it into the new data directory.
     pub discarded_file: Option<PathBuf>,
     pub identities: Identities,

@@ -86,9 +86,7 @@ impl MemberProbe {
                 let message = format!(
                     "node {node_id} of cluster {cluster_id} is still running at {peer_address}"
                 );
-                let next = "nothing was changed; stop every old node for good, or add --rehearsal \
-                            for a copy that cannot sell";
-                return Err(Failure::new(Code::RefusedForSafety, message, next));
+                return Err(still_running(message));
             }
             let mut faults = answers.iter().filter_map(|answer| answer.as_ref().err());
             if let Some(fault) = faults
@@ -122,6 +120,13 @@ impl MemberProbe {
         };
         join_all(self.dialers.iter().map(ask)).await
     }
+}
+
+/// Builds the refusal for any sign that an old cluster is running.
+pub(super) fn still_running(message: String) -> Failure {
+    let next = "nothing was changed; add --rehearsal for a copy that cannot sell, or stop every \
+                old node for good";
+    Failure::new(Code::RefusedForSafety, message, next)
 }
 
 /// The address that a test or a drill gives for every old member, so that they seem unreachable.

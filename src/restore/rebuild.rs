@@ -179,6 +179,11 @@ impl<'a> Rebuild<'a> {
     /// Completes the inquiry, appends the restore, marks the targets, and completes the directory.
     pub(super) async fn finish(self, mut inquiry: Inquiry<'_>) -> Result<Restored, Failure> {
         let (mut loss, chain) = self.decide(&mut inquiry).await?;
+        if !loss.terms.is_rehearsal
+            && let Some(confirm) = inquiry.options.confirmation
+        {
+            confirm(&loss)?;
+        }
         let cluster_id = Uuid::now_v7().to_string();
         let term = loss.kept.position().term + 1;
         let restored_at_index = self.record_restore(term, &loss, &inquiry.evidence).await?;

@@ -2,6 +2,8 @@
 //!
 //! A mark in a copy does not reach the cluster that renews its lease in the original. A folder is
 //! identified by its inode and birth time, which a move or another mount keeps and a copy does not.
+//! A bucket is identified by a hash of its endpoint. That is written in the form of an inode, which
+//! release 0.3.0 accepts and ignores.
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt as _;
@@ -11,14 +13,16 @@ use std::time::UNIX_EPOCH;
 use serde::{Deserialize, Serialize};
 
 use crate::location::Location;
+use crate::s3;
 
-/// As text, `s3://bucket/prefix` or `/absolute/path#inode-birth`.
+/// As text, `s3://bucket/prefix#endpoint` or `/absolute/path#inode-birth`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub(super) struct Address {
     pub(super) location: Location,
-    /// Unknown for a folder that could not be read.
-    inode: Option<u64>,
+    /// A folder's inode, or the hash of a bucket's endpoint. It is unknown for a folder that could
+    /// not be read, and for a bucket in a lease of release 0.3.0.
+    id: Option<u64>,
     /// Unix time. Some file systems do not report it, and NFS does only to some clients.
     born_at_ns: Option<u128>,
 }
@@ -27,7 +31,7 @@ impl Address {
     /// Looks at what is at `location` now.
     pub(super) async fn of(location: &Location) -> Self {
         let Location::Folder(path) = location else {
-            return Self { location: location.clone(), inode: None, born_at_ns: None };
+            return Self { location: location.clone(), id: s3::endpoint_id(), born_at_ns: None };
         };
         let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
         let stat = tokio::fs::metadata(&path).await.ok();
@@ -35,16 +39,25 @@ impl Address {
             stat.as_ref().and_then(|stat| stat.created().ok()?.duration_since(UNIX_EPOCH).ok());
         Self {
             location: Location::Folder(path),
-            inode: stat.map(|stat| stat.ino()),
+            id: stat.map(|stat| stat.ino()),
             born_at_ns: born.map(|born| born.as_nanos()).filter(|at_ns| *at_ns > 0),
         }
     }
 
+    pub(super) const fn is_bucket(&self) -> bool {
+        matches!(self.location, Location::S3 { .. })
+    }
+
+    /// Whether this names a bucket in a way that fits its mirrors too.
+    pub(super) const fn lacks_endpoint(&self) -> bool {
+        self.is_bucket() && self.id.is_none()
+    }
+
     /// Whether both name one target, wherever it is mounted.
     pub(super) fn is_same(&self, other: &Self) -> bool {
-        match (self.inode.zip(other.inode), self.born_at_ns.zip(other.born_at_ns)) {
+        match (self.id.zip(other.id), self.born_at_ns.zip(other.born_at_ns)) {
             (Some((a, b)), Some((born_a, born_b))) => a == b && born_a == born_b,
-            // An inode alone repeats across file systems.
+            // An inode repeats across file systems, and an endpoint has many buckets.
             (Some((a, b)), None) => a == b && self.location == other.location,
             (None, _) => self.location == other.location,
         }
@@ -53,10 +66,10 @@ impl Address {
 
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (&self.location, self.inode, self.born_at_ns) {
-            (Location::S3 { .. }, ..) => self.location.fmt(f),
+        match (&self.location, self.id, self.born_at_ns) {
+            (Location::S3 { .. }, None, _) => self.location.fmt(f),
             (location, None, _) => write!(f, "{location}#"),
-            (location, Some(inode), None) => write!(f, "{location}#{inode}"),
+            (location, Some(id), None) => write!(f, "{location}#{id}"),
             (location, Some(inode), Some(born_at_ns)) => {
                 write!(f, "{location}#{inode}-{born_at_ns}")
             }
@@ -69,11 +82,11 @@ impl FromStr for Address {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let (location, identity) = text.rsplit_once('#').unwrap_or((text, ""));
-        let (inode, born) = identity.split_once('-').unwrap_or((identity, ""));
-        let invalid = |_| format!("{identity} is not the identity of a folder");
+        let (id, born) = identity.split_once('-').unwrap_or((identity, ""));
+        let invalid = |_| format!("{identity} is not the identity of a target");
         Ok(Self {
             location: location.parse()?,
-            inode: (!inode.is_empty()).then(|| inode.parse()).transpose().map_err(invalid)?,
+            id: (!id.is_empty()).then(|| id.parse()).transpose().map_err(invalid)?,
             born_at_ns: (!born.is_empty()).then(|| born.parse()).transpose().map_err(invalid)?,
         })
     }
@@ -99,7 +112,7 @@ mod tests {
 
     #[test]
     fn text_round_trips() {
-        for text in ["s3://b/x", "/a#b#", "/a#7", "/a-1#7-9"] {
+        for text in ["s3://b/x", "s3://b/x#7", "/a#b#", "/a#7", "/a-1#7-9"] {
             assert_eq!(text.parse::<Address>().unwrap().to_string(), text);
         }
         assert!("/a#x".parse::<Address>().is_err());
@@ -108,9 +121,13 @@ mod tests {
     #[test]
     fn moved_folder_is_the_same_and_a_copy_is_not() {
         let is_same = |a: &str, b: &str| a.parse::<Address>().unwrap().is_same(&b.parse().unwrap());
-        for (a, b) in
-            [("/a#7-9", "/b#7-9"), ("/a#7-9", "/a#7"), ("/a#7-9", "/a#"), ("s3://b/x", "s3://b/x/")]
-        {
+        for (a, b) in [
+            ("/a#7-9", "/b#7-9"),
+            ("/a#7-9", "/a#7"),
+            ("/a#7-9", "/a#"),
+            ("s3://b/x", "s3://b/x/"),
+            ("s3://b/x", "s3://b/x#7"),
+        ] {
             assert!(is_same(a, b), "{a} {b}");
         }
         for (a, b) in [
@@ -118,6 +135,8 @@ mod tests {
             ("/a#7-9", "/a#7-10"),
             ("/a#2", "/b#2"),
             ("s3://b/x", "s3://c/x"),
+            ("s3://b/x#7", "s3://b/x#8"),
+            ("s3://b/x#7", "s3://b/y#7"),
         ] {
             assert!(!is_same(a, b), "{a} {b}");
         }

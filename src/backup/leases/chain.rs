@@ -27,6 +27,8 @@ pub struct Search {
     pub own_target: Option<Location>,
     /// Earlier restores whose clusters, as the operator states, never issued a stamp.
     pub unused_restores: Vec<String>,
+    /// The operator states that the cluster may have sold above the ceilings.
+    pub distrusts_leases: bool,
 }
 
 /// The reason why ceilings are not proven.
@@ -38,6 +40,10 @@ pub enum Doubt {
     Unbounded { target: String, holder: String },
     #[error("{target} is a copy of {original}, which may have later leases and cannot be read")]
     Copy { target: String, original: String },
+    #[error("{target} counts as a copy: its cluster used another S3 endpoint (AWS_ENDPOINT_URL)")]
+    OtherEndpoint { target: String },
+    #[error("--distrust-leases was given")]
+    Distrusted,
     #[error("the leases went on in {target}, whose lease log cannot be read or is gone")]
     Unreachable { target: String },
     #[error("{0}")]
@@ -62,7 +68,7 @@ pub struct Chain {
     pub(super) links: Vec<Link>,
     /// The new cluster's target, unless it has none or that is another cluster's.
     pub(super) own: Option<Address>,
-    /// The targets that were left out, and why, for the operator.
+    /// Warnings for the operator, such as the targets that were left out.
     pub notes: Vec<String>,
 }
 
@@ -109,6 +115,12 @@ impl Chain {
                 continue;
             }
             if let Some(record) = &log.newest {
+                if record.is_bounded && record.target.lacks_endpoint() {
+                    chain.notes.push(format!(
+                        "the lease in {location} names no S3 endpoint, so a mirror is not \
+                         recognised; restore from a mirror only with --distrust-leases"
+                    ));
+                }
                 lineage.extend(record.lineage().cloned());
                 let of_restores =
                     record.restores.iter().filter_map(|restore| restore.backup_target.as_ref());
@@ -142,7 +154,8 @@ impl Chain {
                 target: known.location.to_string(),
             }));
         }
-        ends.into_iter().try_for_each(|(link, record)| self.check_end(link, record))
+        ends.into_iter().try_for_each(|(link, record)| self.check_end(link, record))?;
+        if self.search.distrusts_leases { Err(Doubt::Distrusted) } else { Ok(()) }
     }
 
     /// Follows the logs from `start` to the one in which the holder renews its lease.
@@ -161,6 +174,9 @@ impl Chain {
                 None if self.is_unused(record) && !link.log.is_copy() => return Ok((link, record)),
                 None if record.continued_in.is_some() => {
                     return Err(Doubt::Unreachable { target: next.location.to_string() });
+                }
+                None if next.is_bucket() && next.location == *here => {
+                    return Err(Doubt::OtherEndpoint { target: here.to_string() });
                 }
                 None => {
                     return Err(Doubt::Copy {

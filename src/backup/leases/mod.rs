@@ -5,12 +5,13 @@
 //! while a target's newest record is *bounded*, its holder issues nothing at or above its ceilings.
 //!
 //! `log` and `record` are the stored form. A restore uses `chain` and `takeover`. A node runs the
-//! `task`: the `keeper` with its `renewal`, and the `guard` that halts a cluster whose target knows
-//! another history.
+//! `task`: the `keeper` with its `renewal`, the `withdrawal` of abandoned leases, the `heartbeat`,
+//! and the `guard` that halts a cluster whose target knows another history.
 
 mod address;
 mod chain;
 mod guard;
+mod heartbeat;
 mod keeper;
 mod log;
 pub mod metrics;
@@ -20,8 +21,10 @@ mod sizing;
 mod stats;
 mod takeover;
 mod task;
+mod withdrawal;
 
 pub use chain::{Chain, Doubt, Search};
+pub use heartbeat::Heartbeat;
 pub use record::{RestoreMark, terms_of};
 pub use stats::{HISTORY_PENDING, LEASE_FAILING, LeaseStats};
 pub use takeover::{Successor, SuccessorSeries, Takeover};

@@ -20,6 +20,7 @@ use super::chain::stranger;
 use super::keeper::Keeper;
 use super::log::{Log, Writes};
 use super::record::{self, HistoryPoint, LeasedSeries, Record, terms_of};
+use crate::catalog::OTHER_CLUSTER_ADVICE;
 
 pub(super) enum Progress {
     Settled,
@@ -52,8 +53,11 @@ impl Keeper<'_> {
             let is_bounded =
                 old.damage.is_none() && old.newest.as_ref().is_some_and(|record| record.is_bounded);
             let is_taken_in = old.last_number == leases.record;
+            let lacks_endpoint =
+                old.newest.as_ref().is_some_and(|record| record.target.lacks_endpoint());
+            let is_complete = is_bounded && is_taken_in && !lacks_endpoint;
             // While the new target fails, the lease goes on in the old one.
-            if self.is_short(&ledger.series) || stays && !(is_bounded && is_taken_in) {
+            if self.is_short(&ledger.series) || stays && !is_complete {
                 let is_bounded = is_taken_in || is_bounded && old.last_number > leases.record;
                 return self.renew(old, &ledger, is_bounded).await;
             }
@@ -86,6 +90,14 @@ impl Keeper<'_> {
             Some(own) if Address::of(own).await.is_same(&leased) => own,
             _ => &leased.location,
         };
+        if leased.is_bucket() && !Address::of(location).await.is_same(&leased) {
+            let message = format!("the lease in {location} was taken at another S3 endpoint");
+            let next = format!(
+                "give all nodes the earlier AWS_ENDPOINT_URL; if it was renamed or is gone for \
+                 good, give all the new one, and run `stampede backup abandon-leases '{target}'`"
+            );
+            return Err(Failure::new(Code::Failed, message, next));
+        }
         let log = Log::at(location).await.map_err(|failure| gone(failure.message))?;
         if !log.address.is_same(&leased) {
             return Err(gone(format!(
@@ -110,11 +122,7 @@ impl Keeper<'_> {
             && let Some(other) = stranger(log, &BTreeSet::from([self.task.cluster_id()])).await
         {
             let message = format!("{} belongs to cluster {other}", log.address.location);
-            return Err(Failure::new(
-                Code::RefusedForSafety,
-                message,
-                "give each cluster its own folder or prefix",
-            ));
+            return Err(Failure::new(Code::RefusedForSafety, message, OTHER_CLUSTER_ADVICE));
         }
         self.task.check_record(log).await
     }

@@ -1,4 +1,4 @@
-//! The node's task for serial leases and the history guard, and the checks that both need.
+//! The node's task for serial leases, the heartbeat and the history guard, and their common checks.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ pub struct Settings {
     pub has_leases: bool,
     pub lease_ahead: Duration,
     pub lease_stamps_min: u64,
-    /// Time between two reads of the lease log.
+    /// Time between two reads of the lease log, and between two heartbeats.
     pub poll_interval: Duration,
     /// Time between two comparisons with the backups and the archive.
     pub check_interval: Duration,
@@ -43,7 +43,12 @@ pub struct Task {
 impl Task {
     /// Runs until it is dropped. With a target, the node's proposals must be held already.
     pub async fn run(&self) {
-        tokio::join!(self.guard_history(), Keeper::new(self).run());
+        tokio::join!(
+            self.guard_history(),
+            Keeper::new(self).run(),
+            self.send_heartbeats(),
+            self.withdraw_abandoned_leases()
+        );
     }
 
     /// Makes the status and the schedule wait for the guard. Call it before either starts.

@@ -6,21 +6,30 @@ use stampede_base::exit::Failure;
 use stampede_proto::admin::AbandonLeasesRequest;
 use stampede_proto::admin::lease_service_client::LeaseServiceClient as Client;
 
+use super::confirm;
 use crate::Global;
 use crate::connection::Call;
 use crate::output::{self, note};
 
 #[derive(Debug, Args)]
 pub(crate) struct AbandonArgs {
-    /// The target exactly as `stampede health` names it; a folder's name ends with # and its
-    /// identity
+    /// The target as `stampede health` names it, with # and its identity
     target: String,
+    /// Do not ask for confirmation at a terminal
+    #[arg(long)]
+    yes: bool,
 }
 
 pub(super) async fn abandon(
     global: &Global,
-    AbandonArgs { target }: AbandonArgs,
+    AbandonArgs { target, yes }: AbandonArgs,
 ) -> Result<(), Failure> {
+    if !yes {
+        confirm(&format!(
+            "The cluster will sell above the ceilings in {target}, so a restore that trusts them \
+             would sell codes twice."
+        ))?;
+    }
     let call = Call::write(
         "abandoning the leases",
         "stampede health",
@@ -35,7 +44,9 @@ pub(super) async fn abandon(
     );
     if is_abandoned {
         note!(
-            "warning: never restore from that target or a copy of it; if it comes back, delete it"
+            "warning: keep that target, but restore from it only with --distrust-leases, and write \
+             this down with your recovery plan. It is safe again once a node has logged \
+             lease_changed or lease_withdrawn for it."
         );
     } else {
         note!("the ledger has no serial leases, so nothing was changed");

@@ -27,6 +27,9 @@ pub(super) struct EvidenceArgs {
     /// Promise that the cluster of an earlier restore never ran; may be repeated
     #[arg(long = "unused-restore", value_name = "CLUSTER_ID", value_parser = parse_cluster_id)]
     unused_restores: Vec<String>,
+    /// Do not rely on the target's ceilings, because its leases were abandoned or it is a snapshot
+    #[arg(long)]
+    distrust_leases: bool,
     #[command(flatten)]
     identity: IdentityArg,
 }
@@ -73,7 +76,13 @@ impl EvidenceArgs {
         }
         let unused_restores = self.unused_restores.clone();
         let identities = self.identity.read()?;
-        Ok(Options { floors, unused_restores, identities, ..Options::default() })
+        Ok(Options {
+            floors,
+            unused_restores,
+            distrusts_leases: self.distrust_leases,
+            identities,
+            ..Options::default()
+        })
     }
 }
 

@@ -20,7 +20,7 @@ use stampede_backup::location::Location;
 use stampede_backup::prune::{self, Mode, Retention};
 use stampede_backup::target::Target;
 use stampede_backup::{Amount, Observer};
-use stampede_base::exit::Failure;
+use stampede_base::exit::{Code, Failure};
 use stampede_input as input;
 use stampede_input::typed;
 use stampede_storage::offline::ScratchDir;
@@ -56,7 +56,7 @@ pub(super) enum BackupCommand {
     /// Remove old backups, and the files and archived records that no remaining backup needs
     ///
     /// Before it removes a backup, it verifies the newest ones until one passes, and keeps that one
-    /// too. The files of a backup in progress are kept.
+    /// too. The files of a backup in progress are kept. The target may be full.
     #[command(after_help = examples!("stampede backup prune /var/backups/stampede --keep-last 7 --keep-within 30d"))]
     Prune(PruneArgs),
     /// Make the first data directory of a new cluster from a backup and the archived records
@@ -64,14 +64,16 @@ pub(super) enum BackupCommand {
     /// Run it for one node, with that node's configuration. Then start all members, and run
     /// `stampede init` on that node. Writes after the recovery point are lost, so every series is
     /// sealed unless it has a serial lease or a --floor. The target is marked, which halts the old
-    /// cluster: to practise, add --rehearsal. If the command is interrupted, run it again.
+    /// cluster: to practise, add --rehearsal. The command refuses while an old node responds or
+    /// writes to the target. If it is interrupted, run it again.
     #[command(after_help = examples!("stampede backup restore /var/backups/stampede --config node.toml"))]
     Restore(restore::RestoreArgs),
-    /// End the serial leases in a target that is gone for good
+    /// End the serial leases in a target that is gone, or was copied or renamed
     ///
-    /// That target, and every copy of it, then has ceilings that the cluster no longer obeys. Never
-    /// restore from it: codes would be sold twice. A target that still works needs no command: the
-    /// leader moves its lease when backup.target or backup.serial_leases changes.
+    /// That target then has ceilings that the cluster no longer obeys. It is safe again once a new
+    /// lease has started in it, or a node has logged lease_withdrawn. Until then, restore from it
+    /// only with --distrust-leases, or codes are sold twice. A target that still works needs no
+    /// command: the leader moves its lease when backup.target or backup.serial_leases changes.
     #[command(after_help = examples!("stampede backup abandon-leases s3://backups/stampede"))]
     AbandonLeases(leases::AbandonArgs),
     /// Create a key pair for encrypted backups: write the private key, and print the public key
@@ -139,6 +141,9 @@ pub(super) struct PruneArgs {
     /// Show what would be removed, and change nothing
     #[arg(long)]
     dry_run: bool,
+    /// Do not ask for confirmation at a terminal
+    #[arg(long)]
+    yes: bool,
     /// Verify from the first log entry, not from a backup that was verified before
     #[arg(long)]
     full_replay: bool,
@@ -187,6 +192,11 @@ pub(super) async fn run(global: &Global, command: BackupCommand) -> Result<(), F
 
 async fn prune(global: &Global, args: &PruneArgs) -> Result<(), Failure> {
     let target = Target::open(&args.at.target)?.with_identities(args.identity.read()?);
+    if !args.yes && !args.dry_run {
+        confirm(&format!(
+            "This removes the older backups in {target} for good; --dry-run lists them."
+        ))?;
+    }
     let retention =
         Retention { last: args.keep_last.map_or(0, usize::from), within: args.keep_within };
     let mode = Mode {
@@ -209,6 +219,15 @@ async fn prune(global: &Global, args: &PruneArgs) -> Result<(), Failure> {
         ],
     );
     Ok(())
+}
+
+/// Asks a person at a terminal before a step that cannot be undone. A script is not asked.
+fn confirm(consequence: &str) -> Result<(), Failure> {
+    if !output::is_interactive() || output::agrees(&format!("{consequence} Continue?")) {
+        return Ok(());
+    }
+    let next = "repeat the command, and answer y if you mean it";
+    Err(Failure::new(Code::RefusedForSafety, "not confirmed: nothing was changed", next))
 }
 
 /// Shows the progress of one step at a time on standard error. Short steps are not shown.

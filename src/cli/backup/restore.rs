@@ -5,16 +5,19 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 use stampede_backup::catalog;
+use stampede_backup::leases::Heartbeat;
 use stampede_backup::target::Target;
+use stampede_base::clock;
 use stampede_base::exit::Failure;
 use stampede_domain::LedgerTime;
 use stampede_input::typed::time::Time;
 use stampede_input::typed::{self, dates};
-use stampede_restore::NewNode;
 use stampede_restore::from_backup::{self, BackupOptions, RestorePoint, Source};
+use stampede_restore::{Loss, NewNode};
 
 use super::loss::{self, EvidenceArgs, StartArgs};
-use super::{Steps, TargetArg, inspect};
+use super::{Steps, TargetArg, confirm, inspect};
+use crate::output::{self, note};
 use crate::{ConfigArgs, Global, configuration};
 
 #[derive(Debug, Args)]
@@ -47,6 +50,9 @@ pub(crate) struct RestoreArgs {
     /// Data directory of a stopped old node, whose records are evidence too; may be repeated
     #[arg(long = "from", value_name = "DIR")]
     survivors: Vec<PathBuf>,
+    /// Do not ask for confirmation at a terminal
+    #[arg(long)]
+    yes: bool,
 }
 
 /// Requires an offset or a zone, because a wrong guess would lose hours of orders.
@@ -63,11 +69,15 @@ fn parse_time(text: &str) -> Result<LedgerTime, String> {
 
 pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failure> {
     let config = configuration::load(&args.config)?.config;
-    let options = args.start.add_to(args.evidence.options()?);
+    let mut options = args.start.add_to(args.evidence.options()?);
+    if !args.yes {
+        options.confirmation = Some(confirm_loss);
+    }
     let node = NewNode::of(&config)?;
     let target = Target::open(&args.at.target)?.with_identities(options.identities.clone());
     let backup = catalog::find(&target, args.id.as_deref()).await?;
     inspect::check_cluster(&backup, args.cluster_id.as_deref())?;
+    let last_heard_at_ms = report_heartbeat(&target).await?;
     let point = args
         .until
         .map(RestorePoint::Time)
@@ -78,10 +88,41 @@ pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failu
         BackupOptions { is_full_replay: args.full_replay, survivors: args.survivors.clone() };
     let restored =
         from_backup::restore_with(&source, &node, &options, &more, &Steps::default()).await?;
-    let record =
-        vec![("backup", json!(backup.id)), ("started_from", json!(restored.loss.started_from))];
+    let record = vec![
+        ("backup", json!(backup.id)),
+        ("started_from", json!(restored.loss.started_from)),
+        ("last_heard_at_ms", json!(last_heard_at_ms)),
+    ];
     loss::print_restored(global.output, record, &restored, &config);
     Ok(())
+}
+
+/// Says when the target last heard from its cluster, and returns that time.
+async fn report_heartbeat(target: &Target) -> Result<Option<u64>, Failure> {
+    let Some(Heartbeat { cluster_id, written_at_ms, .. }) = Heartbeat::read(target).await? else {
+        note!("{target} has no heartbeat, so it cannot show whether its cluster is running.");
+        return Ok(None);
+    };
+    let date = output::date(written_at_ms).unwrap_or_default();
+    let age_s = clock::unix_ms().saturating_sub(written_at_ms) / 1_000;
+    let age = output::duration(age_s * 1_000);
+    note!("{target} last heard from cluster {cluster_id} at {date}, {age} ago.");
+    Ok(Some(written_at_ms))
+}
+
+fn confirm_loss(loss: &Loss) -> Result<(), Failure> {
+    let cluster_id = &loss.old_cluster_id;
+    let date = output::date(loss.kept.totals.ledger_time.0).unwrap_or_default();
+    let serials = match &loss.doubt {
+        Some(doubt) => format!("A series without a --floor is sealed, because {doubt}."),
+        None => "If the cluster ran on after the target last heard from it, its leases may be \
+                 outdated: answer no, and add --distrust-leases."
+            .to_owned(),
+    };
+    confirm(&format!(
+        "This halts cluster {cluster_id} for good, and gives up its writes after {date}; to \
+         practise, use --rehearsal. {serials}"
+    ))
 }
 
 #[cfg(test)]

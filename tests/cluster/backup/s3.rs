@@ -110,7 +110,7 @@ impl Server {
     }
 
     /// Changes a bucket through the file interface, which needs no signature.
-    fn at_filer(&self, method: &str, path: &str) -> bool {
+    pub(super) fn at_filer(&self, method: &str, path: &str) -> bool {
         let Ok(mut stream) = TcpStream::connect(("127.0.0.1", self.ports[2][0])) else {
             return false;
         };

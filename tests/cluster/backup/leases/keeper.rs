@@ -123,7 +123,7 @@ fn copy_of_the_target_gets_no_lease_until_the_original_is_abandoned() {
     );
     assert_eq!(volume.records(), records);
     assert_refused(&cluster.stampede(&["backup", "abandon-leases", "/elsewhere"]), 2, &[&name]);
-    assert_refused(&cluster.stampede(&["backup", "abandon-leases", &name]), 0, &["never restore"]);
+    assert_refused(&cluster.stampede(&["backup", "abandon-leases", &name]), 0, &["safe again"]);
     until("a new lease begins", || {
         volume.newest()["target"] != name.as_str() && volume.newest()["is_bounded"] == true
     });

@@ -1,10 +1,11 @@
-//! Leases in S3: the conditional writes of SeaweedFS, and stores that lack them.
+//! Leases in S3: the conditional writes of SeaweedFS, stores that lack them, and other endpoints.
 
 use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::process::Command;
 use std::sync::Barrier;
 use std::thread;
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -12,6 +13,7 @@ use super::{LEASES, pay, placed, until_status_says};
 use crate::backup::restored::NewCluster;
 use crate::backup::s3::{SECRET, Server};
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::support::proxy::Proxy;
 
 type Variables = Vec<(&'static str, String)>;
 
@@ -81,6 +83,121 @@ fn without_conditions(s3: &Server) -> Variables {
     variables[0].1 = endpoint;
     variables.push(("AWS_SKIP_SIGNATURE", "true".to_owned()));
     variables
+}
+
+/// Serves `s3` at a second endpoint.
+fn other_endpoint(s3: &Server) -> (Proxy, Variables) {
+    let proxy = Proxy::start(format!("127.0.0.1:{}", s3.port()), Duration::ZERO);
+    let mut variables = s3.variables(SECRET).to_vec();
+    variables[0].1 = format!("http://{}", proxy.address);
+    (proxy, variables)
+}
+
+/// Sends an unsigned request for a lease record of `s3://backups/leased`, and returns the body.
+fn request_record(s3: &Server, method: &str, number: u64, body: &str) -> Option<String> {
+    let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
+    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+    let path = format!("/backups/leased/leases/{number:020}.json");
+    let length = body.len();
+    write!(stream, "{method} {path} HTTP/1.0\r\nContent-Length: {length}\r\n\r\n{body}").unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    let (head, body) = response.split_once("\r\n\r\n").unwrap();
+    head.starts_with("HTTP/1.0 20").then(|| body.to_owned())
+}
+
+fn newest_record(s3: &Server) -> Value {
+    let records = (1..).map_while(|number| request_record(s3, "GET", number, ""));
+    records.last().map_or(Value::Null, |text| serde_json::from_str(&text).unwrap())
+}
+
+/// Waits until the ledger has a bounded record of the series after number `after`.
+fn until_leased(s3: &Server, cluster: &Cluster, after: u64) -> Value {
+    let mut record = Value::Null;
+    until("the series has a lease", || {
+        record = newest_record(s3);
+        record["number"].as_u64() > Some(after)
+            && record["is_bounded"] == true
+            && record["series"][0].is_object()
+            && cluster.log(1).contains(&format!("\"record\":{}", record["number"]))
+    });
+    record
+}
+
+#[test]
+fn stale_mirror_at_another_endpoint_proves_no_ceiling() {
+    let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
+    let target = "s3://backups/leased";
+    let variables = s3.variables(SECRET).to_vec();
+    let mut old = start(target, &variables);
+    let mirrored = until_leased(&s3, &old, 0)["number"].as_u64().unwrap();
+    stop_after_a_backup(&mut old);
+    old.settings.retain(|setting| !setting.starts_with("backup.archive_interval"));
+    old.settings.push("backup.archive_interval=1h".to_owned());
+    start_node(&mut old, &variables);
+    pay(&old, &placed(&old, "CPN", 500));
+    old.kill(1);
+
+    // The bucket becomes a mirror that has nothing of this sale.
+    let newest = newest_record(&s3)["number"].as_u64().unwrap();
+    for number in mirrored + 1..=newest {
+        request_record(&s3, "DELETE", number, "").unwrap();
+    }
+    s3.at_filer("DELETE", "backups/leased/heartbeat.json");
+    let (_proxy, mirror) = other_endpoint(&s3);
+    let restored = restore(target, &mirror);
+    assert_eq!(restored["ceilings_proven"], false);
+    assert_eq!(restored["gaps"][0]["sealed"], true);
+}
+
+#[test]
+fn renamed_endpoint_gets_a_new_lease_once_the_old_one_is_abandoned() {
+    let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
+    let target = "s3://backups/leased";
+    let mut cluster = start(target, &s3.variables(SECRET).to_vec());
+    let before = until_leased(&s3, &cluster, 0);
+    stop_after_a_backup(&mut cluster);
+
+    let (_proxy, renamed) = other_endpoint(&s3);
+    start_node(&mut cluster, &renamed);
+    until_status_says(&cluster, &["another S3 endpoint", "abandon-leases"]);
+    pay(&cluster, &placed(&cluster, "CPN", 1));
+    assert_eq!(newest_record(&s3), before);
+    // Released scripts name a bucket without its endpoint.
+    cluster.json(None, &["backup", "abandon-leases", target]);
+    until_leased(&s3, &cluster, before["number"].as_u64().unwrap());
+    pay(&cluster, &placed(&cluster, "CPN", 500));
+    cluster.kill(1);
+    let gap = restore(target, &renamed)["gaps"][0].clone();
+    assert!(gap["basis"] == "lease" && gap["end_number"].as_u64() > Some(500), "{gap}");
+}
+
+#[test]
+fn lease_without_an_endpoint_gains_one_and_still_proves_its_ceiling() {
+    let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
+    let target = "s3://backups/leased";
+    // Rewrites a record as release 0.3.0 wrote it, and returns its number.
+    let remove_endpoint = |record: &Value| {
+        let number = record["number"].as_u64().unwrap();
+        let text = request_record(&s3, "GET", number, "").unwrap();
+        let text = text.replace(record["target"].as_str().unwrap(), target);
+        let text = text.replace(record["checksum"].as_str().unwrap(), "none");
+        let text = text.replacen("none", &blake3::hash(text.as_bytes()).to_hex(), 1);
+        request_record(&s3, "PUT", number, &text).unwrap();
+        number
+    };
+    let variables = s3.variables(SECRET).to_vec();
+    let mut cluster = start(target, &variables);
+    let first = until_leased(&s3, &cluster, 0);
+    stop_after_a_backup(&mut cluster);
+    let number = remove_endpoint(&first);
+
+    start_node(&mut cluster, &variables);
+    let renewed = until_leased(&s3, &cluster, number);
+    assert_eq!(renewed["target"], first["target"]);
+    cluster.kill(1);
+    remove_endpoint(&renewed);
+    assert_eq!(restore(target, &variables)["gaps"][0]["basis"], "lease");
 }
 
 #[test]
@@ -163,7 +280,7 @@ fn store_without_conditional_writes_gets_no_lease_and_proves_no_ceiling() {
     until("the lease is bounded", || old.log(1).contains("\"record\":2"));
     pay(&old, &placed(&old, "CPN", 500));
     stop_after_a_backup(&mut old);
-    assert_eq!(restore("s3://backups/leased", &ignoring)["gaps"][0]["basis"], "sealed");
+    assert_eq!(restore("s3://backups/leased", &refusing)["gaps"][0]["basis"], "sealed");
     start_node(&mut old, &honest);
     until_status_says(&old, &["the cluster has halted", "a restore has marked"]);
 }

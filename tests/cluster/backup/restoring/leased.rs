@@ -1,6 +1,7 @@
 //! Restores above the ceilings of serial leases, and the marks that they leave.
 
 use std::fs;
+use std::time::UNIX_EPOCH;
 
 use serde_json::{Value, json};
 
@@ -24,6 +25,8 @@ fn restore_continues_above_the_ceilings_and_open_orders_can_be_paid() {
     old.json(None, &["series", "open", "NEW", "--capacity", "1000"]);
     let lost = [sold(&old, "CPN"), sold(&old, "NEW")];
     old.kill(1);
+    // A target of release 0.3.0 has none.
+    let _ = fs::remove_file(folder.path("heartbeat.json"));
 
     let (new, _own) = successor(&LEASES);
     assert_refused(&new.run(&restore(&folder, &["--floor", "CPN=50"])), 5, &["too low", "leased"]);
@@ -79,12 +82,37 @@ fn second_restore_continues_above_the_first_and_knows_its_series() {
 }
 
 #[test]
+fn trial_restore_is_refused_beside_an_idle_cluster_that_it_cannot_reach() {
+    // Without an archive only the heartbeat shows the cluster, and it has its longest interval.
+    let (mut old, folder) = archiving(&[]);
+    old.kill(1);
+    let heartbeat = folder.path("heartbeat.json");
+    let _ = fs::remove_file(&heartbeat);
+    old.start_with(1, &["backup.archive_interval=0s"]);
+    until("there is a heartbeat", || heartbeat.exists());
+
+    let new = NewCluster::of(1);
+    let output = run_cut_off(&new, &restore(&folder, &[]));
+    assert_refused(&output, 5, &["last heard from", "has just written", "--rehearsal"]);
+    assert!(!new.data_dir().exists());
+    assert!(folder.names("leases").is_empty());
+    sold(&old, "CPN");
+
+    old.kill(1);
+    let last: Value = serde_json::from_slice(&fs::read(&heartbeat).unwrap()).unwrap();
+    fs::File::open(&heartbeat).unwrap().set_modified(UNIX_EPOCH).unwrap();
+    assert_eq!(new.json(&restore(&folder, &[]))["last_heard_at_ms"], last["written_at_ms"]);
+}
+
+#[test]
 fn old_cluster_that_could_not_be_reached_never_sells_above_the_gap() {
     let (old, folder) = archiving(&LEASES);
     sold(&old, "CPN");
     until_archived(&old, &folder);
     let (new, _own) = successor(&LEASES);
+    old.signal(1, "-STOP");
     let output = run_cut_off(&new, &restore(&folder, &["-o", "json"]));
+    old.signal(1, "-CONT");
     assert_refused(&output, 0, &[]);
     let restored: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(gap(&restored, "CPN")["basis"], "lease");

@@ -5,6 +5,7 @@ mod discarded;
 mod earlier;
 mod evidence;
 mod leased;
+mod questions;
 mod start;
 
 use std::process::Output;

@@ -1,0 +1,198 @@
+//! Heartbeat: an object that the leader keeps rewriting, so that its target shows a running cluster
+//! even if that is idle.
+//!
+//! Only a change of the object shows a running cluster. A reader waits for one until the object is
+//! overdue by the target's own clock, so no two clocks are compared. Silence proves nothing: the
+//! cluster may be cut off from its target, or be of a release that has no heartbeat.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use stampede_base::clock;
+use stampede_base::exit::Failure;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::log::{Log, in_time};
+use super::task::Task;
+use crate::limits::{
+    BACKUP_MANIFEST_BYTES_MAX, BACKUP_POLL_INTERVAL, HEARTBEAT_GRACE, HEARTBEAT_INTERVALS_MISSED,
+    HEARTBEAT_SILENT_WAIT_MAX, LEASE_IDLE_TICK, LEASE_POLL_MAX, LEASE_RETRY_DELAY,
+};
+use crate::location::Location;
+use crate::manifest::VERSION;
+use crate::markers::Marker;
+use crate::target::Target;
+use crate::{Observer, catalog};
+
+const HEARTBEAT: &str = "heartbeat.json";
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Heartbeat {
+    version: u32,
+    pub cluster_id: String,
+    pub node_id: u64,
+    /// By the node's clock. Unlike the object's own time, it stays the same in a copy.
+    pub written_at_ms: u64,
+    interval_ms: u64,
+}
+
+impl Heartbeat {
+    /// A damaged heartbeat counts as none, because it must not stop a restore.
+    pub async fn read(target: &Target) -> Result<Option<Self>, Failure> {
+        let bytes = target.get_up_to(HEARTBEAT, BACKUP_MANIFEST_BYTES_MAX).await?;
+        Ok(bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()))
+    }
+
+    /// Returns the next heartbeat in `target`, or `None` once that is overdue.
+    pub async fn wait_for_next(
+        target: &Target,
+        observer: &dyn Observer,
+    ) -> Result<Option<Self>, Failure> {
+        let Some(last) = Self::read(target).await? else { return Ok(None) };
+        // A target that cannot be written does not show its time, so the whole wait applies.
+        let age = in_time(target.location(), age_in(target)).await.unwrap_or_default();
+        let wait = last.lifetime().saturating_sub(age);
+        if wait >= HEARTBEAT_SILENT_WAIT_MAX {
+            let seconds = wait.as_secs();
+            observer.note(&format!(
+                "waiting {seconds}s to see whether the cluster of {target} is still running"
+            ));
+        }
+        let deadline = Instant::now() + wait;
+        loop {
+            let is_overdue = Instant::now() >= deadline;
+            let next = Self::read(target).await?.filter(|next| *next != last);
+            if next.is_some() || is_overdue {
+                return Ok(next);
+            }
+            sleep_until(deadline.min(Instant::now() + BACKUP_POLL_INTERVAL)).await;
+        }
+    }
+
+    /// The time within which a running cluster replaces this heartbeat.
+    fn lifetime(&self) -> Duration {
+        let interval = Duration::from_millis(self.interval_ms).min(LEASE_POLL_MAX);
+        interval * HEARTBEAT_INTERVALS_MISSED + HEARTBEAT_GRACE
+    }
+}
+
+/// Returns the age of the heartbeat by the target's clock.
+async fn age_in(target: &Target) -> Result<Duration, Failure> {
+    let mut marker = Marker::of_clock(target);
+    let now_ms = marker.write().await?;
+    marker.remove().await;
+    let object = target.head(HEARTBEAT).await?;
+    let written_at_ms = object.map_or(now_ms, |object| object.modified_at_ms);
+    Ok(Duration::from_millis(now_ms.saturating_sub(written_at_ms)))
+}
+
+impl Task {
+    pub(super) async fn send_heartbeats(&self) {
+        let Some(location) = &self.settings.location else { return };
+        let interval = self.settings.poll_interval;
+        let mut was_failing = false;
+        loop {
+            if self.node.leader_term().is_none() || self.node.is_halted() || self.stats.is_held() {
+                sleep(LEASE_IDLE_TICK).await;
+                continue;
+            }
+            let began = Instant::now();
+            let sent = in_time(location, self.send_heartbeat(location)).await;
+            if !was_failing && let Err(Failure { message, next, .. }) = &sent {
+                tracing::warn!(
+                    event = "backup_heartbeat_failed",
+                    reason = message,
+                    next,
+                    "the backup target does not show that this cluster is running"
+                );
+            }
+            was_failing = sent.is_err();
+            let pause = if sent == Ok(true) { interval } else { interval.min(LEASE_RETRY_DELAY) };
+            sleep_until(began + pause).await;
+        }
+    }
+
+    /// Returns false if the target is not this cluster's.
+    async fn send_heartbeat(&self, location: &Location) -> Result<bool, Failure> {
+        let log = Log::at(location).await?;
+        let identity = self.source.identity();
+        // A restored cluster may hold the lease beside the backups of its predecessor.
+        let holder = match log.newest {
+            Some(record) => Some(record.holder),
+            None => catalog::read_owner(&log.target).await?.map(|owner| owner.cluster_id),
+        };
+        if holder.as_ref() != Some(&identity.cluster_id) {
+            return Ok(false);
+        }
+        let heartbeat = Heartbeat {
+            version: VERSION,
+            cluster_id: identity.cluster_id,
+            node_id: identity.node_id,
+            written_at_ms: clock::unix_ms(),
+            interval_ms: u64::try_from(self.settings.poll_interval.as_millis()).unwrap_or(u64::MAX),
+        };
+        let encoded = serde_json::to_vec_pretty(&heartbeat).expect("a string and integers");
+        log.target.put(HEARTBEAT, encoded).await?;
+        Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::fs::{self, File};
+    use std::path::Path;
+    use std::time::UNIX_EPOCH;
+
+    use super::*;
+
+    /// A cluster that writes its next heartbeat as soon as the reader says that it waits.
+    struct Writer<'a> {
+        folder: &'a Path,
+        clock_ms: Cell<u64>,
+    }
+
+    impl Writer<'_> {
+        fn write(&self) {
+            self.clock_ms.set(self.clock_ms.get() + 1);
+            let heartbeat = Heartbeat {
+                version: VERSION,
+                cluster_id: "a".to_owned(),
+                node_id: 1,
+                written_at_ms: self.clock_ms.get(),
+                interval_ms: 10_000,
+            };
+            let encoded = serde_json::to_vec(&heartbeat).unwrap();
+            fs::write(self.folder.join(HEARTBEAT), encoded).unwrap();
+        }
+    }
+
+    impl Observer for Writer<'_> {
+        fn note(&self, _text: &str) {
+            self.write();
+        }
+    }
+
+    #[tokio::test]
+    async fn only_the_clock_of_the_target_shortens_the_wait() {
+        for clock_ms in [0, 2 * clock::unix_ms()] {
+            let folder = tempfile::tempdir().unwrap();
+            let file = folder.path().join(HEARTBEAT);
+            let target = Target::open(&Location::Folder(folder.path().to_owned())).unwrap();
+            let writer = Writer { folder: folder.path(), clock_ms: Cell::new(clock_ms) };
+            let next = || Heartbeat::wait_for_next(&target, &writer);
+            assert_eq!(next().await, Ok(None));
+            writer.write();
+            assert!(next().await.unwrap().is_some());
+
+            File::open(&file).unwrap().set_modified(UNIX_EPOCH).unwrap();
+            assert_eq!(next().await, Ok(None));
+            // A folder in the marker's place fails its write, as a read-only target does.
+            fs::create_dir(folder.path().join("clock")).unwrap();
+            assert!(next().await.unwrap().is_some());
+
+            fs::write(&file, "{").unwrap();
+            assert_eq!(next().await, Ok(None));
+        }
+    }
+}

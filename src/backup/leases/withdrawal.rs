@@ -1,0 +1,104 @@
+//! Withdrawal of abandoned leases, whose target still says that the cluster obeys its ceilings.
+//!
+//! The ledger forgets an abandoned target, so each node lists the targets of its leases in its data
+//! directory. The first node that reaches a former one again appends an unbounded record there. A
+//! restore from that target then follows the record to the present lease, or proves no ceiling.
+
+use std::fs;
+
+use stampede_base::exit::Failure;
+use stampede_consensus::Consistency;
+use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+use stampede_domain::LedgerView as _;
+use stampede_storage::{LedgerStore as _, RocksView};
+use tokio::time::sleep;
+
+use super::address::Address;
+use super::log::Log;
+use super::record::Record;
+use super::task::Task;
+use crate::history::of_node;
+use crate::volume::replace_file;
+
+/// The file in a data directory that lists the targets which may have a bounded record.
+const LEASE_TARGETS: &str = "LEASE_TARGETS";
+
+impl Task {
+    pub(super) async fn withdraw_abandoned_leases(&self) {
+        let file = self.settings.data_dir.join(LEASE_TARGETS);
+        let stored = fs::read(&file).unwrap_or_default();
+        let mut saved: Vec<Address> = serde_json::from_slice(&stored).unwrap_or_default();
+        let mut targets = saved.clone();
+        while !self.node.is_halted() {
+            let present = leased_target(&self.node.ledger().view());
+            if let Some(present) = &present {
+                targets.retain(|target| !target.is_same(present));
+                targets.push(present.clone());
+            }
+            // A write or a withdrawal that fails is repeated in the next round.
+            if targets != saved {
+                let encoded = serde_json::to_vec(&targets).expect("a list of strings");
+                if replace_file(&self.settings.data_dir, LEASE_TARGETS, &encoded).is_ok() {
+                    saved.clone_from(&targets);
+                }
+            }
+            for target in std::mem::take(&mut targets) {
+                let is_former = present.as_ref() != Some(&target) && !self.stats.is_held();
+                let is_withdrawn = is_former && self.withdraw(&target).await == Ok(true);
+                if !is_withdrawn {
+                    targets.push(target);
+                }
+            }
+            sleep(self.settings.poll_interval).await;
+        }
+    }
+
+    /// Returns whether the target at `former` no longer claims to bind this cluster.
+    async fn withdraw(&self, former: &Address) -> Result<bool, Failure> {
+        // This has no timeout, because each attempt at a hung mount would block one more thread.
+        if !Address::of(&former.location).await.is_same(former) {
+            return Ok(false);
+        }
+        let log = Log::at(&former.location).await?;
+        if !log.address.is_same(former) || log.damage.is_some() {
+            return Ok(false);
+        }
+        self.check_mark(&log)?;
+        let Some(newest) = log.newest.clone() else { return Ok(true) };
+        if !newest.is_bounded || newest.holder != self.cluster_id() || log.is_copy() {
+            return Ok(true);
+        }
+        // The lease may have returned to this target, and this node's ledger may lag behind.
+        let caught_up = self.source.catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT);
+        caught_up.await.map_err(of_node)?;
+        let present = leased_target(&self.node.ledger().view());
+        if present.as_ref().is_some_and(|present| present.is_same(former)) {
+            return Ok(false);
+        }
+        let record = Record {
+            continued_in: present,
+            knows_all_series: newest.knows_all_series,
+            revision: newest.revision,
+            history: newest.history,
+            series: newest.series,
+            restores: newest.restores,
+            ..Record::new(&newest.holder, &log.address)
+        };
+        let writes = log.probe().await?;
+        let is_withdrawn = log.append(record, 0, writes).await?.is_some();
+        if is_withdrawn {
+            tracing::info!(
+                event = "lease_withdrawn",
+                location = former.to_string(),
+                "the abandoned target now says that its ceilings do not hold"
+            );
+        }
+        Ok(is_withdrawn)
+    }
+}
+
+/// A read error stops the node elsewhere.
+fn leased_target(view: &RocksView) -> Option<Address> {
+    let leases = view.totals().ok()?.recovery.leases;
+    leases.target?.parse().ok()
+}

@@ -1,0 +1,57 @@
+//! Questions at a terminal, before the steps that cannot be undone.
+
+use std::io::Write as _;
+use std::iter;
+use std::process::{Command, Stdio};
+
+use super::super::restored::NewCluster;
+use super::super::{Folder, one_node, sell};
+use super::restore;
+
+/// Runs `command` at a terminal, types `reply`, and checks the exit code. Returns the screen.
+#[track_caller]
+fn answer(command: &Command, reply: &str, code: i32) -> String {
+    let words = iter::once(command.get_program()).chain(command.get_args());
+    let quoted: Vec<String> = words.map(|word| format!("'{}'", word.to_str().unwrap())).collect();
+    let mut script = Command::new("script");
+    script.args(["-qec", &quoted.join(" "), "/dev/null"]).env("STAMPEDE_CONTEXT", "none");
+    script.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let mut child = script.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut keyboard = child.stdin.take().unwrap();
+    keyboard.write_all(reply.as_bytes()).unwrap();
+    let output = child.wait_with_output().unwrap();
+    let screen = String::from_utf8(output.stdout).unwrap();
+    assert_eq!(output.status.code(), Some(code), "{screen}");
+    screen
+}
+
+#[test]
+fn abandoning_pruning_and_restoring_ask_first() {
+    let mut old = one_node();
+    let folder = Folder::new();
+    for _ in 0..2 {
+        sell(&old);
+        folder.json(&old, "create", &[]);
+    }
+    let mut abandon = old.client();
+    abandon.args(["backup", "abandon-leases", folder.arg()]);
+    assert!(answer(&abandon, "\n", 5).contains("sell codes twice"));
+    answer(abandon.arg("--yes"), "", 0);
+
+    let mut prune = old.client();
+    prune.args(["backup", "prune", folder.arg(), "--keep-last", "1"]);
+    answer(&prune, "n\n", 5);
+    assert_eq!(folder.names("backups").len(), 2);
+    answer(&prune, "y\n", 0);
+    assert_eq!(folder.names("backups").len(), 1);
+
+    old.kill(1);
+    let rehearsal = NewCluster::of(1);
+    answer(&rehearsal.command(&restore(&folder, &["--rehearsal"])), "", 0);
+    let new = NewCluster::of(1);
+    let command = new.command(&restore(&folder, &[]));
+    assert!(answer(&command, "\n", 5).contains("is sealed"));
+    assert!(!new.data_dir().exists());
+    assert_eq!(folder.names("leases"), ["probe"]);
+    answer(&command, "y\n", 0);
+}
