@@ -80,7 +80,8 @@ fn alternatives(default: &Value) -> Value {
             "NodePort",
             "Local",
             "preferred",
-            "region"
+            "region",
+            false
         ]),
     }
 }

@@ -162,13 +162,16 @@ backup:
   # A Secret with the AWS_* variables. Workload identity needs none: see jobs.serviceAccount.
   envSecret: ""
   # The leader also archives every write, keeps serial leases (unless config.backup.serial_leases
-  # is false) and reports the age of the backups. S3 only.
-  continuous: false
+  # is false) and reports the age of the backups. S3 only. `auto` turns this on if the nodes have
+  # the jobs' credentials, but changes nothing in a release that takes backups already.
+  continuous: auto
   # Public keys, from `stampede backup keygen`, to which backups and the archive are encrypted.
   recipients: []
   # A Secret whose key `identity.txt` has a private key, for the job to verify and prune with.
   identitySecret: ""
   schedule: "17 */6 * * *"
+  # A second CronJob only prunes, because on a full target the first one fails before that step.
+  pruneSchedule: "47 3 * * *"
   timeZone: Etc/UTC
   keepLast: 4
   keepWithin: 30d
@@ -192,7 +195,8 @@ restore:
   claims: []
   # Further arguments of that command, such as [--hold], [--rehearsal] or [--from=/claims/NAME].
   args: []
-  # For an encrypted target: a Secret whose key `identity.txt` has the private key.
+  # For an encrypted target: a Secret whose key `identity.txt` has the private key. The default is
+  # backup.identitySecret.
   identitySecret: ""
 
 # A job for one command on the volumes of stopped nodes: see "Work on a stopped node" in the manual.

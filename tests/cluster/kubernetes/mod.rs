@@ -6,6 +6,7 @@
 mod api_server;
 mod one_node;
 
+mod backups;
 mod objects;
 mod platform;
 mod pods;

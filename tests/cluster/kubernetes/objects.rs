@@ -144,6 +144,21 @@ fn assert_init_runs_only_on_new_volumes(server: &ApiServer) {
     assert!(!has_init() && notes.contains("no new cluster was formed"), "{notes}");
 }
 
+fn assert_upgrade_keeps_the_kind_of_backups_and_the_notes_name_it(server: &ApiServer) {
+    let plain = "--set backup.continuous=false,backup.recipients=null,trustedCAs.configMap=";
+    let notes = run(&mut helm(server, "upgrade ledger", plain));
+    for lack in ["no serial leases", "not encrypted", "trusts no CA"] {
+        assert!(notes.contains(lack), "{notes}");
+    }
+    let notes = run(&mut helm(server, "upgrade ledger", "--set backup.continuous=auto"));
+    assert!(notes.contains("no serial leases"), "{notes}");
+
+    run(&mut helm(server, "upgrade ledger", "--set backup.continuous=true"));
+    let own_account = "--set backup.continuous=auto,jobs.serviceAccount.name=default";
+    let notes = run(&mut helm(server, "upgrade ledger", own_account));
+    assert!(!notes.contains("Warning"), "{notes}");
+}
+
 /// Applies the chart as Argo CD does, and waits until the controller has acted on it.
 fn sync(server: &ApiServer, release: &str, set: &str) {
     let objects = objects_in(&run(&mut helm(
@@ -210,7 +225,11 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
     run(&mut server.command("kubectl create serviceaccount default --namespace shop"));
 
     run(&mut helm(&server, "install ledger", "--set init=true"));
-    assert_pods_are_restricted(&server, "ledger", &["backup", "drill", "init", "node", "sealer"]);
+    assert_pods_are_restricted(
+        &server,
+        "ledger",
+        &["backup", "backup", "drill", "init", "node", "sealer"],
+    );
     run(&mut helm(&server, "install restored", "--set restore.target=s3://backups/old"));
     assert_pods_are_restricted(&server, "restored", &["node", "restore", "sealer"]);
     assert_eq!(get(&server, "statefulset/restored")["spec"]["replicas"], 0);
@@ -222,7 +241,7 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
     assert_pods_are_restricted(
         &server,
         "managed",
-        &["backup", "drill", "init", "maintenance", "node", "sealer"],
+        &["backup", "backup", "drill", "init", "maintenance", "node", "sealer"],
     );
     assert_drill_has_only_its_rights(&server);
 
@@ -237,6 +256,7 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
     assert_eq!(names, ["ledger", "ledger-nodes"]);
 
     assert_only_new_settings_restart_pods(&server);
+    assert_upgrade_keeps_the_kind_of_backups_and_the_notes_name_it(&server);
     assert_init_runs_only_on_new_volumes(&server);
     server.start_stateful_set_controller();
     assert_restore_without_lookup_holds_back_only_new_pods(&server);

@@ -13,7 +13,7 @@ fn on_platform(set: &str) -> Command {
     command
 }
 
-fn pod<'a>(objects: &'a [Value], kind: &str, name: &str) -> &'a Value {
+pub(super) fn pod<'a>(objects: &'a [Value], kind: &str, name: &str) -> &'a Value {
     let spec = &find(objects, kind, name)["spec"];
     spec.pointer("/jobTemplate/spec/template").unwrap_or(&spec["template"])
 }
@@ -201,7 +201,7 @@ fn recover_and_maintenance_jobs_mount_the_old_claims() {
     )));
     let recover = pod(&objects, "Job", "ledger-restore");
     let args = strings(&recover["spec"]["containers"][0]["args"]);
-    assert_eq!(args[..4], ["recover", "apply", "--from=/claims/data-old-2", "--config"]);
+    assert_eq!(args[..4], ["recover", "apply", "--from=/claims/data-old-2", "--identity"]);
     assert_eq!(claim_at(recover, "/claims/data-old-2"), "data-old-2");
     assert_eq!(claim_at(recover, "/var/lib/stampede"), "data-ledger-0");
     assert_eq!(

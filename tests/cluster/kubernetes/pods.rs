@@ -196,7 +196,7 @@ fn create_secrets_and_values(release: &Release) {
         "config": {"raft": {"profile": "region"}, "serials": {"public_url": "https://meterai.example"}},
         "sealer": {"enabled": true, "replicas": 1, "resources": small},
         "gateways": {"secret": "gateways", "xenditKey": "xendit"},
-        "backup": {"target": "/backups/rush", "claim": "backups", "schedule": RARELY, "resources": small, "work": {"volume": true}},
+        "backup": {"target": "/backups/rush", "claim": "backups", "schedule": RARELY, "pruneSchedule": RARELY, "resources": small, "work": {"volume": true}},
         "drill": {
             "enabled": true, "suspend": true, "image": release.node.image("drill"), "resources": small,
             "pushgateway": format!("http://{PUSHGATEWAY}"), "alerts": {"enabled": false},
@@ -366,6 +366,9 @@ fn rollback_forms_no_cluster_on_new_volumes(release: &Release) {
 fn backup_is_restored(release: &Release) {
     release.run("helm uninstall rush");
     release.run("kubectl delete pvc --selector app.kubernetes.io/instance=rush");
+    let mut install =
+        release.node.command("helm install rush --values values.json --set init=true");
+    assert_fails(install.arg(CHART), "has formed a cluster before");
     release.helm("install", "--values values.json --set restore.target=/backups/mistyped");
     let mut upgrade =
         release.node.command("helm upgrade rush --reuse-values --set restore.target=");

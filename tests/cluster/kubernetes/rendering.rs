@@ -78,7 +78,23 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
         ("nodes.count=9", "/nodes/count"),
         ("clusterName=Rush", "/clusterName"),
         ("nodes.joined={3}", "the last pod is 2: remove it"),
-        ("nodes.joined={1},init=true", "only founding members: set nodes.joined to []"),
+        ("nodes.joined={1},init=true", "would sell again: set init=false"),
+        ("nodes.joined={1},restore.target=s3://b/x", "founding members: set nodes.joined to []"),
+        ("config.log.level=verbose", "no node would start: use one of error, warn"),
+        ("config.repair.automatic=maybe", "use true or false"),
+        ("config.repair.max_per_day=100", "use a number, 1 to 99"),
+        ("config.backup.interval=6", "use a duration with a unit"),
+        ("config.backup.archive_interval=2h", "0s to 1h"),
+        ("config.node.storage_memory=1MiB", "32MiB to 64GiB"),
+        ("config.serials.public_url=meterai.example", "use an https:// URL"),
+        ("config.raft.profile=regional,init=true", "use one of local, zone, region"),
+        ("config.gateways.tls=false", "config.gateways.tls is false: remove one"),
+        ("config.gateways.midtrans_polls_per_second=1", "has no API to poll"),
+        ("config.gateways.xendit_api_url=https://xendit.example", "need each other"),
+        ("tls.certManager.duration=720h", "a certificate lasts only 720h"),
+        ("podSecurityContext.runAsUser=0", "no pod may run as root"),
+        ("maintenance.args={repair,log,--data-dir=/claims/a}", "add it to maintenance.claims"),
+        ("drill.schedule=weekly,init=true", "drill.schedule is no cron schedule"),
         ("config.node.id=4", "config.node.id belongs to the chart: remove it"),
         ("config.security.insecure=true", "config.security.insecure belongs to the chart"),
         ("gateways.secret=", "webhook port would stay closed: name the Secret"),
@@ -87,10 +103,7 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
             "no gateway uses it: set gateways.midtransKey",
         ),
         ("config.serials.key_file=/tmp/key", "config.serials.key_file belongs to the chart"),
-        (
-            "config.serials.public_url=meterai.example",
-            "would lead nowhere: set config.serials.public_url",
-        ),
+        ("config.serials.public_url=", "would lead nowhere: set config.serials.public_url"),
         ("sealer.replicas=null", "upgrade with --reset-then-reuse-values"),
         ("sealer.signingSecret=public", "the nodes would hold the signing key"),
         ("tls.secrets.sealer=ledger-tls-node", "the sealers would hold the nodes' Secret"),
@@ -104,7 +117,7 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
             "backup.target=/backups/rush,backup.claim=backups",
             "every node reaches: set backup.target to s3://",
         ),
-        ("restore.target=s3://backups/old,init=true", "set only one of them"),
+        ("restore.target=s3://backups/old,init=true", "restores an old one: set init=false"),
         ("restore.target=s3://backups/rush", "give the new cluster another backup.target"),
         ("drill.image=", "drill.image is not set: build one with `make drill-image"),
         ("drill.pushgateway=", "would go unnoticed: set it to the URL"),
@@ -122,6 +135,25 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
         &mut helm(&["template", "2024.rush", CHART, "--values", EVERYTHING]),
         "that begin with a letter",
     );
+}
+
+#[test]
+fn default_of_every_key_is_accepted() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let file = fs::read_to_string(Path::new(CHART).join("keys.toml")).unwrap();
+    let defaults: Value = toml::from_str(&file).unwrap();
+    let mut command = template(CHART, "init=true");
+    for section in ["node", "raft", "repair", "gateways", "refunds", "backup", "log"] {
+        for (key, value) in defaults[section].as_object().unwrap() {
+            // The chart sets the id, the paths and the lists.
+            if key != "id" && value.as_str() != Some("") && !value.is_array() {
+                command.arg("--set-json").arg(format!("config.{section}.{key}={value}"));
+            }
+        }
+    }
+    run(&mut command);
 }
 
 #[test]

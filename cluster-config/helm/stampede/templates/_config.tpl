@@ -32,7 +32,7 @@ gateways:
   tls_dir: /etc/stampede/webhook-tls
   {{- end }}
 {{- end }}
-{{- if .Values.backup.continuous }}
+{{- if include "stampede.isContinuous" . }}
 backup:
   target: {{ .Values.backup.target | quote }}
   serial_leases: {{ dig "backup" "serial_leases" true .Values.config }}
@@ -103,10 +103,12 @@ then only the nodes check their keys.
 
 {{/* The seconds in a duration such as `1m 30s`. Parts in other units than these count as 0. */}}
 {{- define "stampede.seconds" -}}
+{{- $factors := dict "ns" 1e-9 "nsec" 1e-9 "nano" 1e-9 "us" 1e-6 "usec" 1e-6 "ms" 1e-3 "msec" 1e-3 "milli" 1e-3 }}
+{{- $factors = merge $factors (dict "s" 1 "sec" 1 "second" 1 "m" 60 "min" 60 "minute" 60 "h" 3600 "hr" 3600 "hour" 3600) }}
+{{- $factors = merge $factors (dict "d" 86400 "day" 86400 "w" 604800 "wk" 604800 "week" 604800 "month" 2630016) }}
 {{- $total := 0.0 }}
 {{- range regexFindAll "[0-9.]+[a-z]+" (toString . | lower | nospace) -1 }}
 {{- $unit := regexFind "[a-z]+" . }}
-{{- $factors := dict "ms" 0.001 "s" 1 "sec" 1 "second" 1 "m" 60 "min" 60 "minute" 60 }}
 {{- $factor := get $factors $unit | default (get $factors (trimSuffix "s" $unit)) | default 0 }}
 {{- $total = addf $total (mulf (trimSuffix $unit . | float64) $factor) }}
 {{- end }}

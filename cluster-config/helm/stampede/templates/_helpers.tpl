@@ -251,3 +251,8 @@ release may then be running, so its restore must stop nothing.
 {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $.Release.Name .) }}true{{ end }}
 {{- end }}
 {{- end }}
+
+{{/* Not empty if the init job of a release with this name has formed a cluster. */}}
+{{- define "stampede.wasInitialised" -}}
+{{- if lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-initialised") }}true{{ end }}
+{{- end }}

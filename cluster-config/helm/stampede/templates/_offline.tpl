@@ -20,6 +20,13 @@ machine to use. The job is placed like a node, because a volume is created where
 {{- if regexMatch "[ =]/backups" (join " " .) }}true{{ end }}
 {{- end }}
 
+{{/* The Secret with a private key that a job mounts, if any. Takes (list $ CLAIMS ARGUMENTS). */}}
+{{- define "stampede.offlineIdentity" -}}
+{{- if or (first .).Values.restore.identitySecret (contains "/etc/stampede/identity/" (join " " (last .))) }}
+{{- include "stampede.restoreIdentity" (first .) }}
+{{- end }}
+{{- end }}
+
 {{/* Fields of the container, ending in its first `volumeMounts`. Takes (list $ CLAIMS ARGUMENTS). */}}
 {{- define "stampede.offlineContainer" -}}
 {{- $root := first . }}
@@ -41,7 +48,7 @@ volumeMounts:
   {{- /* A restore marks its target, which a rehearsal must never do. */}}
   - {name: backups, mountPath: /backups, readOnly: {{ has "--rehearsal" (last .) }}}
   {{- end }}
-  {{- if $values.restore.identitySecret }}
+  {{- if include "stampede.offlineIdentity" . }}
   - {name: identity, mountPath: /etc/stampede/identity, readOnly: true}
   {{- end }}
   {{- include "stampede.trustMount" $root | nindent 2 }}
@@ -57,7 +64,7 @@ volumeMounts:
 {{- with and (include "stampede.namesBackups" (last .)) $root.Values.backup.claim }}
 - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
 {{- end }}
-{{- with $root.Values.restore.identitySecret }}
+{{- with include "stampede.offlineIdentity" . }}
 {{ include "stampede.secretVolume" (list "identity" .) }}
 {{- end }}
 {{- end }}

@@ -29,46 +29,52 @@
 {{- end }}
 
 {{- $backup := .Values.backup }}
-{{- if and $backup.target (not (include "stampede.isRestoringNewRelease" .)) -}}
+{{- if and $backup.target (not (include "stampede.isRestoringNewRelease" .)) }}
+{{- /* On a full target the backup job fails before it prunes, so a second job does only that. */}}
+{{- range $job, $schedule := dict "backup" $backup.schedule "prune" ($backup.pruneSchedule | default "47 3 * * *") }}
+---
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  {{- include "stampede.metadata" (list . "backup" "-backup") | nindent 2 }}
+  {{- include "stampede.metadata" (list $ "backup" (print "-" $job)) | nindent 2 }}
 spec:
-  schedule: {{ quote $backup.schedule }}
+  schedule: {{ quote $schedule }}
   timeZone: {{ quote $backup.timeZone }}
   concurrencyPolicy: Forbid
   jobTemplate:
     metadata:
       labels:
-        {{- include "stampede.selector" (list . "backup") | nindent 8 }}
+        {{- include "stampede.selector" (list $ "backup") | nindent 8 }}
     spec:
       # A second attempt reuses the files that the first one sent.
       backoffLimit: 1
       activeDeadlineSeconds: {{ int $backup.deadlineSeconds }}
       template:
-        {{- include "stampede.jobPod" (list . "backup") | nindent 8 }}
+        {{- include "stampede.jobPod" (list $ "backup") | nindent 8 }}
+          {{- if eq $job "backup" }}
           # The image has no shell, so each step is a container. They run in order.
           initContainers:
             {{- $create := list "--timeout" "1m" }}
             {{- range $backup.recipients }}
             {{- $create = concat $create (list "--recipient" .) }}
             {{- end }}
-            {{- include "stampede.backupStep" (list . "create" $create) | nindent 12 }}
-            {{- include "stampede.backupStep" (list . "verify" (list "--work-dir" "/work")) | nindent 12 }}
+            {{- include "stampede.backupStep" (list $ "create" $create) | nindent 12 }}
+            {{- include "stampede.backupStep" (list $ "verify" (list "--work-dir" "/work")) | nindent 12 }}
+          {{- end }}
           containers:
             {{- $keep := list "--keep-last" (int $backup.keepLast | toString) "--keep-within" $backup.keepWithin }}
-            {{- include "stampede.backupStep" (list . "prune" (concat $keep (list "--work-dir" "/work"))) | nindent 12 }}
+            {{- include "stampede.backupStep" (list $ "prune" (concat $keep (list "--work-dir" "/work"))) | nindent 12 }}
           volumes:
-            {{- include "stampede.secretVolume" (list "tls" (include "stampede.tlsSecret" (list . "backup"))) | nindent 12 }}
-            {{- include "stampede.workVolume" . | nindent 12 }}
+            {{- include "stampede.secretVolume" (list "tls" (include "stampede.tlsSecret" (list $ "backup"))) | nindent 12 }}
+            {{- include "stampede.workVolume" $ | nindent 12 }}
             {{- with $backup.identitySecret }}
             {{- include "stampede.secretVolume" (list "identity" .) | nindent 12 }}
             {{- end }}
             {{- with $backup.claim }}
             - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
             {{- end }}
-            {{- include "stampede.trustVolume" . | nindent 12 }}
+            {{- include "stampede.trustVolume" $ | nindent 12 }}
+{{- end }}
 
 {{- $hasOperator := or (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1/PrometheusRule") .Values.monitoring.rules.enabled }}
 {{- if and $hasOperator (dig "alerts" "enabled" true $backup) }}

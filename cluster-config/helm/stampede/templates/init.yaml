@@ -30,4 +30,15 @@ spec:
             - {name: tls, mountPath: /etc/stampede/tls, readOnly: true}
       volumes:
         {{- include "stampede.secretVolume" (list "tls" (include "stampede.tlsSecret" (list . "init"))) | nindent 8 }}
+---
+# A later hook, so it exists only if the job succeeded, and `helm uninstall` leaves it.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "stampede.metadata" (list . "init" "-initialised") | nindent 2 }}
+  annotations:
+    helm.sh/hook: post-install
+    helm.sh/hook-weight: "1"
+data:
+  cluster: {{ include "stampede.clusterName" . | quote }}
 {{- end }}

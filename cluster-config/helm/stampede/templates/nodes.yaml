@@ -78,7 +78,7 @@ spec:
               valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-join, key: token, optional: true}}
             {{- include "stampede.trustEnv" . | nindent 12 }}
             {{- include "stampede.extraEnv" $nodes | nindent 12 }}
-          {{- if and .Values.backup.continuous .Values.backup.envSecret }}
+          {{- if and (include "stampede.isContinuous" .) .Values.backup.envSecret }}
           envFrom:
             - secretRef: {name: {{ .Values.backup.envSecret | quote }}}
           {{- end }}

@@ -18,7 +18,7 @@ spec:
 {{- end }}
 {{- if include "stampede.isRestoring" . }}
 {{- $command := ternary (list "recover" "apply") (list "backup" "restore" $restore.target) (empty $restore.target) }}
-{{- $identity := ternary list (list "--identity" "/etc/stampede/identity/identity.txt") (empty $restore.identitySecret) }}
+{{- $identity := ternary list (list "--identity" "/etc/stampede/identity/identity.txt") (empty (include "stampede.restoreIdentity" .)) }}
 {{- $config := list "--config" "/etc/stampede/config/shared.toml" "--config" (printf "/etc/stampede/config/%s-0.toml" .Release.Name) }}
 {{- $args := concat $command $restore.args $identity $config }}
 ---

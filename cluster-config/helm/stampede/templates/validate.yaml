@@ -3,6 +3,8 @@
 {{- $count := int $values.nodes.count }}
 {{- $joined := toStrings $values.nodes.joined }}
 {{- $isRestoring := include "stampede.isRestoring" . }}
+{{- $isForming := and $values.init .Release.IsInstall (not $isRestoring) (not (include "stampede.hasVolumes" .)) }}
+{{- $isContinuous := include "stampede.isContinuous" . }}
 
 {{- /* A CronJob's name has at most 52 characters, and a service's name is a DNS label. */}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,43}$" .Release.Name) }}
@@ -17,7 +19,11 @@
 {{- fail (printf "nodes.joined has the ordinal %d, but the last pod is %d: remove it, or raise nodes.count" (int .) (sub $count 1)) }}
 {{- end }}
 {{- end }}
-{{- if and .Release.IsInstall $joined (or $values.init $isRestoring) }}
+{{- if and $isForming (include "stampede.wasInitialised" .) }}
+{{- fail (printf "this release has formed a cluster before, whose codes a new one would sell again: set init=false, and follow \"Restore a backup\" in docs/operate/kubernetes.md; to start over, use a new serial key and an empty target, and delete the ConfigMap %s-initialised" .Release.Name) }}
+{{- else if and $isForming $joined }}
+{{- fail "nodes.joined shows that these values are those of an earlier cluster, whose codes a new one would sell again: set init=false, and follow \"Restore a backup\" in docs/operate/kubernetes.md" }}
+{{- else if and .Release.IsInstall $isRestoring $joined }}
 {{- fail "nodes.joined is not empty, but a new cluster has only founding members: set nodes.joined to []" }}
 {{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
@@ -36,16 +42,21 @@
 
 {{- $setBy := dict "node.id" "nodes.joined" "node.data_dir" "nodes.storageSize" "listen" "service" "advertise" "nodes.joined" "cluster" "clusterName and nodes.count" "security" "tls" "serials.key_file" "serialKey" "serials.more_key_files" "serialKey" "backup.target" "backup.target and backup.continuous" "backup.recipients" "backup.recipients" "gateways.midtrans_keys_file" "gateways.midtransKey" "gateways.xendit_tokens_file" "gateways.xenditKey" "gateways.tls_dir" "gateways.tlsSecret" }}
 {{- $known := include "stampede.defaults" . | fromYaml }}
+{{- $kinds := omit (include "stampede.kinds" . | fromJson) "raft.profile" }}
 {{- range $section, $keys := $values.config }}
 {{- if and $known (not (hasKey $known $section)) }}
 {{- fail (printf "config.%s is not a section of the configuration: use one of %s" $section (keys $known | sortAlpha | join ", ")) }}
 {{- end }}
-{{- range $key, $_ := $keys }}
+{{- range $key, $value := $keys }}
 {{- with get $setBy $section | default (get $setBy (print $section "." $key)) }}
 {{- fail (printf "config.%s.%s belongs to the chart: remove it, and see %s in values.yaml" $section $key .) }}
 {{- end }}
 {{- if and $known (not (hasKey (get $known $section) $key)) }}
 {{- fail (printf "config.%s.%s is not a key of the configuration: use one of %s" $section $key (get $known $section | keys | sortAlpha | join ", ")) }}
+{{- end }}
+{{- $kind := get $kinds (print $section "." $key) }}
+{{- if include "stampede.isInvalid" (list $kind $value) }}
+{{- fail (printf "config.%s.%s is %s, so no node would start: use %s" $section $key (toJson $value) $kind) }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -54,6 +65,16 @@
 {{- range include "stampede.conflicts" . | fromYamlArray }}
 {{- if and (not $.Release.IsUpgrade) (hasKey (dig "node" dict $values.config) .key) }}
 {{- fail .message }}
+{{- end }}
+{{- end }}
+
+{{- $user := $values.podSecurityContext }}
+{{- if and (eq (toString $user.runAsUser) "0") (dig "runAsNonRoot" true $user) }}
+{{- fail "podSecurityContext.runAsUser is 0, but no pod may run as root: choose another user" }}
+{{- end }}
+{{- with $values.tls.certManager }}
+{{- if and .issuerRef.name (ge (trimSuffix "h" .renewBefore | atoi) (trimSuffix "h" .duration | atoi)) }}
+{{- fail (printf "tls.certManager.renewBefore is %s, but a certificate lasts only %s: lower it, or raise tls.certManager.duration" .renewBefore .duration) }}
 {{- end }}
 {{- end }}
 
@@ -98,6 +119,18 @@
 {{- if and (not .secret) (or .midtransKey .xenditKey .tlsSecret) }}
 {{- fail "gateways.secret is not set, so the webhook port would stay closed: name the Secret with the gateways' secrets" }}
 {{- end }}
+{{- $keys := dig "gateways" dict $values.config }}
+{{- $callsMidtrans := or $keys.midtrans_status_url $keys.midtrans_status_address }}
+{{- $callsXendit := or $keys.xendit_api_url $keys.xendit_api_address }}
+{{- if and .tlsSecret (eq (toString $keys.tls) "false") }}
+{{- fail "gateways.tlsSecret is set, but config.gateways.tls is false: remove one" }}
+{{- else if and $callsMidtrans (not .midtransKey) }}
+{{- fail "config.gateways names the API of Midtrans, but there is no server key: set gateways.midtransKey" }}
+{{- else if and (int $keys.midtrans_polls_per_second) (not $callsMidtrans) }}
+{{- fail "config.gateways.midtrans_polls_per_second has no API to poll: set config.gateways.midtrans_status_url" }}
+{{- else if ne (empty $callsXendit) (empty $keys.xendit_api_key_file) }}
+{{- fail "config.gateways.xendit_api_url and xendit_api_key_file need each other: set both; the keys of gateways.secret are files in /etc/stampede/gateways" }}
+{{- end }}
 {{- end }}
 
 {{- if include "stampede.hasSealer" . }}
@@ -125,14 +158,22 @@
 {{- range list "nodes" "jobs" }}
 {{- $_ := set $lacksCredentials . (not (or $values.backup.envSecret (include "stampede.serviceAccount" (list $ .)) (get $values .).extraEnv)) }}
 {{- end }}
-{{- range $name := list "backup" "restore" }}
-{{- $target := (get $values $name).target }}
+{{- $targets := dict "backup.target" $values.backup.target "restore.target" $values.restore.target }}
+{{- if $isRestoring }}
+{{- range regexFindAll "--target[= ][^ ]+" (join " " $values.restore.args) -1 }}
+{{- $target := substr (len "--target=") -1 . }}
+{{- if not (hasPrefix "/claims/" $target) }}{{ $_ := set $targets (printf "--target number %d of restore.args" (sub (len $targets) 1)) $target }}{{ end }}
+{{- end }}
+{{- end }}
+{{- range $name, $typed := $targets }}
+{{- $target := include "stampede.location" $typed }}
+{{- $isBucket := and (regexMatch `^s3:/(/[\w.-]+)+$` $target) (not (regexMatch `/\.\.?(/|$)` $target)) }}
 {{- if and (hasPrefix "s3://" $target) $lacksCredentials.jobs }}
-{{- fail (printf "%s.target is in S3, but there are no credentials: set backup.envSecret to a Secret with the AWS_* variables, or jobs.serviceAccount for workload identity" $name) }}
-{{- else if and $target (not (regexMatch "^(s3://.+|/backups/[^/.][^/]*)$" $target)) }}
-{{- fail (printf "%s.target is %q: use s3://bucket/prefix, or /backups/FOLDER with backup.claim" $name $target) }}
+{{- fail (printf "%s is in S3, but there are no credentials: set backup.envSecret to a Secret with the AWS_* variables, or jobs.serviceAccount for workload identity" $name) }}
+{{- else if and $target (not $isBucket) (not (regexMatch "^/backups/[^/.][^/]*$" $target)) }}
+{{- fail (printf "%s is %q: use s3://bucket/prefix, or /backups/FOLDER with backup.claim; names in S3 consist of letters, digits and . - _" $name $typed) }}
 {{- else if and (hasPrefix "/" $target) (not $values.backup.claim) }}
-{{- fail (printf "%s.target is a folder, but no volume holds it: set backup.claim to an existing PersistentVolumeClaim" $name) }}
+{{- fail (printf "%s is a folder, but no volume holds it: set backup.claim to an existing PersistentVolumeClaim" $name) }}
 {{- end }}
 {{- end }}
 {{- if and $values.backup.target $values.backup.recipients (not $values.backup.identitySecret) }}
@@ -140,9 +181,9 @@
 {{- else if contains "AGE-SECRET-KEY" (join "," $values.backup.recipients | upper) }}
 {{- fail "backup.recipients has a private key: list the public keys, age1..." }}
 {{- end }}
-{{- if and $values.backup.continuous (not (hasPrefix "s3://" $values.backup.target)) }}
+{{- if and $isContinuous (not (hasPrefix "s3://" $values.backup.target)) }}
 {{- fail "backup.continuous needs a target that every node reaches: set backup.target to s3://bucket/prefix" }}
-{{- else if and $values.backup.continuous $lacksCredentials.nodes }}
+{{- else if and $isContinuous $lacksCredentials.nodes }}
 {{- fail "backup.continuous makes the nodes write to S3, but they have no credentials: set backup.envSecret, or nodes.serviceAccount for workload identity" }}
 {{- end }}
 {{- /* The units of `stampede backup prune`, which refuses `m`. */}}
@@ -161,13 +202,19 @@
 {{- fail (printf "restore.claims has %s, but the job would not read it: add --from=/claims/%s to restore.args" . .) }}
 {{- end }}
 {{- end }}
-{{- $new := $values.backup.target }}
+{{- $new := include "stampede.location" $values.backup.target }}
+{{- $old := list }}
+{{- range omit $targets "backup.target" }}
+{{- $old = append $old (include "stampede.location" .) }}
+{{- end }}
 {{- if .Release.IsUpgrade }}
 {{- fail (printf "%s is set in an upgrade, and would stop every node: pass --set restore.target=%s once the restore job is complete; to restore again, install a new release" $name (ternary "" " --set-json 'restore.claims=[]'" (empty $restore.claims))) }}
 {{- else if $values.init }}
-{{- fail (printf "init forms an empty cluster, and %s restores an old one: set only one of them" $name) }}
-{{- else if and $new (or (eq $restore.target $new) (has $new $restore.args) (has (print "--target=" $new) $restore.args)) }}
+{{- fail (printf "init forms an empty cluster, and %s restores an old one: set init=false" $name) }}
+{{- else if and $new (has $new $old) }}
 {{- fail "backup.target is the target to restore from, which belongs to the old cluster: give the new cluster another backup.target" }}
+{{- else if and (has "--hold" $restore.args) (has "--rehearsal" $restore.args) }}
+{{- fail "restore.args has both --hold and --rehearsal, but a rehearsal never takes traffic: remove --hold" }}
 {{- else if include "stampede.hasVolumes" . }}
 {{- fail (printf "a restore needs new volumes, but claims named data-%s-N exist: they may hold newer data than the backup, so keep them and install under another release name" .Release.Name) }}
 {{- end }}
@@ -175,13 +222,19 @@
 
 {{- with lookup "batch/v1" "Job" .Release.Namespace (print .Release.Name "-restore") }}
 {{- if and $.Release.IsUpgrade (not (dig "status" "succeeded" 0 .)) }}
-{{- fail (printf "the job %s has not succeeded, so the nodes would start without the backup: wait for it, or read its log, uninstall the release, delete its volume claims and install again" .metadata.name) }}
+{{- fail (printf "the job %s has not succeeded, so the nodes would start without the backup: wait for it, or read its log, uninstall the release, delete the claim data-%s-0 if no node has run on it, and restore again" .metadata.name $.Release.Name) }}
 {{- end }}
 {{- end }}
 
 {{- with $values.maintenance }}
 {{- if and (not .args) (or .claims .pod) }}
 {{- fail "the maintenance job has no command: set maintenance.args" }}
+{{- end }}
+{{- $claims := .claims | default list }}
+{{- range regexFindAll "[ =]/claims/[^/ ]+" (join " " .args) -1 }}
+{{- if not (has (base .) $claims) }}
+{{- fail (printf "maintenance.args names the claim %s, which the job would not mount: add it to maintenance.claims" (base .)) }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -195,5 +248,11 @@
 {{- fail "drill.abortOnAlerts needs a Prometheus to ask: set drill.prometheus to its URL" }}
 {{- else if lt $count 3 }}
 {{- fail (printf "a drill would stop a cluster of %d: raise nodes.count to 3, or turn drill.enabled off" $count) }}
+{{- end }}
+{{- end }}
+
+{{- if or $isForming $isRestoring }}
+{{- range include "stampede.mistakes" . | fromYamlArray }}
+{{- fail . }}
 {{- end }}
 {{- end }}

@@ -1,0 +1,90 @@
+{{/* Checks of values that validate.yaml and the notes share. */}}
+
+{{/* The values that each key accepts, in the words of keys.toml, as JSON by `section.key`. */}}
+{{- define "stampede.kinds" -}}
+{{- $kinds := dict }}
+{{- $section := "" }}
+{{- range regexFindAll `(?m)^(\[\w+\]|# .*\n\w+ =)` (.Files.Get "keys.toml") -1 }}
+{{- if hasPrefix "[" . }}
+{{- $section = trimAll "[]" . }}
+{{- else }}
+{{- $lines := trimPrefix "# " . | trimSuffix " =" | splitList "\n" }}
+{{- $_ := set $kinds (print $section "." (last $lines)) (first $lines | trim) }}
+{{- end }}
+{{- end }}
+{{- toJson $kinds }}
+{{- end }}
+
+{{/* Not empty if a node would refuse the value of a key. Takes (list KIND VALUE). */}}
+{{- define "stampede.isInvalid" -}}
+{{- $kind := first . }}
+{{- $value := last . }}
+{{- $isText := kindIs "string" $value }}
+{{- $text := ternary $value (toJson $value) $isText | trimAll " \n\"'" | lower }}
+{{- $bounds := splitList ", " $kind | last | splitList " to " }}
+{{- $isValid := true }}
+{{- if eq $kind "true or false" }}
+{{- $isValid = regexMatch "^(true|yes|on|1|false|no|off|0)$" $text }}
+{{- else if hasPrefix "one of " $kind }}
+{{- $isValid = has (replace "warning" "warn" $text) (trimPrefix "one of " $kind | splitList ", ") }}
+{{- else if hasPrefix "an https:// URL" $kind }}
+{{- $isValid = regexMatch "^(https://.+)?$" $text }}
+{{- else if hasPrefix "a number, " $kind }}
+{{- $number := replace "_" "" $text | float64 }}
+{{- $isValid = and (regexMatch "^[+]?[0-9_]+$" $text) (ge $number (first $bounds | float64)) (le $number (last $bounds | float64)) }}
+{{- else if regexMatch "^a (size|duration) " $kind }}
+{{- $parser := ternary "stampede.bytes" "stampede.seconds" (hasPrefix "a size" $kind) }}
+{{- $number := include $parser $text | float64 }}
+{{- $least := include $parser (first $bounds) | float64 }}
+{{- $most := include $parser (last $bounds) | float64 }}
+{{- $isValid = and $isText (regexMatch "^(0|[0-9.].*[a-z])$" $text) (ge $number $least) (le $number $most) }}
+{{- end }}
+{{- if not $isValid }}true{{ end }}
+{{- end }}
+
+{{/*
+Mistakes that a released chart accepted, and that must therefore still render, as a YAML list of
+messages. They are refused where the chart forms or restores a cluster, and are warnings otherwise.
+*/}}
+{{- define "stampede.mistakes" -}}
+{{- $values := .Values }}
+{{- $backup := $values.backup }}
+{{- $profiles := get (include "stampede.kinds" . | fromJson) "raft.profile" }}
+{{- if include "stampede.isInvalid" (list $profiles (dig "raft" "profile" "zone" $values.config)) }}
+- "config.raft.profile is unknown, so no node would start: use {{ $profiles }}"
+{{- end }}
+{{- range $backup.recipients }}
+{{- if not (regexMatch "age1[a-z0-9]{58}" (lower .)) }}
+- "backup.recipients has an item that is no public key: use the age1... that `stampede backup keygen` prints"
+{{- end }}
+{{- end }}
+
+{{- if include "stampede.isContinuous" . }}
+{{- $endpoint := include "stampede.variables" (list $values.nodes "AWS_ENDPOINT") }}
+{{- if ne $endpoint (include "stampede.variables" (list $values.jobs "AWS_ENDPOINT")) }}
+- "nodes.extraEnv and jobs.extraEnv name different S3 endpoints, so a restore would take the target for a copy: give the jobs that of the nodes"
+{{- end }}
+{{- if and $backup.envSecret (eq $backup.envSecret (toString $backup.identitySecret)) }}
+- "the nodes would hold the private key of the backups: give backup.identitySecret a Secret of its own"
+{{- end }}
+{{- else if and $backup.target (eq (dig "backup" "serial_leases" false $values.config | toString) "true") }}
+- "config.backup.serial_leases has no effect, because the nodes have no target: remove it, or set backup.continuous=true"
+{{- end }}
+
+{{- $accounts := list }}
+{{- range list "nodes" "sealer" "jobs" }}
+{{- if ((index $values .).serviceAccount).create }}
+{{- $account := include "stampede.serviceAccount" (list $ .) }}
+{{- if has $account $accounts }}
+- "the ServiceAccount {{ $account }} would be created twice: turn {{ . }}.serviceAccount.create off"
+{{- end }}
+{{- $accounts = append $accounts $account }}
+{{- end }}
+{{- end }}
+
+{{- range $name, $isUsed := dict "backup" $backup.target "drill" $values.drill.enabled }}
+{{- if and $isUsed (not (regexMatch `^(@.+|\S+(\s+\S+){4})$` (trim (index $values $name).schedule))) }}
+- "{{ $name }}.schedule is no cron schedule: give the minute, hour, day, month and weekday"
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,121 @@
+//! The chart's backups: what a target turns on, and which targets and keys it refuses.
+
+use serde_json::{Value, json};
+use stampede_backup::location::Location;
+
+use super::platform::pod;
+use super::rendering::{find, render, strings, template};
+use super::{CHART, assert_fails, has, run};
+
+/// Returns the section `backup` of the nodes' configuration.
+fn node_settings(objects: &[Value]) -> Value {
+    let file = &find(objects, "ConfigMap", "ledger-config")["data"]["shared.toml"];
+    let settings: Value = toml::from_str(file.as_str().unwrap()).unwrap();
+    settings["backup"].clone()
+}
+
+/// Returns the subcommands of `stampede backup` that a CronJob runs.
+fn steps(objects: &[Value], name: &str) -> Vec<String> {
+    let spec = &pod(objects, "CronJob", name)["spec"];
+    let lists = [&spec["initContainers"], &spec["containers"]];
+    let containers = lists.into_iter().filter_map(Value::as_array).flatten();
+    containers.map(|container| strings(&container["args"]).remove(1)).collect()
+}
+
+#[test]
+fn target_with_credentials_gets_the_archive_leases_and_jobs() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let objects = render("backup.continuous=auto");
+    let settings = node_settings(&objects);
+    assert_eq!(settings["target"], "s3://backups/rush");
+    assert_eq!(settings["serial_leases"], true);
+    assert_eq!(strings(&settings["recipients"]).len(), 1);
+    let node = &pod(&objects, "StatefulSet", "ledger")["spec"]["containers"][0];
+    assert_eq!(node["envFrom"], json!([{"secretRef": {"name": "s3"}}]));
+    assert_eq!(steps(&objects, "ledger-backup"), ["create", "verify", "prune"]);
+    assert_eq!(steps(&objects, "ledger-prune"), ["prune"]);
+}
+
+#[test]
+fn nodes_get_the_target_only_if_they_reach_it_as_the_jobs_do() {
+    if !has(&["helm"]) {
+        return;
+    }
+    for (set, has_target) in [
+        ("backup.envSecret=,jobs.serviceAccount.name=s3,nodes.serviceAccount.name=s3", true),
+        ("jobs.serviceAccount.name=s3", false),
+        ("jobs.extraEnv[0].name=AWS_ENDPOINT_URL", false),
+        ("backup.target=/backups/rush,backup.claim=backups", false),
+        // `--reuse-values` keeps these defaults of an older chart.
+        ("backup.continuous=false,backup.pruneSchedule=null", false),
+    ] {
+        let objects = render(&format!("backup.continuous=auto,{set}"));
+        assert_eq!(node_settings(&objects).is_object(), has_target, "{set}");
+    }
+}
+
+#[test]
+fn targets_are_read_and_compared_as_the_program_does() {
+    if !has(&["helm"]) {
+        return;
+    }
+    for [old, new] in [
+        ["s3://b/x/", "s3://b/x"],
+        ["s3://b", "s3://b//"],
+        ["s3://b/X", "s3://b/x"],
+        ["s3://b/x", "s3://b/x2/"],
+        ["s3://b//x", "s3://b/x"],
+        ["s3://b/y/../x", "s3://b/x"],
+        ["s3://key:secret@b/x", "s3://b/x"],
+        ["/backups//x/.", "/backups/x"],
+        ["/backups/y/", "/backups/x"],
+    ] {
+        let backup = format!("backup.continuous=auto,backup.claim=backups,backup.target={new}");
+        for source in [
+            format!("restore.target={old}"),
+            format!("restore.claims={{a}},restore.args={{--from=/claims/a,--target,{old}}}"),
+        ] {
+            let mut command = template(CHART, &format!("{backup},{source}"));
+            let location = old.parse::<Location>();
+            if location.is_err() {
+                assert_fails(&mut command, "use s3://bucket/prefix");
+            } else if location == new.parse::<Location>() {
+                assert_fails(&mut command, "another backup.target");
+            } else {
+                run(&mut command);
+            }
+        }
+    }
+}
+
+#[test]
+fn mistake_that_a_release_accepted_stops_only_a_new_cluster() {
+    if !has(&["helm"]) {
+        return;
+    }
+    for (set, message) in [
+        ("backup.recipients={age1short}", "no public key"),
+        ("backup.identitySecret=s3", "would hold the private key"),
+        ("jobs.extraEnv[0].name=AWS_ENDPOINT_URL", "different S3 endpoints"),
+        ("backup.continuous=false,config.backup.serial_leases=true", "has no effect"),
+    ] {
+        let mut command = template(CHART, &format!("init=true,{set}"));
+        assert_fails(&mut command, message);
+        run(command.arg("--is-upgrade"));
+    }
+}
+
+#[test]
+fn restore_uses_the_key_of_the_backups_unless_it_has_its_own() {
+    if !has(&["helm"]) {
+        return;
+    }
+    for (own, mounted) in [("", "backup-identity"), ("old", "old")] {
+        let objects = render(&format!("restore.target=s3://b/x,restore.identitySecret={own}"));
+        let volumes = pod(&objects, "Job", "ledger-restore")["spec"]["volumes"].as_array().unwrap();
+        let identity = volumes.iter().find(|volume| volume["name"] == "identity").unwrap();
+        assert_eq!(identity["secret"]["secretName"], mounted);
+    }
+}
