@@ -109,8 +109,9 @@ fn generated_sealer_unit_is_valid_and_hardened() {
             .success()
     );
     let samples = std::fs::read_dir(folder().join("systemd")).unwrap().map(Result::unwrap);
-    // The installer needs a folder from `generate cluster`: see tests/cluster/security/machines.rs.
-    for file in samples.filter(|file| file.file_name() != "install.sh") {
+    // These need a folder from `generate cluster`: see tests/cluster/security/machines.rs.
+    let needs_folder = |name: &str| name.ends_with(".sh") || name == "rehearsal.toml";
+    for file in samples.filter(|file| !needs_folder(&file.file_name().to_string_lossy())) {
         assert_eq!(
             std::fs::read(generated.path().join(file.file_name())).ok(),
             std::fs::read(file.path()).ok(),

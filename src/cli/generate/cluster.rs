@@ -19,9 +19,12 @@ use stampede_operations::tls_dir::{self, AUTHORITIES, CERTIFICATE};
 use stampede_sealer as sealer;
 use stampede_transport::security::{Certificate, Holder};
 
-use super::machine::{self, CERTS, MACHINES, Machines, SHARED, SharedArgs, at_port, parse_machine};
-use super::private_folder;
+use super::backups::{self, BackupArgs};
+use super::folder::{SHARED, load, read};
+use super::machine::{self, CERTS, MACHINES, Machines, SharedArgs, at_port, parse_machine};
+use super::{backup_host, installer, private_folder, restore, settings, shell_word};
 use crate::cluster::quotas::SAMPLE;
+use crate::connection::known_clusters;
 use crate::limits::{GENERATED_CA_LIFETIME, GENERATED_CERTIFICATE_LIFETIME};
 use crate::output::{note, print_line};
 use crate::security::{context, parse_name};
@@ -35,17 +38,23 @@ pub(crate) struct ClusterArgs {
     #[arg(value_parser = parse_name)]
     name: String,
     /// DNS names or IP addresses at which the machines reach each other, and clients reach them
-    #[arg(long, required = true, value_name = "HOST", value_delimiter = ',', value_parser = parse_machine)]
+    #[arg(long, required_unless_present = "restore", value_name = "HOST", value_delimiter = ',', value_parser = parse_machine)]
     hosts: Vec<String>,
     /// Address that publishes /verify/; every QR code leads there, and cannot be changed later
-    #[arg(long, value_name = "URL", value_parser = parse_url)]
-    public_url: String,
+    #[arg(long, required_unless_present = "restore", value_name = "URL", value_parser = parse_url)]
+    public_url: Option<String>,
     /// Name in the admin's certificate, and so in the audit trail
     #[arg(long, value_name = "NAME", default_value = "ops", value_parser = parse_name)]
     admin_name: String,
     /// Folder to create [default: the cluster's name]
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
+    /// Prepare the saved folder of a lost cluster for a restore: choose a new backup target, renew
+    /// the certificates, and take new machines from --hosts
+    #[arg(long)]
+    restore: bool,
+    #[command(flatten)]
+    backups: BackupArgs,
     #[command(flatten)]
     shared: SharedArgs,
 }
@@ -64,31 +73,151 @@ pub(super) fn run(args: &ClusterArgs) -> Result<(), Failure> {
     if certs.join(AUTHORITIES).exists() {
         check_authority(&certs, &args.name)?;
     }
-    if !dir.join(SHARED).exists() && !dir.join(MACHINES).exists() {
-        create(&dir, args)?;
+    let is_new = !dir.join(SHARED).exists() && !dir.join(MACHINES).exists();
+    if !args.restore {
+        restore::check_none_pending(&dir)?;
+        if is_new {
+            create(&dir, args)?;
+        }
     }
-    let machines = Machines::open(&dir, program, &args.shared.also)?;
-    check_agreement(&dir, &machines.config, args)?;
+    let saved = load(dir.join(SHARED))?;
+    check_agreement(&dir, &saved, args)?;
     let authority = Authority::open(&certs)?;
-    args.hosts.iter().try_for_each(|host| machines.write(host, None))?;
+    let target = choose_target(&dir, &saved, args)?;
+    configure(&dir, &saved, &target, args)?;
+
+    let hosts =
+        if args.hosts.is_empty() { machine::member_hosts(&saved) } else { args.hosts.clone() };
+    let backup_host = args.backups.backup_host.clone().or_else(|| backup_host::saved(&dir));
+    let machines = Machines::open(&dir, program, &args.shared.also)?;
+    for host in &hosts {
+        if args.restore {
+            machines.reset(host)?;
+        }
+        machines.write(host, None)?;
+    }
+    if let Some(host) = &backup_host {
+        machines.write_backup_host(host)?;
+    }
+    machines.write_cluster_files()?;
+    select_context(&authority, &certs, &hosts, args)?;
+
+    warn_of_backups(&target, backup_host.as_ref(), &hosts);
+    if args.restore {
+        return print_restore_steps(&dir, &target);
+    }
+    if !is_new {
+        note!("if this cluster has sold and then lost its disks, add --restore instead");
+    }
+    print_steps(&dir, &hosts, backup_host.as_ref());
+    Ok(())
+}
+
+/// Returns the backup target that the nodes will have, which is empty if they take no backups.
+fn choose_target(dir: &Path, saved: &Config, args: &ClusterArgs) -> Result<String, Failure> {
+    let given = args.backups.backup_target.as_deref();
+    let current = saved.backup.target.as_str();
+    if args.restore {
+        return restore::new_target(&restore::old_target(dir)?, current, given);
+    }
+    if current.is_empty() && given.is_some() != args.backups.backup_host.is_some() {
+        let message = "backups need both --backup-target and --backup-host";
+        let next =
+            "name the target, and the machine that verifies and prunes it, which may be a node's";
+        return Err(Failure::new(Code::Usage, message, next));
+    }
+    if !current.is_empty() && given.is_some_and(|target| target != current) {
+        let message = format!("{} already has the backup target {current}", dir.display());
+        let next = "if the cluster is lost, add --restore; to move a running cluster's backups, \
+                    see docs/operate/serial-leases.md";
+        return Err(Failure::new(Code::RefusedForSafety, message, next));
+    }
+    Ok(given.unwrap_or(current).to_owned())
+}
+
+/// Saves the backups' secrets, and writes a new target and a restore's machines to `shared.toml`.
+fn configure(dir: &Path, saved: &Config, target: &str, args: &ClusterArgs) -> Result<(), Failure> {
+    args.backups.save_secrets(dir)?;
+    if args.restore || args.backups.backup_host.is_some() {
+        backups::check_secrets(dir, target, &saved.backup)?;
+    }
+    if !args.restore && target == saved.backup.target {
+        return Ok(());
+    }
+    let mut shared = read(&dir.join(SHARED))?;
+    shared = settings::set(&shared, "backup", "target", &settings::quoted(target));
+    if saved.backup.target.is_empty() {
+        shared = backups::turn_on(dir, &shared, &saved.backup)?;
+    }
+    if args.restore {
+        restore::begin(dir, saved)?;
+        if !args.hosts.is_empty() {
+            let addresses = [saved.listen.client, saved.listen.peer, saved.listen.admin];
+            shared = with_members(&shared, &args.hosts, addresses.map(|address| address.port()));
+        }
+    }
+    write_file(&dir.join(SHARED), &shared, PRIVATE, true)
+}
+
+fn select_context(
+    authority: &Authority,
+    certs: &Path,
+    hosts: &[String],
+    args: &ClusterArgs,
+) -> Result<(), Failure> {
     let admin = certs.join(format!("admin-{}", args.admin_name));
-    if !admin.join(CERTIFICATE).exists() {
+    if args.restore || !admin.join(CERTIFICATE).exists() {
         let caller = Caller::new(Role::Admin, &args.admin_name, Credential::Certificate)
             .expect("the name was parsed");
         authority.issue(&admin, Holder::Client(caller), &[], GENERATED_CERTIFICATE_LIFETIME)?;
     }
-    context::select(&args.name, &args.hosts, &admin)?;
+    context::select(&args.name, hosts, &admin)?;
+    if args.restore {
+        context::set_hosts(&args.name, hosts)?;
+    }
     note!("context {} is now the current one", args.name);
-    note!(
-        "back up {}, and keep it off the nodes: it holds the CA's key and the serial key",
-        dir.display()
-    );
-    let steps: Vec<_> = args.hosts.iter().map(|host| machine::steps(&dir, host)).collect();
-    print_line(&format!(
-        "{}\nstampede init --wait {}\nstampede health --wait",
-        steps.join("\n"),
-        SAMPLE.flags()
-    ));
+    Ok(())
+}
+
+fn warn_of_backups(target: &str, backup_host: Option<&String>, hosts: &[String]) {
+    if target.is_empty() {
+        note!("warning: the cluster takes no backups: add --backup-target and --backup-host");
+    } else if backup_host.is_none() {
+        note!("warning: no machine verifies or prunes the backups: add --backup-host");
+    } else if let Some(host) = backup_host.filter(|host| hosts.contains(host)) {
+        note!("warning: the node of {host} can read the backups' private key");
+    }
+}
+
+fn print_steps(dir: &Path, hosts: &[String], backup_host: Option<&String>) {
+    note!("after these commands, save {} away from the nodes: it holds all keys", dir.display());
+    let install = installer::command(dir);
+    if known_clusters::was_initialized(dir) {
+        // A cluster is degraded while only some of its nodes have new backup settings.
+        for host in hosts {
+            print_line(&format!("{install} {host}\nstampede health --wait --allow-degraded"));
+        }
+        if let Some(host) = backup_host.filter(|host| !hosts.contains(host)) {
+            print_line(&format!("{install} {host}"));
+        }
+    } else {
+        print_line(&format!("{install}\nstampede init --wait {}", SAMPLE.flags()));
+    }
+    print_line("stampede health --wait");
+}
+
+fn print_restore_steps(dir: &Path, new_target: &str) -> Result<(), Failure> {
+    note!("the restored cluster will back up to {new_target}");
+    note!("after these commands, save {} again: no older copy names that target", dir.display());
+    let mut source = restore::old_target(dir)?;
+    if source.is_empty() {
+        note!("the folder names no old target: write the place of your backups for TARGET");
+        source.push_str("TARGET");
+    }
+    print_line(&format!("{} --restore {}", installer::command(dir), shell_word(&source)));
+    print_line("stampede init --wait");
+    print_line("stampede health --wait --timeout 10m");
+    print_line("stampede recover status");
     Ok(())
 }
 
@@ -108,7 +237,7 @@ fn check_hosts(hosts: &[String]) -> Result<(), Failure> {
         );
         return Err(Failure::new(Code::Usage, message, "list three or five"));
     }
-    if hosts.len() < 3 {
+    if matches!(hosts.len(), 1 | 2) {
         note!("warning: a cluster of fewer than three machines stops when one of them fails");
     }
     Ok(())
@@ -156,26 +285,24 @@ fn create(dir: &Path, args: &ClusterArgs) -> Result<(), Failure> {
 
 /// Fills in the sample.
 fn shared_toml(args: &ClusterArgs) -> String {
-    let member = |(id, host): (u64, &String)| {
-        let [client, peer, admin] = [7700, 7701, 7703].map(|port| at_port(host, port));
-        format!(
-            "    {{ id = {id}, client = \"{client}\", peer = \"{peer}\", admin = \"{admin}\" }},"
-        )
-    };
-    let has_ipv6 = args.hosts.iter().any(|host| host.contains(':'));
-    let fill_in = |line: &str| match line.trim_start_matches([' ', '#']).split(' ').next() {
-        Some("{") => Vec::new(),
-        Some("name") => vec![format!("name = \"{}\"", args.name)],
-        Some("members") => {
-            std::iter::once(line.to_owned()).chain((1..).zip(&args.hosts).map(member)).collect()
-        }
-        Some("public_url") => {
-            vec![format!("public_url = {}", toml::Value::from(args.public_url.as_str()))]
-        }
-        _ if has_ipv6 => vec![line.replace("0.0.0.0", "[::]")],
-        _ => vec![line.to_owned()],
-    };
-    TEMPLATE.lines().flat_map(fill_in).collect::<Vec<_>>().join("\n") + "\n"
+    let public_url = args.public_url.as_deref().expect("only a restore needs no --public-url");
+    let shared = settings::set(TEMPLATE, "cluster", "name", &settings::quoted(&args.name));
+    let shared = settings::set(&shared, "serials", "public_url", &settings::quoted(public_url));
+    with_members(&shared, &args.hosts, [7700, 7701, 7703])
+}
+
+/// Makes `hosts` the founding members, with these client, peer and admin ports.
+fn with_members(shared: &str, hosts: &[String], ports: [u16; 3]) -> String {
+    let mut members = String::new();
+    for (id, host) in (1_u64..).zip(hosts) {
+        let [client, peer, admin] = ports.map(|port| at_port(host, port));
+        members.push_str(&format!(
+            "    {{ id = {id}, client = \"{client}\", peer = \"{peer}\", admin = \"{admin}\" }},\n"
+        ));
+    }
+    let shared = settings::set(shared, "cluster", "members", &format!("[\n{members}]"));
+    let has_ipv6 = hosts.iter().any(|host| host.contains(':'));
+    if has_ipv6 { shared.replace("\"0.0.0.0:", "\"[::]:") } else { shared }
 }
 
 /// An existing `shared.toml` may have been edited, so it is kept, and the arguments must fit it.
@@ -183,11 +310,12 @@ fn check_agreement(dir: &Path, config: &Config, args: &ClusterArgs) -> Result<()
     let peers: Vec<_> = config.cluster.members.iter().map(|member| member.peer.as_str()).collect();
     let is_listed =
         |host: &String| peers.iter().any(|peer| endpoint::is_same(peer, &at_port(host, 7701)));
+    let has_same_members = peers.len() == args.hosts.len() && args.hosts.iter().all(is_listed);
     let found = if config.cluster.name != args.name {
         format!("the name {}", config.cluster.name)
-    } else if config.serials.public_url != args.public_url {
+    } else if args.public_url.as_ref().is_some_and(|url| *url != config.serials.public_url) {
         format!("the public URL {:?}", config.serials.public_url)
-    } else if peers.len() != args.hosts.len() || !args.hosts.iter().all(is_listed) {
+    } else if !has_same_members && !args.restore {
         format!("the members {}", peers.join(", "))
     } else {
         return Ok(());
@@ -196,6 +324,6 @@ fn check_agreement(dir: &Path, config: &Config, args: &ClusterArgs) -> Result<()
         Code::RefusedForSafety,
         format!("{} already has {found}", dir.join(SHARED).display()),
         "repeat those values, or edit that file; for a further machine, see `stampede generate \
-         machine --help`",
+         machine --help`; if the cluster is lost, add --restore",
     ))
 }

@@ -1,40 +1,45 @@
 //! `generate machine`: the folder that installs one node, made from the cluster's own folder.
 //!
-//! It never contains the CA's key. `cluster-config/systemd/install.sh` reads it.
+//! It never contains the CA's key or the backups' private key.
+//! `cluster-config/systemd/install.sh` reads it.
 
-use std::fs::{self, File, Permissions};
-use std::io;
-use std::os::unix::fs::PermissionsExt as _;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use stampede_base::exit::{Code, Failure};
 use stampede_input as input;
 use stampede_input::endpoint;
-use stampede_operations::config::{self, Config, Sources};
-use stampede_operations::serial_key;
+use stampede_operations::config::Config;
 use stampede_operations::tls_dir::authority::Authority;
 use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 use stampede_operations::tls_dir::{self, CERTIFICATE};
 use stampede_transport::peers::token;
 use stampede_transport::security::Holder;
 
-use super::{SYSTEMD, private_folder};
+use super::folder::{CREDENTIALS, SHARED, invalid_folder, load, read};
+use super::installer::{self, Installer};
+use super::{backup_host, cannot_write, private_folder, restore};
 use crate::limits::GENERATED_CERTIFICATE_LIFETIME;
-use crate::output::{note, print_line};
+use crate::output::print_line;
 use crate::security::parse_host;
 
 pub(super) const CERTS: &str = "certs";
 pub(super) const MACHINES: &str = "machines";
-pub(super) const SHARED: &str = "shared.toml";
 /// Only the folder of a machine that joins has this file, with its token.
 const JOIN: &str = "join.env";
-const INSTALLER: &str = carried!("systemd/install.sh");
-const SERVICE_FILES: [&str; 4] =
-    ["stampede.service", "stampede.sysusers.conf", "stampede.tmpfiles.conf", "node.env"];
+const INSTALLER: Installer = Installer {
+    script: carried!("systemd/install.sh"),
+    service_files: &[
+        "stampede.service",
+        "stampede.sysusers.conf",
+        "stampede.tmpfiles.conf",
+        "node.env",
+    ],
+};
+const REHEARSAL: &str = carried!("systemd/rehearsal.toml");
 /// Names in every node's certificate, for probes and commands on its own machine.
 const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
-const EXECUTABLE: u32 = 0o700;
 
 #[derive(Debug, Args)]
 pub(crate) struct MachineArgs {
@@ -96,7 +101,18 @@ pub(super) fn at_port(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
+/// Returns the hosts of the founding members.
+pub(super) fn member_hosts(config: &Config) -> Vec<String> {
+    let mut hosts = Vec::new();
+    for member in &config.cluster.members {
+        let host = member.peer.rsplit_once(':').map_or(member.peer.as_str(), |(host, _)| host);
+        hosts.push(host.trim_matches(['[', ']']).to_ascii_lowercase());
+    }
+    hosts
+}
+
 pub(super) fn run(args: &MachineArgs) -> Result<(), Failure> {
+    restore::check_none_pending(&args.dir)?;
     let machines = Machines::open(&args.dir, args.shared.program()?, &args.shared.also)?;
     let join = args.join.as_deref().map(input::unquote);
     if let Some(text) = join {
@@ -111,26 +127,22 @@ pub(super) fn run(args: &MachineArgs) -> Result<(), Failure> {
             )));
         }
     }
-    machines.write(&args.host, join)?;
-    print_line(&steps(&args.dir, &args.host));
+    let is_backup_host = backup_host::saved(&args.dir).is_some_and(|host| host == args.host);
+    let has_node = join.is_some() || args.dir.join(MACHINES).join(&args.host).exists();
+    if has_node || !is_backup_host {
+        machines.write(&args.host, join)?;
+    }
+    if is_backup_host {
+        machines.write_backup_host(&args.host)?;
+    }
+    machines.write_cluster_files()?;
+    print_line(&format!("{} {}", installer::command(&args.dir), args.host));
     Ok(())
-}
-
-/// Returns the commands that copy a machine's folder and install it.
-pub(super) fn steps(dir: &Path, host: &str) -> String {
-    let path = dir.join(MACHINES).join(host).display().to_string();
-    let is_plain = path.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c));
-    // scp takes a colon before the first slash for the end of a host's name.
-    let from_here = if path.starts_with('/') { "" } else { "./" };
-    let path =
-        if is_plain { path } else { format!("'{from_here}{}'", path.replace('\'', r"'\''")) };
-    let target = if host.contains(':') { format!("'[{host}]:'") } else { format!("{host}:") };
-    format!("scp -r {path} {target}\nssh -t {host} sudo sh {host}/install.sh")
 }
 
 /// The parts that the folders of all machines share.
 pub(super) struct Machines<'a> {
-    pub(super) config: Config,
+    config: Config,
     dir: &'a Path,
     program: PathBuf,
     also: &'a [String],
@@ -146,29 +158,19 @@ impl<'a> Machines<'a> {
         program: PathBuf,
         also: &'a [String],
     ) -> Result<Self, Failure> {
-        let invalid = |problem: String| {
-            let next = "pass the folder from `stampede generate cluster` to --dir; restore a lost \
-                        file from your backup";
-            Failure::new(Code::Configuration, problem, next)
-        };
-        let sources = Sources { files: vec![dir.join(SHARED)], ..Sources::default() };
-        let config = config::load(&sources).map_err(|error| invalid(error.to_string()))?.config;
-        serial_key::read_all(&config.serials).map_err(invalid)?;
-        let read = |name: &str| {
-            let text = input::read_file(&dir.join(name));
-            text.map_err(|error| {
-                invalid(format!("cannot read {}: {error}", dir.join(name).display()))
-            })
-        };
-        let shared = read(SHARED)?;
+        let config = load(dir.join(SHARED))?;
+        let shared = read(&dir.join(SHARED))?;
         let mut files = Vec::new();
         let mut serial_keys = String::new();
-        for (section, name) in named_files(&shared).map_err(invalid)? {
+        for (section, name) in named_files(&shared).map_err(invalid_folder)? {
             if section == "serials" {
                 serial_keys.extend([name.as_str(), "\n"]);
             }
-            let text = read(&name)?;
+            let text = read(&dir.join(&name))?;
             files.push((name, text));
+        }
+        if dir.join(CREDENTIALS).exists() {
+            files.push((CREDENTIALS.to_owned(), read(&dir.join(CREDENTIALS))?));
         }
         files.push((SHARED.to_owned(), shared));
         Ok(Self { config, dir, program, also, files, serial_keys })
@@ -196,21 +198,38 @@ impl<'a> Machines<'a> {
                 &tls_dir::read_pem(&tls.join(name)).map_err(unusable_certificate)?,
             )?;
         }
-        for (name, text) in SYSTEMD.iter().filter(|(name, _)| SERVICE_FILES.contains(name)) {
-            write(name, text)?;
-        }
         write(
             "etc/node.toml",
             &format!(
                 "# /etc/stampede/node.toml: settings of {host}. Read after shared.toml.\n\n{node}"
             ),
         )?;
-        write("host", &format!("{host}\n"))?;
         write("serial-keys", &self.serial_keys)?;
-        copy_program(&self.program, &folder)?;
-        write_file(&folder.join("install.sh"), INSTALLER, EXECUTABLE, true)?;
-        note!("wrote {}", folder.display());
-        Ok(())
+        INSTALLER.write(&folder, host, &self.config.backup.target, &self.program)
+    }
+
+    /// Makes `host` a founding member of a restored cluster. It gets a new certificate, because the
+    /// old one may have expired or be locked out.
+    pub(super) fn reset(&self, host: &str) -> Result<(), Failure> {
+        let token = self.dir.join(MACHINES).join(host).join(JOIN);
+        if token.exists() {
+            fs::remove_file(&token).map_err(|error| cannot_write(&token, &error))?;
+        }
+        self.certificate(host, true).map(drop)
+    }
+
+    pub(super) fn write_backup_host(&self, host: &str) -> Result<(), Failure> {
+        backup_host::write(self.dir, host, &self.config, &self.program)
+    }
+
+    /// Writes the cluster's installer, and the configuration for a rehearsal.
+    pub(super) fn write_cluster_files(&self) -> Result<(), Failure> {
+        let hosts = member_hosts(&self.config);
+        if let Some(first) = hosts.first() {
+            let rehearsal = REHEARSAL.replace("HOST", first);
+            write_file(&self.dir.join("rehearsal.toml"), &rehearsal, PRIVATE, true)?;
+        }
+        installer::write_for_cluster(self.dir, &hosts)
     }
 
     fn joining_node(&self, host: &str) -> String {
@@ -324,23 +343,4 @@ fn named_files(shared: &str) -> Result<Vec<(String, String)>, String> {
         }
     }
     Ok(files)
-}
-
-/// The copy is renamed into place, because it may replace the very program that is running.
-fn copy_program(program: &Path, folder: &Path) -> Result<(), Failure> {
-    let copy = || -> io::Result<()> {
-        let mut file = tempfile::NamedTempFile::new_in(folder)?;
-        io::copy(&mut File::open(program)?, file.as_file_mut())?;
-        fs::set_permissions(file.path(), Permissions::from_mode(EXECUTABLE))?;
-        file.persist(folder.join("stampede"))?;
-        Ok(())
-    };
-    copy().map_err(|error| {
-        let message = format!("cannot copy {} to {}: {error}", program.display(), folder.display());
-        Failure::new(
-            Code::Failed,
-            message,
-            "check the permissions and the free disk space, and repeat the command",
-        )
-    })
 }

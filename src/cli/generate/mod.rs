@@ -10,8 +10,14 @@ macro_rules! carried {
     };
 }
 
+mod backup_host;
+mod backups;
 mod cluster;
+mod folder;
+mod installer;
 mod machine;
+mod restore;
+mod settings;
 
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt as _;
@@ -50,6 +56,8 @@ const SYSTEMD: &Files = &[
     ("shared.toml", carried!("systemd/shared.toml")),
     ("node.toml", carried!("systemd/node.toml")),
     ("node.env", carried!("systemd/node.env")),
+    ("stampede-verify.service", carried!("systemd/stampede-verify.service")),
+    ("stampede-verify.timer", carried!("systemd/stampede-verify.timer")),
     ("stampede-sealer.service", carried!("systemd/stampede-sealer.service")),
     ("stampede-sealer.sysusers.conf", carried!("systemd/stampede-sealer.sysusers.conf")),
     ("stampede-sealer.tmpfiles.conf", carried!("systemd/stampede-sealer.tmpfiles.conf")),
@@ -82,9 +90,12 @@ pub(super) enum GenerateCommand {
     /// and shared.toml, and refreshes the machines' folders from them.
     #[command(after_help = examples!(
         "stampede generate cluster prod --public-url https://meterai.example \\",
-        "    --hosts node1.example,node2.example,node3.example",
+        "    --hosts node1.example,node2.example,node3.example \\",
+        "    --backup-target s3://backups/prod --backup-credentials s3.env \\",
+        "    --backup-host backup.example",
+        "stampede generate cluster prod --restore",
     ))]
-    Cluster(cluster::ClusterArgs),
+    Cluster(Box<cluster::ClusterArgs>),
     /// Create the folder of a machine that joins a cluster, or refresh that of a member
     #[command(after_help = examples!(
         "stampede generate machine node4.example --dir prod --join TOKEN",
@@ -104,7 +115,8 @@ pub(super) enum GenerateCommand {
     /// List the Grafana dashboards or print one; with --dir, write all of them
     Dashboards(DashboardsArgs),
     /// Print a hardened systemd unit; with --dir, also write its user and folder definitions, a
-    /// configuration for three machines with TLS, and the same files for a sealer
+    /// configuration for three machines with TLS, the same files for a sealer, and a timer that
+    /// verifies and prunes backups
     Systemd(Folder),
     /// Print a Compose file for three nodes, a sealer, Prometheus and Grafana; with --dir, also
     /// write the files that they read
@@ -237,6 +249,19 @@ fn private_folder(path: &Path) -> Result<(), Failure> {
             "choose another folder with --dir",
         )
     })
+}
+
+/// Whether a shell and a systemd unit both take `path` as it is.
+fn is_plain_path(path: &str) -> bool {
+    path.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c))
+}
+
+/// Quotes a path or a target for a shell, if it needs that.
+fn shell_word(text: &str) -> String {
+    if is_plain_path(text.trim_start_matches("s3:")) {
+        return text.to_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 fn cannot_write(path: &Path, error: &std::io::Error) -> Failure {

@@ -1,0 +1,140 @@
+//! The backup flags of `generate cluster`, and the secrets that they add to the cluster's folder.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use stampede_backup::encryption::{self, Identities};
+use stampede_backup::location::Location;
+use stampede_base::exit::{Code, Failure};
+use stampede_input as input;
+use stampede_operations::config::Backup;
+use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+
+use super::folder::{CREDENTIALS, IDENTITY, read};
+use super::machine::parse_machine;
+use super::{is_plain_path, settings};
+
+#[derive(Debug, Args)]
+pub(super) struct BackupArgs {
+    /// Keep encrypted backups, the archive and serial leases in s3://bucket/prefix, or in a folder
+    /// that all machines mount. With --restore, this is the new cluster's target
+    #[arg(long, value_name = "TARGET", value_parser = parse_target)]
+    pub(super) backup_target: Option<String>,
+    /// File with the AWS_* variables for S3, one NAME=VALUE on each line
+    #[arg(long, value_name = "FILE")]
+    backup_credentials: Option<PathBuf>,
+    /// Machine that verifies and prunes the backups every day. It gets their private key, so prefer
+    /// one without a node
+    #[arg(long, value_name = "HOST", value_parser = parse_machine)]
+    pub(super) backup_host: Option<String>,
+    /// File with a private key of the backups, to add to the cluster's folder; may be repeated
+    #[arg(long, value_name = "FILE")]
+    backup_identity: Vec<PathBuf>,
+}
+
+fn parse_target(text: &str) -> Result<String, String> {
+    let text = input::unquote(text);
+    let location: Location = text.parse()?;
+    let fits_a_unit = text.starts_with('/') && is_plain_path(text);
+    if matches!(location, Location::Folder(_)) && !fits_a_unit {
+        return Err("a folder needs an absolute path of letters, digits, `.`, `-` and `_`".into());
+    }
+    Ok(location.to_string())
+}
+
+impl BackupArgs {
+    /// Copies the given credentials and private keys into `dir`. No private key is ever removed.
+    pub(super) fn save_secrets(&self, dir: &Path) -> Result<(), Failure> {
+        Identities::read(&self.backup_identity)?;
+        if let Some(file) = &self.backup_credentials {
+            let variables = environment_file(&read(file)?).map_err(|problem| {
+                let message = format!("cannot use --backup-credentials: {problem}");
+                Failure::new(Code::Usage, message, "docs/operate/backup.md lists the variables")
+            })?;
+            write_file(&dir.join(CREDENTIALS), &variables, PRIVATE, true)?;
+        }
+        let path = dir.join(IDENTITY);
+        for file in &self.backup_identity {
+            let saved = if path.exists() { read(&path)? } else { String::new() };
+            let given = read(file)?;
+            if !saved.contains(&given) {
+                write_file(&path, &format!("{given}\n{saved}"), PRIVATE, true)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Rewrites assignments so that systemd and a shell read them alike. An error repeats no value.
+fn environment_file(text: &str) -> Result<String, &'static str> {
+    let mut variables = String::new();
+    for line in input::content_lines(text) {
+        let assignment = line.strip_prefix("export ").unwrap_or(line);
+        let (name, value) = assignment.split_once('=').ok_or("a line is not NAME=VALUE")?;
+        let name = name.trim().to_ascii_uppercase();
+        let value = input::unquote(value);
+        let is_known = name.starts_with("AWS_") || name == "SSL_CERT_FILE";
+        if !is_known || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
+            return Err("it may set only AWS_* variables and SSL_CERT_FILE");
+        }
+        if value.contains('\'') {
+            return Err("a value contains a single quote");
+        }
+        variables.push_str(&format!("{name}='{value}'\n"));
+    }
+    if variables.is_empty() { Err("it sets no variable") } else { Ok(variables) }
+}
+
+/// Checks that `dir` holds all that a new machine needs to read the backups in `target`.
+pub(super) fn check_secrets(dir: &Path, target: &str, saved: &Backup) -> Result<(), Failure> {
+    if target.starts_with("s3://") && !dir.join(CREDENTIALS).exists() {
+        let message = format!("{} has no credentials for S3", dir.display());
+        let next = "pass a file with the AWS_* variables to --backup-credentials";
+        return Err(Failure::new(Code::Usage, message, next));
+    }
+    if !saved.recipients.is_empty() && !dir.join(IDENTITY).exists() {
+        let message = format!("{} has no private key for the encrypted backups", dir.display());
+        let next = "pass the file from `stampede backup keygen` to --backup-identity";
+        return Err(Failure::new(Code::Usage, message, next));
+    }
+    Ok(())
+}
+
+/// Returns `shared` with serial leases and encryption turned on. The archive is on by default.
+pub(super) fn turn_on(dir: &Path, shared: &str, saved: &Backup) -> Result<String, Failure> {
+    let shared = settings::set(shared, "backup", "serial_leases", "true");
+    if !saved.recipients.is_empty() {
+        return Ok(shared);
+    }
+    let recipient = settings::quoted(&public_key(&dir.join(IDENTITY))?);
+    Ok(settings::set(&shared, "backup", "recipients", &format!("[{recipient}]")))
+}
+
+/// Creates the key pair, unless a flag or an interrupted run has left one.
+fn public_key(identity: &Path) -> Result<String, Failure> {
+    if !identity.exists() {
+        return encryption::generate(identity, false);
+    }
+    let text = read(identity)?;
+    let Some(key) = text.lines().find_map(|line| line.strip_prefix("# public key: ")) else {
+        let message = format!("{} does not state its public key", identity.display());
+        let next = "list that key in backup.recipients of shared.toml";
+        return Err(Failure::new(Code::Configuration, message, next));
+    };
+    Ok(key.trim().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credentials_are_read_as_typed_or_refused() {
+        for typed in ["AWS_A=b/$c=", "# keys\r\nexport AWS_A=\"b/$c=\"\r\n", "aws_a = b/$c="] {
+            assert_eq!(environment_file(typed).unwrap(), "AWS_A='b/$c='\n");
+        }
+        for typed in ["", "[default]", "PATH=/bin", "AWS_A B=c", "AWS_A=b'c"] {
+            assert!(environment_file(typed).is_err(), "{typed}");
+        }
+    }
+}
