@@ -192,7 +192,7 @@ cargo: setup ## Run any cargo command with the cached RocksDB (ARGS="tree --dupl
 verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages docs ## Check formatting, lints, docs and licences, without changing any file
 	cargo fmt --all --check
 	@.ci/need shellcheck shellcheck ShellCheck shellcheck
-	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh cluster-config/systemd/install.sh tests/cluster/security/machines.sh
+	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh cluster-config/systemd/*.sh tests/cluster/security/*.sh
 	@.ci/prebuilt-tool actionlint $(ACTIONLINT_VERSION) $(ACTIONLINT) actionlint --version
 	$(ACTIONLINT)/bin/actionlint .github/workflows/*.yml
 	$(PYTHON_TOOLS)/bin/ruff check --no-cache $(PYTHON_SOURCES) tests/cluster/integrating tests/documents

@@ -1,8 +1,8 @@
-//! The manual's recipe for three machines, followed literally.
+//! The manual's pages on deploying, rehearsing and a total loss, followed literally.
 //!
 //! The machines share a private network that has only loopback, and each has its own `/etc`,
 //! `/usr/bin` and `/var/lib`. `machines.sh` stands in for ssh and for systemd's service manager, so
-//! the unit's sandbox does not apply.
+//! the unit's sandbox does not apply. `bucket.sh` serves S3 in that network.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
@@ -18,7 +18,7 @@ use crate::support::skip;
 
 const HOSTS: &str = "127.0.0.1 localhost\n127.0.0.11 node1.example\n127.0.0.12 \
                      node2.example\n127.0.0.13 node3.example\n127.0.0.14 node4.example\n192.0.2.1 \
-                     elsewhere.example\n";
+                     elsewhere.example\n127.0.0.20 backup.example\n";
 /// The first process of the namespaces, with which all others end. It unmounts the copies of
 /// concurrent drills' disks, which it would otherwise keep busy.
 const FIRST_PROCESS: &str = r#"
@@ -87,7 +87,7 @@ impl Site {
         fs::write(desk.path("names"), HOSTS).unwrap();
         let has_tools = desk.run(
             "[ $(id -u) = 0 ]; which unshare nsenter setpriv ip systemd-sysusers systemd-tmpfiles \
-             curl",
+             curl weed",
         );
         has_tools.status.success().then_some(())?;
         let mut unshare = Command::new("unshare");
@@ -138,6 +138,25 @@ impl Site {
         assert_ok(&self.run(&format!("stampede {line} --timeout 90s -o json")))
     }
 
+    /// Runs a section of the manual in one shell, and prints and returns the transcript. The lines
+    /// that the section shows must be in it, in their order.
+    #[track_caller]
+    fn follow(&self, page: &str, heading: &str) -> String {
+        let mut script = "exec 2>&1\n".to_owned();
+        for line in commands(page, heading) {
+            script.push_str(&format!("cat <<'END'\n$ {line}\nEND\n{}\n", unhurried(&line)));
+        }
+        let output = self.run(&script);
+        let transcript = String::from_utf8(output.stdout).unwrap();
+        println!("--- {page}: {heading}\n{transcript}");
+        assert!(output.status.success(), "the last command failed with {}", output.status);
+        let mut printed = transcript.lines().map(masked);
+        for shown in blocks(page, heading, "text").lines().filter(|line| !line.is_empty()) {
+            assert!(printed.any(|line| line == masked(shown)), "only {page} has: {shown}");
+        }
+        transcript
+    }
+
     fn install(&self, folder: &str, host: &str, options: &str) -> Output {
         self.run(&format!(
             "scp -r prod/machines/{folder} {host}:; ssh -t {host} sudo sh {folder}/install.sh \
@@ -146,13 +165,27 @@ impl Site {
     }
 }
 
-/// Returns the commands of the first shell block below a heading of the manual.
-fn commands(page: &str, heading: &str) -> Vec<String> {
+/// Returns the blocks of one language between a heading of the manual and the next.
+fn blocks(page: &str, heading: &str, language: &str) -> String {
     let page = repository_file(&format!("docs/operate/{page}"));
-    let section = page.split_once(&format!("# {heading}\n")).unwrap().1;
-    let block =
-        section.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0.replace("\\\n", "");
-    block
+    let below = page.split_once(&format!("# {heading}\n")).unwrap().1;
+    let section = below.split("\n##").next().unwrap();
+    let opening = format!("```{language}\n");
+    section.split(&opening).skip(1).map(|rest| rest.split_once("```").unwrap().0).collect()
+}
+
+/// Returns the words of a line, with only the shape of each id, time and large number.
+fn masked(line: &str) -> Vec<String> {
+    let mask = |word: &str| {
+        let may_vary = word.chars().filter(char::is_ascii_digit).count() > 4;
+        word.replace(|c: char| may_vary && c.is_ascii_hexdigit(), "0")
+    };
+    line.split_whitespace().map(mask).collect()
+}
+
+fn commands(page: &str, heading: &str) -> Vec<String> {
+    blocks(page, heading, "sh")
+        .replace("\\\n", "")
         .lines()
         .map(|line| {
             line.split(" # ").next().unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
@@ -162,7 +195,12 @@ fn commands(page: &str, heading: &str) -> Vec<String> {
 
 /// Gives a command of the manual the time that a busy machine needs.
 fn unhurried(line: &str) -> String {
-    if line.starts_with("stampede ") { format!("{line} --timeout 90s") } else { line.to_owned() }
+    let takes_timeout = line.starts_with("stampede ") && !line.ends_with('&');
+    if takes_timeout && !line.contains("--timeout") {
+        format!("{line} --timeout 90s")
+    } else {
+        line.to_owned()
+    }
 }
 
 fn mode(path: &Path) -> u32 {
@@ -170,24 +208,15 @@ fn mode(path: &Path) -> u32 {
 }
 
 #[test]
-fn recipe_of_the_manual_takes_at_most_ten_commands_and_sells_over_tls() {
-    let Some(site) = Site::start() else { return skip("root, namespaces and systemd's tools") };
+fn manual_deploys_rehearses_and_restores_after_a_total_loss() {
+    let Some(site) = Site::start() else {
+        return skip("root, namespaces, systemd's tools and SeaweedFS");
+    };
+    site.text(concat!("sh '", env!("CARGO_MANIFEST_DIR"), "/tests/cluster/security/bucket.sh'"));
     site.text("stampede context set earlier --hosts localhost");
-    let recipe = commands("deploy.md", "One node per machine");
-    assert!(
-        recipe.len() <= 10 && !recipe.concat().contains([';', '&', '|', '>', '$']),
-        "{recipe:?}"
-    );
-    let printed: Vec<_> = recipe.iter().map(|line| site.text(&unhurried(line))).collect();
-    assert_eq!(
-        printed[0].lines().collect::<Vec<_>>(),
-        recipe[1..],
-        "the first command prints the others"
-    );
-    assert!(printed.last().unwrap().contains("healthy"), "{printed:?}");
+    let recipe = follow_recipe(&site, "deploy.md", "One node per machine");
 
-    let sale = commands("security.md", "A first sale");
-    let sold = site.text(&sale.iter().map(|line| unhurried(line)).collect::<Vec<_>>().join("\n"));
+    let sold = site.follow("security.md", "A first sale");
     assert!(sold.contains("CPN000000001"), "{sold}");
     assert_eq!(site.json("order list")[0]["state"], "issued");
     assert!(site.json("status").as_array().unwrap().iter().all(|row| row["cluster"] == "prod"));
@@ -202,6 +231,49 @@ fn recipe_of_the_manual_takes_at_most_ten_commands_and_sells_over_tls() {
     assert_limits_are_set_once(&site, &recipe[recipe.len() - 2]);
     assert_installer_is_idempotent_and_careful(&site);
     assert_fourth_machine_joins(&site);
+
+    until("the backup host verifies the sale", || {
+        let output = site.run(&commands("deploy.md", "Backups")[0]);
+        let printed = String::from_utf8_lossy(&output.stdout);
+        let has = |wanted: &str| printed.lines().any(|line| masked(line) == masked(wanted));
+        output.status.success() && has("orders 1") && has("encrypted true")
+    });
+    let rehearsed = site.follow("rehearse.md", "The commands");
+    assert!(rehearsed.contains("issued"), "the rehearsal lacks the sale");
+    assert_total_loss_is_survived(&site);
+}
+
+/// Follows at most six plain commands, of which the first prints the others, and returns them.
+fn follow_recipe(site: &Site, page: &str, heading: &str) -> Vec<String> {
+    let recipe = commands(page, heading);
+    assert!(
+        recipe.len() <= 6 && !recipe.concat().contains([';', '&', '|', '>', '$']),
+        "{recipe:?}"
+    );
+    let transcript = site.follow(page, heading);
+    assert!(transcript.contains(&recipe[1..].join("\n")), "the first command prints the others");
+    recipe
+}
+
+fn assert_total_loss_is_survived(site: &Site) {
+    let one = "node1.example";
+    let over_a_member = site.install(one, one, "--restore s3://backups/prod");
+    assert_refused(&over_a_member, 5, "may hold a cluster's data");
+
+    site.text("kill -9 $(cat hosts/*/lib/pid); mkdir lost; mv hosts .config s3.env lost");
+    // An operator may start an empty node before reading the page.
+    site.text("sh prod/install.sh node1.example");
+    follow_recipe(site, "lost-everything.md", "The commands");
+
+    assert_eq!(site.json("order list")[0]["state"], "issued");
+    let order = site.json("order place --series CPN --quantity 2")["order_id"].clone();
+    let paid = site.json(&format!("order pay {order} --gateway manual")).to_string();
+    assert!(paid.contains("CPN0000031"), "the series must sell on from 100,000: {paid}");
+    let keys = site.text("grep -rlI AGE-SECRET-KEY hosts/*/etc hosts/*/home prod/machines");
+    assert_eq!(keys, "hosts/backup.example/etc/stampede-verify/backup-identity.txt");
+    until("the new target is verified", || {
+        site.run(&commands("deploy.md", "Backups")[0]).status.success()
+    });
 }
 
 fn assert_files_are_private(site: &Site) {
@@ -235,7 +307,13 @@ fn assert_installer_is_idempotent_and_careful(site: &Site) {
     let state =
         || on_one("cat /var/lib/pid /etc/stampede/*.key /etc/stampede/*.toml /etc/stampede/tls/*");
     let before = state();
-    site.text(GENERATE);
+    for (mistake, cause) in
+        [("s/secret-of/wrong/", "new credentials"), ("/SECRET/d", "would not start")]
+    {
+        site.text(&format!("sed -i {mistake} prod/machines/{one}/etc/backup.env"));
+        assert_refused(&site.run("sh prod/install.sh node1.example"), 9, cause);
+    }
+    assert!(!site.text(GENERATE).contains("stampede init"), "the cluster exists");
     assert_ok(&site.install(one, one, ""));
     assert_refused(
         &site.install("node2.example", one, "--replace"),
@@ -279,13 +357,7 @@ fn assert_installer_is_idempotent_and_careful(site: &Site) {
     site.text(
         "printf '[gateways]\\nxendit_tokens_file = \"xendit.tokens\"\\n' >> prod/shared.toml",
     );
-    site.text(
-        &commands("deploy.md", "Change a machine")
-            .iter()
-            .map(|line| unhurried(line))
-            .collect::<Vec<_>>()
-            .join("\n"),
-    );
+    site.follow("deploy.md", "Change a machine");
     assert_eq!(on_one("stat -c %a /etc/stampede/xendit.tokens"), "640");
     assert_eq!(site.json("order list")[0]["state"], "issued");
 }
@@ -349,6 +421,8 @@ fn generating_again_keeps_every_secret_and_refuses_what_does_not_fit() {
         (generate.replace("meterai", "stamps"), 5, "already has the public URL"),
         (generate.replace("prod", "test --dir prod"), 5, "not the CA of a cluster named test"),
         (format!("{generate} --also other.example"), 5, "lacks the name other.example"),
+        (format!("{generate} --backup-target /mnt/backups"), 2, "need both"),
+        ("stampede generate cluster lost --restore".to_owned(), 9, "pass the folder"),
         (format!("{generate} --dir second"), 5, "context prod already exists"),
         ("stampede generate machine node4.example --dir prod".to_owned(), 2, "pass the token"),
         (
@@ -387,6 +461,52 @@ fn generating_again_keeps_every_secret_and_refuses_what_does_not_fit() {
     assert_ok(&desk.run(&format!(
         "{ipv6}; cd six/machines/*/etc; grep -F '[::]:7701' shared.toml; {validate}"
     )));
+}
+
+/// Leaves the files that release 0.3.0 generated, and sets up backups as its manual says.
+const AS_IN_0_3_0: &str = r#"
+    rm prod/install.sh prod/members prod/rehearsal.toml prod/machines/*/install-common.sh
+    sed -i '/^\[backup/,$d' prod/shared.toml
+    stampede backup keygen backup-identity.txt
+    key=$(sed -n 's/# public key: //p' backup-identity.txt)
+    printf '[backup]\ntarget = "s3://backups/prod" # mine\nrecipients = ["%s"]\n' $key >> prod/shared.toml
+    printf 'AWS_ACCESS_KEY_ID=test\nAWS_SECRET_ACCESS_KEY=test\n' > s3.env"#;
+
+#[test]
+fn folder_of_0_3_0_is_prepared_for_a_restore_on_other_machines() {
+    let desk = Desk::new();
+    let run = |line: &str| desk.run(&format!("{line} --program bin/ssh"));
+    let read = |name: &str| fs::read_to_string(desk.path("prod").join(name)).unwrap();
+    assert_refused(&run(GENERATE), 0, "takes no backups");
+    assert_ok(&desk.run(AS_IN_0_3_0));
+    let before = read("shared.toml");
+    let plain = "stampede generate cluster prod --restore";
+    for (line, code, cause) in [
+        (format!("{GENERATE} --backup-target s3://backups/new"), 5, "add --restore"),
+        (format!("{plain} --backup-target s3://backups/prod/"), 2, "a backup target of its own"),
+        (plain.to_owned(), 2, "--backup-credentials"),
+        (format!("{plain} --backup-credentials s3.env"), 2, "--backup-identity"),
+    ] {
+        assert_refused(&run(&line), code, cause);
+        assert_eq!(read("shared.toml"), before);
+    }
+
+    let documented = commands("lost-everything.md", "A folder from release 0.3.0").remove(0);
+    assert_ok(&run(&format!("{documented} --hosts new1.example,new2.example,new3.example")));
+    let shared = read("machines/new1.example/etc/shared.toml");
+    for part in ["s3://backups/prod-restored-", "# mine", "new3.example:7701"] {
+        assert!(shared.contains(part), "{part}: {shared}");
+    }
+    assert_eq!(read("machines/new1.example/etc/backup.env"), read("backup.env"));
+    assert_eq!(read("backup-host/etc/backup-identity.txt"), read("backup-identity.txt"));
+    assert!(desk.path("prod/initialised").exists(), "`init` would accept empty nodes");
+    let contexts = assert_ok(&desk.run("stampede context list -o json"));
+    assert_eq!(contexts[0]["admin"][0], "new1.example:7703");
+
+    let repeated = run(plain).stdout;
+    assert!(repeated.starts_with(b"sh prod/install.sh --restore s3://backups/prod\n"));
+    assert_eq!(read("shared.toml"), shared);
+    assert_refused(&run(GENERATE), 5, "is prepared for a restore");
 }
 
 #[cfg(feature = "drill-controls")]

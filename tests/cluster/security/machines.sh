@@ -14,7 +14,8 @@ prepare() {
     cp /etc/hosts "$machine/etc/"
     [ ! -e /etc/ld.so.cache ] || cp /etc/ld.so.cache "$machine/etc/"
     chmod 644 "$machine"/etc/*
-    find /usr/bin/ -mindepth 1 -maxdepth 1 ! -name stampede -printf "$machine/usr/bin/%f\0" | xargs -0 ln -s -t "$machine/bin"
+    install -D -m 644 -t "$machine/etc/ssl/certs" /etc/ssl/certs/ca-certificates.crt
+    find /usr/bin/ -mindepth 1 -maxdepth 1 ! -name 'stampede*' -printf "$machine/usr/bin/%f\0" | xargs -0 ln -s -t "$machine/bin"
     # Unlike a release, a test build may load RocksDB from a home folder, which the node cannot read.
     ldd "$(command -v stampede)" | awk '$3 ~ "^/" && $3 !~ "^/(usr/)?lib" { print $3 }' |
         xargs -r install -D -m 755 -t "$machine/lib/libraries"
@@ -27,15 +28,33 @@ stop() {
     while is_running; do sleep 0.05; done
 }
 
+setting() { sed -n "s/^$2=-\?//p" "/etc/systemd/system/$1.service"; }
+
+read_variables() {
+    mapfile -t variables < <({
+        setting "$1" Environment
+        setting "$1" EnvironmentFile | xargs grep -hs '^[A-Z]'
+    } | tr -d "\"'")
+}
+
+# Runs the commands of a service of the type `oneshot`.
+run_once() {
+    read_variables "$1"
+    env -i -C / LD_LIBRARY_PATH=/var/lib/libraries "${variables[@]}" \
+        setpriv --reuid stampede --regid stampede --clear-groups sh -ec "$(setting "$1" ExecStart)"
+}
+
 # All machines share one network, so each listens on its own loopback address.
 start() {
     ! is_running || return 0
     address=$(getent hosts "$HOST" | sed -n '1s/ .*//p')
-    mapfile -t variables < <(grep '^[A-Z]' /etc/stampede/node.env)
+    read_variables stampede
+    # A restore waits for two of these intervals.
+    variables+=(STAMPEDE_BACKUP__ARCHIVE_INTERVAL=500ms)
     for port in CLIENT:7700 PEER:7701 WEBHOOK:7702 ADMIN:7703 METRICS:9464; do
         variables=("STAMPEDE_LISTEN__${port%:*}=$address:${port#*:}" "${variables[@]}")
     done
-    read -ra command < <(sed -n 's/^ExecStart=//p' /etc/systemd/system/stampede.service)
+    read -ra command < <(setting stampede ExecStart)
     : >/var/lib/journal
     env -i -C / LD_LIBRARY_PATH=/var/lib/libraries "${variables[@]}" \
         setpriv --reuid stampede --regid stampede --clear-groups "${command[@]}" </dev/null >>/var/lib/journal 2>&1 &
@@ -48,23 +67,25 @@ start() {
 
 case ${0##*/} in
 scp)
-    prepare "${3%:}"
-    cp -rlf "$2" "$machine/home/"
+    destination=${*: -1}
+    prepare "${destination%%:*}"
+    cp -Rlf "${@:2:$#-2}" "$machine/home/${destination#*:}"
     ;;
 ssh)
     prepare "$2"
     # shellcheck disable=SC2016 # The inner shell expands these.
-    HOST=$2 exec unshare --mount bash -ec '
+    HOST=$2 LD_LIBRARY_PATH=/var/lib/libraries exec unshare --mount bash -ec '
         mount --rbind /usr "$0/usr"; mount --bind "$0/lib" /var/lib; mount --bind "$0/etc" /etc
-        mount --bind "$0/bin" /usr/bin; cd "$0/home"; eval "$1"' "$machine" "${*:3}"
+        mount --bind "$0/bin" /usr/bin; mount -t tmpfs tmpfs /run
+        cd "$0/home"; eval "$1"' "$machine" "${*:3}"
     ;;
 sudo) exec "$@" ;;
 systemctl)
     case $1 in
     daemon-reload | enable) ;;
     is-active) is_running ;;
-    start) start ;;
-    stop) stop ;;
+    start) if [ "$2" = stampede ]; then start; else run_once "$2"; fi ;;
+    stop | disable) stop ;;
     restart) stop && start ;;
     *) exit 2 ;;
     esac
