@@ -246,6 +246,15 @@ pub(crate) fn select(name: &str, hosts: &[String], tls_dir: &Path) -> Result<(),
     all.write()
 }
 
+/// Points a context at the nodes on `hosts`.
+pub(crate) fn set_hosts(name: &str, hosts: &[String]) -> Result<(), Failure> {
+    let mut all = Contexts::read()?;
+    let [server, admin, webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.of_hosts(hosts));
+    let context = Context { server, admin, webhook, ..all.get(name)? };
+    all.contexts.insert(name.to_owned(), context);
+    all.write()
+}
+
 fn check_name(name: &str) -> Result<(), Failure> {
     if name == NONE {
         Err(Failure::new(Code::Usage, "`none` stands for no context", "choose another name"))
