@@ -40,9 +40,12 @@ impl Rehearsal<'_> {
         operator.recover(&["status"]).await?;
         restore::redeem_receipts(market, kept_through, self.seed).await?;
         let payouts = root.join("payouts.csv");
+        // The row of a payout link is compared with its payment, which the client port serves.
+        let servers: Vec<_> = self.cluster.addresses().iter().map(|it| it.client.clone()).collect();
+        let servers = format!("--server={}", servers.join(","));
         if self.disaster.hold {
-            if restore::write_payouts(market, &payouts).await? {
-                operator.record_payouts_during_hold().await?;
+            if restore::write_payouts(market, &payouts)? {
+                operator.record_payouts_during_hold(&servers).await?;
             }
             operator.recover(&["resume"]).await?;
         }
@@ -57,9 +60,6 @@ impl Rehearsal<'_> {
 
         let has_payouts = restore::write_payouts(market, &payouts)?;
         let payouts = if has_payouts { "--payouts=payouts.csv" } else { "--no-payouts" };
-        // The row of a payout link is compared with its payment, which the client port serves.
-        let servers: Vec<_> = self.cluster.addresses().iter().map(|it| it.client.clone()).collect();
-        let servers = format!("--server={}", servers.join(","));
         // The traffic has payments for orders that nobody ever places.
         operator.recover(&["finish", payouts, "--refund-waiting", &servers]).await?;
         let status = operator.recover(&["status"]).await?;
@@ -88,8 +88,8 @@ impl Operator<'_> {
     }
 
     /// Skips the step if the program is a release that lacks it.
-    async fn record_payouts_during_hold(&mut self) -> anyhow::Result<()> {
-        let arguments = ["finish", "--payouts=payouts.csv", "--keep-open"];
+    async fn record_payouts_during_hold(&mut self, servers: &str) -> anyhow::Result<()> {
+        let arguments = ["finish", "--payouts=payouts.csv", "--keep-open", servers];
         let output = self.commands.recover(&arguments).await?;
         if String::from_utf8_lossy(&output.stderr).contains("unexpected argument '--keep-open'") {
             return Ok(());
