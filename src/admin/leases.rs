@@ -1,5 +1,6 @@
 //! `stampede.admin.v1.LeaseService`, and the part that serial leases have in opening a series.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -7,7 +8,8 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{LeaseChange, RecoveryCommand, RecoveryOutcome};
-use stampede_domain::{FeatureLevel, LedgerView as _, Outcome, SeriesCode};
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{Command, FeatureLevel, LedgerView as _, Outcome, SeriesCode};
 use stampede_proto::admin::lease_service_server::LeaseService;
 use stampede_proto::admin::{AbandonLeasesRequest, AbandonLeasesResponse};
 use stampede_storage::RocksView;
@@ -27,6 +29,11 @@ pub struct LeaseHints {
     pub is_enabled: AtomicBool,
     /// This node has started, and still waits for its first comparison with the target.
     pub is_held: AtomicBool,
+    /// If the target has another cluster's backups, and its series are not known: the check values
+    /// of its serial keys, in hexadecimal.
+    pub foreign_keys: Mutex<BTreeSet<String>>,
+    /// If the target has another cluster's leases: its series, each with its ceiling.
+    pub foreign_series: Mutex<Vec<(SeriesTerms, u64)>>,
     /// It is kept current only while the ledger is new.
     pub target_state: Mutex<TargetState>,
 }
@@ -36,8 +43,14 @@ impl Admin {
         Self { leases, ..self }
     }
 
-    /// Waits until this node has compared its history with the target, or has found it away.
-    pub(super) async fn wait_for_comparison(&self, deadline: Instant) -> Result<(), Failure> {
+    /// Refuses to open a series whose codes the cluster in the backup target may have issued, as
+    /// after an `init` on empty disks in place of a restore.
+    pub(super) async fn check_not_issued_by_another(
+        &self,
+        command: &Command,
+        deadline: Instant,
+    ) -> Result<(), Failure> {
+        let Command::OpenSeries(terms) = command else { return Ok(()) };
         while self.leases.is_held.load(Ordering::Acquire) {
             if Instant::now() + LEASE_TICK >= deadline {
                 return Err(Failure::new(
@@ -47,7 +60,46 @@ impl Admin {
             }
             tokio::time::sleep(LEASE_TICK / 5).await;
         }
-        Ok(())
+        let has_foreign_key =
+            self.leases.foreign_keys.lock().contains(&hex::encode(terms.key_check()));
+        if has_foreign_key && terms.floor().is_none() {
+            // A restored ledger has its own rule for floors.
+            let is_restored = |view: &RocksView| Ok(view.totals()?.is_restored());
+            if !self
+                .handler
+                .read(
+                    Consistency::Stale,
+                    deadline.saturating_duration_since(Instant::now()),
+                    is_restored,
+                )
+                .await?
+                .1
+            {
+                let message = "backup.target holds another cluster with this serial key, which \
+                               may have issued this series: restore that cluster instead, or give \
+                               a floor above every number that it issued";
+                return Err(Failure::new(Reason::FloorRequired, message)
+                    .about("series", terms.code().to_string()));
+            }
+        }
+        let first = terms.floor().unwrap_or(terms.first_number().get());
+        let overlaps = |(other, ceiling): &&(SeriesTerms, u64)| {
+            // Ceilings and ends are exclusive.
+            let has_common_numbers =
+                first < *ceiling && other.first_number().get() < terms.end_number();
+            (other.code(), other.key_check()) == (terms.code(), terms.key_check())
+                && has_common_numbers
+        };
+        let Some(ceiling) =
+            self.leases.foreign_series.lock().iter().find(overlaps).map(|(_, ceiling)| *ceiling)
+        else {
+            return Ok(());
+        };
+        let message = format!(
+            "backup.target shows that another cluster with this serial key may have issued this \
+             series below {ceiling}: restore that cluster instead, or choose another code"
+        );
+        Err(Failure::new(Reason::FloorRequired, message).about("series", terms.code().to_string()))
     }
 
     /// Waits until the series can be sold, or a short time has passed. It is open either way.

@@ -93,7 +93,7 @@ impl Admin {
                 if is_new {
                     self.check_target_is_usable(left(deadline)).await?;
                 }
-                self.wait_for_comparison(deadline).await?;
+                self.check_not_issued_by_another(&command(key_check)?, deadline).await?;
                 key_check
             }
         };

@@ -7,7 +7,7 @@ use super::{
     FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says,
 };
 use crate::backup::restored::NewCluster;
-use crate::backup::{flip_a_bit, one_node};
+use crate::backup::{assert_refused, flip_a_bit};
 use crate::harness::{Cluster, until};
 
 const ARCHIVE: [&str; 1] = ["backup.archive_interval=100ms"];
@@ -133,20 +133,50 @@ fn restarts_and_changes_of_leader_during_renewals_halt_nothing() {
     assert!(cluster.nodes().into_iter().all(|node| !cluster.log(node).contains("cluster_halted")));
 }
 
+/// Forms a node with the series `OWN`, and only then gives it `settings`.
+fn reconfigured(settings: &[&str]) -> Cluster {
+    let mut cluster = Cluster::new(1);
+    start_all(&mut cluster, &[]);
+    cluster.json(None, &["init", "--name", "other"]);
+    cluster.until_leader();
+    cluster.json(None, &["series", "open", "OWN", "--capacity", "100"]);
+    kill_all(&mut cluster);
+    start_all(&mut cluster, settings);
+    cluster.until_leader();
+    cluster
+}
+
+#[track_caller]
+fn assert_needs_floor(cluster: &Cluster) {
+    let opened = cluster.stampede(&["series", "open", "CPN", "--capacity", "100"]);
+    assert_refused(&opened, 1, &["FLOOR_REQUIRED", "another cluster"]);
+}
+
 #[test]
-fn unrelated_cluster_neither_halts_nor_takes_the_lease() {
+fn backups_of_a_lost_cluster_allow_no_further_series_without_a_floor() {
+    let volume = Volume::new();
+    let mut lost = formed(1, &volume, &ARCHIVE);
+    until("a backup is taken", || lost.log(1).contains("backup_created"));
+    kill_all(&mut lost);
+    let cluster = reconfigured(&[&volume.setting(), ARCHIVE[0]]);
+    assert_needs_floor(&cluster);
+    cluster.json(None, &["series", "open", "CPN", "--capacity", "100", "--floor", "50"]);
+}
+
+#[test]
+fn unrelated_cluster_neither_halts_nor_takes_the_lease_nor_opens_the_same_series() {
     let volume = Volume::new();
     let first = formed(1, &volume, &LEASES);
     volume.until_bounded();
     let holder = volume.newest()["holder"].clone();
-    let mut second = one_node();
-    kill_all(&mut second);
-    start_all(&mut second, &[&volume.setting(), LEASES[0], LEASES[3]]);
+    let second = reconfigured(&[&volume.setting(), LEASES[0], LEASES[3]]);
     until_status_says(
         &second,
         &["belongs to cluster", holder.as_str().unwrap(), "without a restore"],
     );
-    pay(&second, &placed(&second, "CPN", 1));
+    assert_needs_floor(&second);
+    second.json(None, &["series", "open", "NEW", "--capacity", "100"]);
+    pay(&second, &placed(&second, "NEW", 1));
     pay(&first, &placed(&first, "CPN", 500));
     assert_eq!(volume.newest()["holder"], holder);
 }
