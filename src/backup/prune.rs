@@ -106,15 +106,7 @@ pub async fn prune_with(
         return Ok(pruned);
     }
     let mut marker = Marker::of_prune(target);
-    let swept = match marker.write().await {
-        Ok(now_ms) => sweep(target, &owner, &mut marker, now_ms, &contained, &mut pruned).await,
-        Err(Failure { message, .. }) => {
-            observer.note(&format!(
-                "warning: the target may be full, so it is pruned without a marker: {message}"
-            ));
-            sweep_full(target, &owner, &mut marker, &contained, &mut pruned).await
-        }
-    };
+    let swept = sweep(target, &owner, &mut marker, &contained, &mut pruned, observer).await;
     marker.remove().await;
     swept?;
     for id in &pruned.removed {
@@ -212,15 +204,21 @@ async fn contained_segments(
     Ok(contained)
 }
 
-/// Removes objects under `marker`, which was written at the target's time `now_ms`.
 async fn sweep(
     target: &Target,
     owner: &Owner,
     marker: &mut Marker<'_>,
-    now_ms: u64,
     contained: &[Segment],
     pruned: &mut Pruned,
+    observer: &dyn Observer,
 ) -> Result<(), Failure> {
+    let now_ms = match marker.write().await {
+        Ok(now_ms) => now_ms,
+        Err(Failure { message, .. }) => {
+            observer.note(&format!("warning: the target may be full: {message}"));
+            make_room(target, owner, marker, contained, pruned).await?
+        }
+    };
     for keys in plan(target, owner, now_ms, contained, pruned).await? {
         for batch in keys.chunks(BACKUP_SMALL_REQUESTS_MAX) {
             // Once the marker has expired, a backup may have started that the plan does not know.
@@ -234,49 +232,38 @@ async fn sweep(
         }
         target.sync()?;
     }
-    remove_abandoned_parts(target, now_ms)
+    target.remove_partial_files(now_ms.saturating_sub(BACKUP_ABANDONED_AFTER.as_secs() * 1_000))
 }
 
-/// Removes objects from a target that has no room for `marker`, and so for no backup's either.
+/// Removes old manifests and segments until `marker` can be written, and returns the target's time.
 ///
-/// A backup can start once there is room, and may rely on a file that the plan removes. So each
-/// batch looks for one first. A backup that starts during a batch checks its files at its end.
-async fn sweep_full(
+/// A backup that starts meanwhile does not see this prune, and may reuse any ledger file. So those
+/// stay, as do the markers of other prunes, whose age only the target's clock shows.
+async fn make_room(
     target: &Target,
     owner: &Owner,
     marker: &mut Marker<'_>,
     contained: &[Segment],
-    pruned: &mut Pruned,
-) -> Result<(), Failure> {
-    let known = manifest_names(target).await?;
-    let now_ms = clock::unix_ms();
-    for keys in plan(target, owner, now_ms, contained, pruned).await? {
+    pruned: &Pruned,
+) -> Result<u64, Failure> {
+    let mut draft = Pruned {
+        removed: pruned.removed.clone(),
+        verified: pruned.verified.clone(),
+        ..Pruned::default()
+    };
+    for mut keys in plan(target, owner, clock::unix_ms(), contained, &mut draft).await? {
+        keys.retain(|key| !key.starts_with(FILES) && !key.starts_with(PRUNING));
         for batch in keys.chunks(BACKUP_SMALL_REQUESTS_MAX) {
-            if !manifest_names(target).await?.is_subset(&known) {
-                let now_ms = marker.write().await?;
-                let mut rest = Pruned {
-                    removed: pruned.removed.clone(),
-                    verified: pruned.verified.clone(),
-                    ..Pruned::default()
-                };
-                return sweep(target, owner, marker, now_ms, contained, &mut rest).await;
-            }
             try_join_all(batch.iter().map(|key| target.delete(key))).await?;
+            target.sync()?;
+            if let Ok(now_ms) = marker.write().await {
+                return Ok(now_ms);
+            }
         }
-        target.sync()?;
     }
-    remove_abandoned_parts(target, now_ms)
-}
-
-/// Lists the backups in progress and then the finished ones, so that none is missed between them.
-async fn manifest_names(target: &Target) -> Result<BTreeSet<String>, Failure> {
-    let pending = target.list(PENDING).await?;
-    let finished = target.list(BACKUPS).await?;
-    Ok(pending.into_iter().chain(finished).map(|manifest| manifest.name).collect())
-}
-
-fn remove_abandoned_parts(target: &Target, now_ms: u64) -> Result<(), Failure> {
-    target.remove_partial_files(now_ms.saturating_sub(BACKUP_ABANDONED_AFTER.as_secs() * 1_000))
+    let next = "check the right to write; if the target is still full, keep fewer backups or raise \
+                its quota until the prune has ended, but remove no object by hand";
+    marker.write().await.map_err(|failure| Failure { next: next.to_owned(), ..failure })
 }
 
 /// Completes `pruned`, and returns the keys to remove in two rounds: first the manifests and

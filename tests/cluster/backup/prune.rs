@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
+use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -114,6 +115,22 @@ fn backup_waits_for_a_prune_and_resends_what_it_removed() {
     make_old(&marker);
     assert_eq!(waiting.wait().0, Some(0));
     assert_eq!(target.json(&cluster, "verify", &[])["orders"], 1);
+}
+
+#[test]
+fn no_ledger_file_is_removed_without_the_marker() {
+    let cluster = one_node();
+    let target = Folder::new();
+    let ids = [(); 2].map(|()| sell_and_back_up(&cluster, &target));
+    let files = target.names("files");
+    // A link that leads nowhere lists as an empty folder, and fails every write.
+    symlink("nowhere", target.path("pruning")).unwrap();
+    assert_refused(&target.run(&cluster, "prune", &["--keep-last", "1"]), 1, &["still full"]);
+    assert_eq!(target.names("files"), files);
+
+    fs::remove_file(target.path("pruning")).unwrap();
+    assert_eq!(target.json(&cluster, "prune", &["--keep-last", "1"])["kept"], json!(ids[1..]));
+    assert!(target.names("files").len() < files.len());
 }
 
 #[cfg(target_os = "linux")]
