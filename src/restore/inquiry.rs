@@ -293,6 +293,15 @@ impl<'a> Inquiry<'a> {
         });
         let unknown_restores = unknown.map(|(_, restore)| restore.cluster_id.clone()).collect();
         let earlier: Vec<_> = used().map(|(_, restore)| restore.clone()).collect();
+        if let Some(last) = earlier.last()
+            && let Some(location) = last.backup_location()
+        {
+            let cluster_id = &last.cluster_id;
+            self.observer.note(&format!(
+                "warning: an earlier restore continued this history as cluster {cluster_id}; if \
+                 that has sold, restore its target instead: {location}"
+            ));
+        }
         match chain.proof() {
             Err(doubt @ Doubt::Damaged(_)) => self.evidence.note_unreadable(&doubt.to_string()),
             Err(doubt @ Doubt::Unreachable { .. }) if !earlier.is_empty() => {

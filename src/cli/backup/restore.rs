@@ -111,6 +111,13 @@ async fn report_heartbeat(target: &Target) -> Result<Option<u64>, Failure> {
 }
 
 fn confirm_loss(loss: &Loss) -> Result<(), Failure> {
+    if let Some(successor) = loss.earlier_restores.last() {
+        confirm(&format!(
+            "This target is outdated: it was already restored, as cluster {successor}. Restoring it \
+             again discards every sale of that cluster. If that has sold, answer no, and restore \
+             its target."
+        ))?;
+    }
     let cluster_id = &loss.old_cluster_id;
     let date = output::date(loss.kept.totals.ledger_time.0).unwrap_or_default();
     let serials = match &loss.doubt {

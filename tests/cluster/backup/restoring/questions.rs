@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use super::super::restored::NewCluster;
 use super::super::{Folder, one_node, sell};
-use super::restore;
+use super::{restore, successor};
 
 /// Runs `command` at a terminal, types `reply`, and checks the exit code. Returns the screen.
 #[track_caller]
@@ -54,4 +54,21 @@ fn abandoning_pruning_and_restoring_ask_first() {
     assert!(!new.data_dir().exists());
     assert_eq!(folder.names("leases"), ["probe"]);
     answer(&command, "y\n", 0);
+}
+
+#[test]
+fn target_that_was_restored_before_asks_first_and_names_the_later_one() {
+    let mut old = one_node();
+    let folder = Folder::new();
+    folder.json(&old, "create", &[]);
+    old.kill(1);
+    let (first, later_target) = successor(&[]);
+    first.json(&restore(&folder, &[]));
+    let records = folder.names("leases");
+
+    let second = NewCluster::of(1);
+    let screen = answer(&second.command(&restore(&folder, &[])), "\n", 5);
+    assert!(screen.contains("This target is outdated"), "{screen}");
+    assert!(screen.contains(&format!("instead: {}", later_target.arg())), "{screen}");
+    assert_eq!(folder.names("leases"), records);
 }
