@@ -123,6 +123,14 @@ impl Log {
         self.newest.as_ref().is_some_and(|record| !record.target.is_same(&self.address))
     }
 
+    /// Whether record `number` is intact here, and was written to `target`.
+    pub(super) async fn has_record(&self, number: u64, target: &Address) -> Result<bool, Failure> {
+        let key = key(number);
+        let read = self.target.get_up_to(&key, BACKUP_MANIFEST_BYTES_MAX);
+        let bytes = in_time(&self.address.location, read).await?.unwrap_or_default();
+        Ok(Record::decode(&key, number, &bytes).is_ok_and(|record| record.target.is_same(target)))
+    }
+
     /// Finds out whether the target refuses to create an object that exists.
     ///
     /// # Errors

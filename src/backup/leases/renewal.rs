@@ -53,9 +53,10 @@ impl Keeper<'_> {
             let is_bounded =
                 old.damage.is_none() && old.newest.as_ref().is_some_and(|record| record.is_bounded);
             let is_taken_in = old.last_number == leases.record;
-            let lacks_endpoint =
-                old.newest.as_ref().is_some_and(|record| record.target.lacks_endpoint());
-            let is_complete = is_bounded && is_taken_in && !lacks_endpoint;
+            // A restore recognises a bucket only at the endpoint in its newest record.
+            let names_endpoint = !old.address.is_bucket()
+                || old.newest.as_ref().is_some_and(|record| record.target == old.address);
+            let is_complete = is_bounded && is_taken_in && names_endpoint;
             // While the new target fails, the lease goes on in the old one.
             if self.is_short(&ledger.series) || stays && !is_complete {
                 let is_bounded = is_taken_in || is_bounded && old.last_number > leases.record;
@@ -90,16 +91,17 @@ impl Keeper<'_> {
             Some(own) if Address::of(own).await.is_same(&leased) => own,
             _ => &leased.location,
         };
-        if leased.is_bucket() && !Address::of(location).await.is_same(&leased) {
-            let message = format!("the lease in {location} was taken at another S3 endpoint");
-            let next = format!(
-                "give all nodes the earlier AWS_ENDPOINT_URL; if it was renamed or is gone for \
-                 good, give all the new one, and run `stampede backup abandon-leases '{target}'`"
-            );
-            return Err(Failure::new(Code::Failed, message, next));
-        }
         let log = Log::at(location).await.map_err(|failure| gone(failure.message))?;
-        if !log.address.is_same(&leased) {
+        let is_elsewhere = !log.address.is_same(&leased);
+        if is_elsewhere && leased.is_bucket() {
+            // One store may have several names. A mirror that lacks the lease is not that store.
+            if !log.has_record(known, &leased).await? {
+                return Err(gone(format!(
+                    "the lease in {location} was taken at another S3 endpoint, and this node's \
+                     AWS_ENDPOINT_URL leads to a store that lacks it"
+                )));
+            }
+        } else if is_elsewhere {
             return Err(gone(format!(
                 "{location} is not the folder that has the lease: it is a copy, a new one, or not \
                  mounted"
@@ -249,8 +251,24 @@ impl Keeper<'_> {
                 record,
                 "the serial lease has changed"
             );
+            warn_of_other_endpoint(&ledger.leases).await;
         }
         Ok(Progress::Unfinished)
+    }
+}
+
+/// A mirror that is up to date looks like another name of its original, which then keeps ceilings
+/// that no longer hold.
+async fn warn_of_other_endpoint(before: &SerialLeases) {
+    let former = before.target.as_deref().and_then(|text| text.parse::<Address>().ok());
+    let Some(former) = former.filter(Address::is_bucket) else { return };
+    if !Address::of(&former.location).await.is_same(&former) {
+        tracing::warn!(
+            event = "lease_endpoint_changed",
+            location = former.to_string(),
+            "if the former S3 endpoint is another store, restore from it only with \
+             --distrust-leases"
+        );
     }
 }
 

@@ -68,7 +68,7 @@ pub(super) enum BackupCommand {
     /// writes to the target. If it is interrupted, run it again.
     #[command(after_help = examples!("stampede backup restore /var/backups/stampede --config node.toml"))]
     Restore(restore::RestoreArgs),
-    /// End the serial leases in a target that is gone, or was copied or renamed
+    /// End the serial leases in a target that is gone, or was replaced by a copy
     ///
     /// That target then has ceilings that the cluster no longer obeys. It is safe again once a new
     /// lease has started in it, or a node has logged lease_withdrawn. Until then, restore from it

@@ -151,24 +151,46 @@ fn stale_mirror_at_another_endpoint_proves_no_ceiling() {
 }
 
 #[test]
-fn renamed_endpoint_gets_a_new_lease_once_the_old_one_is_abandoned() {
+fn lease_is_renewed_under_each_name_of_its_store() {
+    let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
+    let target = "s3://backups/leased";
+    let direct = s3.variables(SECRET).to_vec();
+    let mut cluster = start(target, &direct);
+    until_leased(&s3, &cluster, 0);
+    stop_after_a_backup(&mut cluster);
+
+    let (_proxy, alias) = other_endpoint(&s3);
+    for (variables, quantity) in [(&alias, 500), (&direct, 5_000)] {
+        start_node(&mut cluster, variables);
+        pay(&cluster, &placed(&cluster, "CPN", quantity));
+        until("the leader warns", || cluster.log(1).contains("lease_endpoint_changed"));
+        cluster.kill(1);
+    }
+    let gap = restore(target, &direct)["gaps"][0].clone();
+    assert!(gap["basis"] == "lease" && gap["end_number"].as_u64() >= Some(5_500), "{gap}");
+}
+
+#[test]
+fn mirror_that_lacks_the_lease_gets_a_new_one_once_that_is_abandoned() {
     let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
     let target = "s3://backups/leased";
     let mut cluster = start(target, &s3.variables(SECRET).to_vec());
-    let before = until_leased(&s3, &cluster, 0);
+    let missing = until_leased(&s3, &cluster, 0)["number"].as_u64().unwrap();
     stop_after_a_backup(&mut cluster);
+    request_record(&s3, "DELETE", missing, "").unwrap();
+    let before = newest_record(&s3);
 
-    let (_proxy, renamed) = other_endpoint(&s3);
-    start_node(&mut cluster, &renamed);
+    let (_proxy, mirror) = other_endpoint(&s3);
+    start_node(&mut cluster, &mirror);
     until_status_says(&cluster, &["another S3 endpoint", "abandon-leases"]);
     pay(&cluster, &placed(&cluster, "CPN", 1));
     assert_eq!(newest_record(&s3), before);
     // Released scripts name a bucket without its endpoint.
     cluster.json(None, &["backup", "abandon-leases", target]);
-    until_leased(&s3, &cluster, before["number"].as_u64().unwrap());
+    until_leased(&s3, &cluster, missing);
     pay(&cluster, &placed(&cluster, "CPN", 500));
     cluster.kill(1);
-    let gap = restore(target, &renamed)["gaps"][0].clone();
+    let gap = restore(target, &mirror)["gaps"][0].clone();
     assert!(gap["basis"] == "lease" && gap["end_number"].as_u64() > Some(500), "{gap}");
 }
 
