@@ -163,7 +163,8 @@ backup:
   envSecret: ""
   # The leader also archives every write, keeps serial leases (unless config.backup.serial_leases
   # is false) and reports the age of the backups. S3 only. `auto` turns this on if the nodes have
-  # the jobs' credentials, but changes nothing in a release that takes backups already.
+  # the jobs' credentials, but changes nothing in a release that takes backups already. With
+  # `helm template` or Argo CD it means false, so set true there.
   continuous: auto
   # Public keys, from `stampede backup keygen`, to which backups and the archive are encrypted.
   recipients: []

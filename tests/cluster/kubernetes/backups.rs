@@ -27,7 +27,7 @@ fn target_with_credentials_gets_the_archive_leases_and_jobs() {
     if !has(&["helm"]) {
         return;
     }
-    let objects = render("backup.continuous=auto");
+    let objects = render("backup.continuous=true");
     let settings = node_settings(&objects);
     assert_eq!(settings["target"], "s3://backups/rush");
     assert_eq!(settings["serial_leases"], true);
@@ -39,20 +39,14 @@ fn target_with_credentials_gets_the_archive_leases_and_jobs() {
 }
 
 #[test]
-fn nodes_get_the_target_only_if_they_reach_it_as_the_jobs_do() {
+fn rendering_of_released_values_gives_the_nodes_no_target() {
     if !has(&["helm"]) {
         return;
     }
-    for (set, has_target) in [
-        ("backup.envSecret=,jobs.serviceAccount.name=s3,nodes.serviceAccount.name=s3", true),
-        ("jobs.serviceAccount.name=s3", false),
-        ("jobs.extraEnv[0].name=AWS_ENDPOINT_URL", false),
-        ("backup.target=/backups/rush,backup.claim=backups", false),
-        // `--reuse-values` keeps these defaults of an older chart.
-        ("backup.continuous=false,backup.pruneSchedule=null", false),
-    ] {
-        let objects = render(&format!("backup.continuous=auto,{set}"));
-        assert_eq!(node_settings(&objects).is_object(), has_target, "{set}");
+    // `--reuse-values` keeps the defaults of an older chart, and a values file gets the new ones.
+    for set in ["backup.continuous=false,backup.pruneSchedule=null", "backup.continuous=auto"] {
+        let objects = render(&format!("init=true,{set}"));
+        assert!(node_settings(&objects).is_null(), "{set}");
     }
 }
 
@@ -95,16 +89,23 @@ fn mistake_that_a_release_accepted_stops_only_a_new_cluster() {
     if !has(&["helm"]) {
         return;
     }
-    for (set, message) in [
-        ("backup.recipients={age1short}", "no public key"),
-        ("backup.identitySecret=s3", "would hold the private key"),
-        ("jobs.extraEnv[0].name=AWS_ENDPOINT_URL", "different S3 endpoints"),
-        ("backup.continuous=false,config.backup.serial_leases=true", "has no effect"),
-    ] {
-        let mut command = template(CHART, &format!("init=true,{set}"));
-        assert_fails(&mut command, message);
-        run(command.arg("--is-upgrade"));
+    let mut command = template(CHART, "init=true,backup.recipients={age1short}");
+    assert_fails(&mut command, "no public key");
+    run(command.arg("--is-upgrade"));
+}
+
+#[test]
+fn values_with_which_a_release_ran_still_render() {
+    if !has(&["helm"]) {
+        return;
     }
+    let other_endpoint = "jobs.extraEnv[0].name=AWS_ENDPOINT_URL";
+    let idle_leases = "backup.continuous=false,config.backup.serial_leases=true";
+    for set in [other_endpoint, idle_leases, "backup.identitySecret=s3"] {
+        run(&mut template(CHART, &format!("init=true,{set}")));
+    }
+    let mut restore = template(CHART, &format!("restore.target=s3://b/x,{other_endpoint}"));
+    assert_fails(&mut restore, "different S3 endpoints");
 }
 
 #[test]

@@ -144,6 +144,20 @@ fn assert_init_runs_only_on_new_volumes(server: &ApiServer) {
     assert!(!has_init() && notes.contains("no new cluster was formed"), "{notes}");
 }
 
+fn assert_new_nodes_get_the_target_if_they_reach_it_as_the_jobs_do(server: &ApiServer) {
+    for (set, has_target) in [
+        ("init=true", true),
+        ("backup.envSecret=,jobs.serviceAccount.name=s3,nodes.serviceAccount.name=s3", true),
+        ("jobs.serviceAccount.name=s3", false),
+        ("jobs.extraEnv[0].name=AWS_ENDPOINT_URL", false),
+        ("backup.target=/backups/rush,backup.claim=backups", false),
+    ] {
+        let flags = format!("--dry-run=server --set backup.continuous=auto,{set}");
+        let printed = run(&mut helm(server, "install fresh", &flags));
+        assert_eq!(printed.contains("serial_leases = true"), has_target, "{set}");
+    }
+}
+
 fn assert_upgrade_keeps_the_kind_of_backups_and_the_notes_name_it(server: &ApiServer) {
     let plain = "--set backup.continuous=false,backup.recipients=null,trustedCAs.configMap=";
     let notes = run(&mut helm(server, "upgrade ledger", plain));
@@ -224,6 +238,7 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
         .command("kubectl label namespace shop pod-security.kubernetes.io/enforce=restricted"));
     run(&mut server.command("kubectl create serviceaccount default --namespace shop"));
 
+    assert_new_nodes_get_the_target_if_they_reach_it_as_the_jobs_do(&server);
     run(&mut helm(&server, "install ledger", "--set init=true"));
     assert_pods_are_restricted(
         &server,

@@ -29,6 +29,7 @@
 {{/*
 Not empty if the nodes use the target. With `auto`, a release that takes backups already keeps what
 it has: an upgrade must neither make its sales depend on the target, nor end its leases.
+`helm template` cannot tell an upgrade from a new release. Only there does a list have no `items`.
 */}}
 {{- define "stampede.isContinuous" -}}
 {{- $backup := .Values.backup }}
@@ -38,7 +39,7 @@ it has: an upgrade must neither make its sales depend on the target, nor end its
 {{- else if lookup "batch/v1" "CronJob" .Release.Namespace (print .Release.Name "-backup") }}
 {{- $config := lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-config") }}
 {{- if contains "\ntarget = " (dig "data" "shared.toml" "" $config) }}true{{ end }}
-{{- else }}
+{{- else if hasKey (lookup "batch/v1" "CronJob" .Release.Namespace "") "items" }}
 {{- include "stampede.nodesReachS3" . }}
 {{- end }}
 {{- end }}

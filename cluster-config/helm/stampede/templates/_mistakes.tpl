@@ -59,10 +59,23 @@ messages. They are refused where the chart forms or restores a cluster, and are 
 {{- end }}
 {{- end }}
 
+{{- range $name, $isUsed := dict "backup" $backup.target "drill" $values.drill.enabled }}
+{{- if and $isUsed (not (regexMatch `^(@.+|\S+(\s+\S+){4})$` (trim (index $values $name).schedule))) }}
+- "{{ $name }}.schedule is no cron schedule: give the minute, hour, day, month and weekday"
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+Unwise values with which a released chart ran, as a YAML list of messages. They are only warnings,
+because to `helm template` every upgrade with `init` looks like a new cluster.
+*/}}
+{{- define "stampede.risks" -}}
+{{- $values := .Values }}
+{{- $backup := $values.backup }}
 {{- if include "stampede.isContinuous" . }}
-{{- $endpoint := include "stampede.variables" (list $values.nodes "AWS_ENDPOINT") }}
-{{- if ne $endpoint (include "stampede.variables" (list $values.jobs "AWS_ENDPOINT")) }}
-- "nodes.extraEnv and jobs.extraEnv name different S3 endpoints, so a restore would take the target for a copy: give the jobs that of the nodes"
+{{- with include "stampede.endpointConflict" . }}
+- {{ quote . }}
 {{- end }}
 {{- if and $backup.envSecret (eq $backup.envSecret (toString $backup.identitySecret)) }}
 - "the nodes would hold the private key of the backups: give backup.identitySecret a Secret of its own"
@@ -81,10 +94,12 @@ messages. They are refused where the chart forms or restores a cluster, and are 
 {{- $accounts = append $accounts $account }}
 {{- end }}
 {{- end }}
-
-{{- range $name, $isUsed := dict "backup" $backup.target "drill" $values.drill.enabled }}
-{{- if and $isUsed (not (regexMatch `^(@.+|\S+(\s+\S+){4})$` (trim (index $values $name).schedule))) }}
-- "{{ $name }}.schedule is no cron schedule: give the minute, hour, day, month and weekday"
 {{- end }}
+
+{{/* A message if the nodes and the jobs reach the target at different endpoints. */}}
+{{- define "stampede.endpointConflict" -}}
+{{- $endpoint := include "stampede.variables" (list .Values.nodes "AWS_ENDPOINT") }}
+{{- if ne $endpoint (include "stampede.variables" (list .Values.jobs "AWS_ENDPOINT")) -}}
+nodes.extraEnv and jobs.extraEnv name different S3 endpoints, so a restore would take the target for a copy: give the jobs that of the nodes
 {{- end }}
 {{- end }}

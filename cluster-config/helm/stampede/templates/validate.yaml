@@ -256,3 +256,6 @@
 {{- fail . }}
 {{- end }}
 {{- end }}
+{{- with and $isRestoring $isContinuous (include "stampede.endpointConflict" .) }}
+{{- fail . }}
+{{- end }}
