@@ -60,7 +60,11 @@ fn same_refund<'a>(payment: &'a Payment, refund: &ReportedReversal) -> Option<&'
 }
 
 /// Returns a reversal that may be the won dispute, or the failed refund, under another reference.
-fn left_standing<'a>(payment: &'a Payment, transfer: &Transfer, is_settled: bool) -> Option<&'a Reversal> {
+fn left_standing<'a>(
+    payment: &'a Payment,
+    transfer: &Transfer,
+    is_settled: bool,
+) -> Option<&'a Reversal> {
     let reference = &transfer.reference;
     let mut recorded = payment.reversals.iter().chain(payment.undone_reversals());
     let has_own_reversal = recorded.any(|reversal| reversal.reference == *reference);
