@@ -118,7 +118,7 @@ impl<N: LedgerNode> Refunder<N> {
         let mut is_overdue = progress.is_overdue(self.settings);
         let mut found = self.look_up(records).await?;
         if RefundBug::SendWithoutLookUp.is_active()
-            && !matches!(records.phase(), Phase::Accepted(_))
+            && !matches!(records.phase(), Phase::Accepted)
             && let LookUp::Found(statement, _) = &mut found
         {
             statement.returned = records.payment.reversed();

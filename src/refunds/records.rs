@@ -19,7 +19,7 @@ pub(crate) enum Phase<'a> {
     /// A request may have reached the refund API, and its outcome is unknown.
     Sent(&'a Attempt),
     /// The refund API has the request.
-    Accepted(&'a Attempt),
+    Accepted,
     /// A payout link exists, or may exist.
     Link(&'a Attempt),
     Paid,
@@ -61,7 +61,7 @@ impl Records {
     pub(crate) fn phase(&self) -> Phase<'_> {
         match self.open_attempt() {
             Some(attempt) if attempt.channel != Channel::Refund => Phase::Link(attempt),
-            Some(attempt) if attempt.reference.is_some() => Phase::Accepted(attempt),
+            Some(attempt) if attempt.reference.is_some() => Phase::Accepted,
             Some(attempt) => Phase::Sent(attempt),
             None if self.refund.settled.is_some() => Phase::Paid,
             None => Phase::Due,
@@ -95,7 +95,7 @@ impl Records {
     pub(crate) fn gateway_to_ask(&self) -> Option<Source> {
         match self.phase() {
             Phase::Link(_) => Some(Source::Xendit),
-            Phase::Sent(_) | Phase::Accepted(_) => self.source(),
+            Phase::Sent(_) | Phase::Accepted => self.source(),
             // A lost history may have paid it, also under another policy.
             Phase::Due if self.context.is_recovery_open => self.source(),
             Phase::Due if self.waits_for_leader() => self.source(),

@@ -57,7 +57,7 @@ pub(crate) fn after_look_up(records: &Records, shown: Shown<'_>, is_overdue: boo
     match records.phase() {
         Phase::Due => when_due(records, shown),
         Phase::Sent(attempt) => when_sent(records, attempt, shown, is_overdue),
-        Phase::Accepted(_) => when_accepted(records, shown, is_overdue),
+        Phase::Accepted => when_accepted(records, shown, is_overdue),
         Phase::Link(_) | Phase::Paid => Action::Wait,
     }
 }

@@ -218,6 +218,7 @@ mod tests {
                 0,
                 vec![LoggedCommand::Client(request)],
                 &mut Default::default(),
+                &mut Default::default(),
             );
             check.entry(&ledger, log_index, &executed);
         }
