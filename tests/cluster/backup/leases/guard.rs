@@ -133,13 +133,13 @@ fn restarts_and_changes_of_leader_during_renewals_halt_nothing() {
     assert!(cluster.nodes().into_iter().all(|node| !cluster.log(node).contains("cluster_halted")));
 }
 
-/// Forms a node with the series `OWN`, and only then gives it `settings`.
+/// Forms a node with the series `XYZ`, and only then gives it `settings`.
 fn reconfigured(settings: &[&str]) -> Cluster {
     let mut cluster = Cluster::new(1);
     start_all(&mut cluster, &[]);
     cluster.json(None, &["init", "--name", "other"]);
     cluster.until_leader();
-    cluster.json(None, &["series", "open", "OWN", "--capacity", "100"]);
+    cluster.json(None, &["series", "open", "XYZ", "--capacity", "100"]);
     kill_all(&mut cluster);
     start_all(&mut cluster, settings);
     cluster.until_leader();
