@@ -95,13 +95,18 @@ fn other_endpoint(s3: &Server) -> (Proxy, Variables) {
 
 /// Sends an unsigned request for a lease record of `s3://backups/leased`, and returns the body.
 fn request_record(s3: &Server, method: &str, number: u64, body: &str) -> Option<String> {
-    let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
-    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let path = format!("/backups/leased/leases/{number:020}.json");
     let length = body.len();
-    write!(stream, "{method} {path} HTTP/1.0\r\nContent-Length: {length}\r\n\r\n{body}").unwrap();
+    let request = format!("{method} {path} HTTP/1.0\r\nContent-Length: {length}\r\n\r\n{body}");
     let mut response = String::new();
-    stream.read_to_string(&mut response).unwrap();
+    // SeaweedFS can leave a read unanswered that comes just as its object is written.
+    until("SeaweedFS responds", || {
+        let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(15))).unwrap();
+        stream.write_all(request.as_bytes()).unwrap();
+        response.clear();
+        stream.read_to_string(&mut response).is_ok()
+    });
     let (head, body) = response.split_once("\r\n\r\n").unwrap();
     head.starts_with("HTTP/1.0 20").then(|| body.to_owned())
 }
