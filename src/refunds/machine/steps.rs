@@ -121,9 +121,7 @@ pub(super) fn reopen(
 pub(crate) fn explain(records: &Records, obstacle: Obstacle) -> Option<RefundStep> {
     match records.phase() {
         Phase::Due => defer(records, obstacle),
-        Phase::Sent(_) | Phase::Accepted | Phase::Link(_) => {
-            note_obstacle(records, Some(obstacle))
-        }
+        Phase::Sent(_) | Phase::Accepted | Phase::Link(_) => note_obstacle(records, Some(obstacle)),
         Phase::Paid => None,
     }
 }
