@@ -43,7 +43,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
     }
 
     /// Returns what [`Executed::measured_movement`] would have returned. Call it for every command
-    /// of the history, in order.
+    /// in the log, oldest first.
     ///
     /// # Errors
     /// The present ledger could not be read.
