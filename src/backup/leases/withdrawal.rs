@@ -4,7 +4,8 @@
 //! directory. The first node that reaches a former one again appends an unbounded record there. A
 //! restore from that target then follows the record to the present lease, or proves no ceiling.
 
-use std::fs;
+use std::path::Path;
+use std::{fs, io};
 
 use stampede_base::exit::Failure;
 use stampede_consensus::Consistency;
@@ -26,17 +27,35 @@ const LEASE_TARGETS: &str = "LEASE_TARGETS";
 impl Task {
     pub(super) async fn withdraw_abandoned_leases(&self) {
         let file = self.settings.data_dir.join(LEASE_TARGETS);
-        let stored = fs::read(&file).unwrap_or_default();
-        let mut saved: Vec<Address> = serde_json::from_slice(&stored).unwrap_or_default();
-        let mut targets = saved.clone();
+        // A file that cannot be read may name a former target, so it is never overwritten.
+        let mut saved: Option<Vec<Address>> = None;
+        let mut targets = Vec::new();
+        let mut has_warned = false;
         while !self.node.is_halted() {
+            if saved.is_none() {
+                match read_targets(&file) {
+                    Ok(stored) => {
+                        targets.extend(stored.iter().cloned());
+                        saved = Some(stored);
+                    }
+                    Err(_) if has_warned => {}
+                    Err(error) => {
+                        has_warned = true;
+                        tracing::warn!(
+                            event = "lease_targets_unreadable",
+                            reason = error.to_string(),
+                            "this node cannot correct the targets that LEASE_TARGETS lists"
+                        );
+                    }
+                }
+            }
             let present = leased_target(&self.node.ledger().view());
             if let Some(present) = &present {
                 targets.retain(|target| !target.is_same(present));
                 targets.push(present.clone());
             }
             // A write or a withdrawal that fails is repeated in the next round.
-            if targets != saved {
+            if let Some(saved) = saved.as_mut().filter(|saved| **saved != targets) {
                 let encoded = serde_json::to_vec(&targets).expect("a list of strings");
                 if replace_file(&self.settings.data_dir, LEASE_TARGETS, &encoded).is_ok() {
                     saved.clone_from(&targets);
@@ -94,6 +113,14 @@ impl Task {
             );
         }
         Ok(is_withdrawn)
+    }
+}
+
+fn read_targets(file: &Path) -> io::Result<Vec<Address>> {
+    match fs::read(file) {
+        Ok(stored) => Ok(serde_json::from_slice(&stored)?),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        Err(error) => Err(error),
     }
 }
 
