@@ -13,7 +13,7 @@ use stampede_domain::restore::Discarded;
 use stampede_domain::{Command, Outcome, PaymentName, Rupiah, SettlementReference};
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand, Chain};
 use stampede_storage::cluster::ClusterOutcome;
-use stampede_storage::{ClusterCommand, StorageError};
+use stampede_storage::{ClusterCommand, LogPosition, StorageError};
 
 use super::discarded::DiscardedWrites;
 use super::node_keys::DiscardedKeyHistory;
@@ -87,6 +87,8 @@ pub(super) struct Evidence {
     pub(super) entries: u64,
     /// The highest log index that the old cluster is known to have reached.
     pub(super) last_index: u64,
+    /// The old cluster's earliest committed entry that is not kept.
+    pub(super) first_committed: Option<LogPosition>,
     /// The refusal of a floor, for each thing that could contradict one but cannot be read.
     pub(super) unreadable: Vec<Failure>,
     pub(super) revocations: Vec<ClusterCommand>,
@@ -167,6 +169,11 @@ impl Evidence {
                 && self.continuation.as_mut().is_some_and(|kept| kept.take(record, bytes, hash))
             {
                 return;
+            }
+            let position = record.position;
+            if is_committed && self.first_committed.is_none_or(|first| position.index < first.index)
+            {
+                self.first_committed = Some(position);
             }
         }
         self.entries += 1;

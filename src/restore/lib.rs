@@ -16,6 +16,7 @@ pub mod events;
 mod evidence;
 pub mod from_backup;
 mod inquiry;
+mod kept_log;
 mod limits;
 mod loss;
 mod node_keys;

@@ -1,8 +1,8 @@
 //! Recovery from the data directories that survive a lost majority or a fork.
 //!
-//! Only entries that a survivor or a backup target knows to be committed are kept. A later leader
-//! may have replaced any other, and given its serial numbers to different orders. Every record that
-//! is not kept, of whichever history, is evidence.
+//! An entry is kept if a survivor or a backup target knows it to be committed, or if a majority of
+//! the voters shows that no leader has replaced it (`kept_log`). Every record that is not kept, of
+//! whichever history, is evidence.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -19,6 +19,7 @@ use stampede_storage::proto::{Fork, HaltCause, Integrity};
 
 use super::evidence::{Continuation, Origin};
 use super::inquiry::Inquiry;
+use super::kept_log::{KeptLog, is_majority};
 use super::loss::Leases;
 use super::old_members::OldMember;
 use super::rebuild::{Rebuild, RestorePoint};
@@ -89,6 +90,12 @@ impl Directories {
             }
         }
         Ok(Self { all, integrity })
+    }
+
+    /// Returns the `INTEGRITY` file in `dir`, unless it is unreadable.
+    pub(super) fn integrity_in(&self, dir: &Path) -> Option<&Integrity> {
+        let (_, read) = self.integrity.iter().find(|(known, _)| known.as_path() == dir)?;
+        read.as_ref().ok()
     }
 
     /// Returns each directory whose node had halted, and why.
@@ -237,6 +244,15 @@ fn both(one: &Survivor, other: &Survivor) -> String {
     format!("{} and {}", one.dir.display(), other.dir.display())
 }
 
+/// The backup targets that a recovery reads.
+struct Sources<'a> {
+    targets: &'a [Location],
+    /// The new cluster's target, which may be the old cluster's too.
+    own_target: Option<&'a Location>,
+    /// A folder with room for one backup.
+    work_dir: &'a Path,
+}
+
 /// Stopped nodes of one cluster.
 pub struct Survivors {
     /// Those with the history to keep come first, and the very first knows the most of it.
@@ -318,10 +334,10 @@ impl Survivors {
     /// is false after a fork, and if a node was in repair.
     #[must_use]
     pub fn are_a_majority(&self) -> bool {
-        let is_here = |id: &&u64| {
+        let is_here = |id: u64| {
             self.all()
                 .iter()
-                .any(|it| it.node.identity.node_id == **id && it.node.log_error.is_none())
+                .any(|it| it.node.identity.node_id == id && it.node.log_error.is_none())
         };
         let membership = self
             .best()
@@ -333,12 +349,7 @@ impl Survivors {
             .and_then(|applied| applied.membership.as_ref());
         self.relation != Relation::Fork
             && self.directories.are_trusted()
-            && membership.is_some_and(|membership| {
-                membership
-                    .voter_sets
-                    .iter()
-                    .all(|set| 2 * set.node_ids.iter().filter(is_here).count() > set.node_ids.len())
-            })
+            && membership.is_some_and(|membership| is_majority(membership, is_here))
     }
 
     /// Returns what [`Self::recover`] would keep and give up, by the directories alone.
@@ -349,14 +360,9 @@ impl Survivors {
         let best = self.best();
         let options = Options::with_floors(floors);
         let mut inquiry = Inquiry::new(&best.node.identity.cluster_id, &options, &());
-        self.directories.add_evidence(&mut inquiry, &self.kept_trail(), self.relation)?;
-        Loss::new(
-            &inquiry.cluster_id,
-            best.node.committed.clone(),
-            &inquiry.evidence,
-            Leases::none(),
-            &options,
-        )
+        let log = KeptLog::choose(self)?;
+        self.directories.add_evidence(&mut inquiry, &log.trail(), self.relation)?;
+        Loss::new(&inquiry.cluster_id, log.state, &inquiry.evidence, Leases::none(), &options)
     }
 
     /// Like [`Self::plan`], with `targets` and those that the leases lead to. Writes to none.
@@ -369,9 +375,12 @@ impl Survivors {
         let best = self.best();
         let mut inquiry = Inquiry::new(&best.node.identity.cluster_id, options, observer);
         let work_dir = ScratchDir::default_parent().unwrap_or_else(std::env::temp_dir);
-        let later = self.inquire(&mut inquiry, targets, None, &work_dir).await?;
+        let sources = Sources { targets, own_target: None, work_dir: &work_dir };
+        let log = self.kept_log(&inquiry, &sources).await?;
+        let mut later = log.tail.clone();
+        later.extend(self.inquire(&mut inquiry, &log, &sources).await?);
         let kept = best.node.committed_after(&later).map_err(|error| best.failure(&error))?;
-        let chain = inquiry.follow_leases(None, &self.kept_trail(), &work_dir).await?;
+        let chain = inquiry.follow_leases(None, &log.trail(), &work_dir).await?;
         let leases = inquiry.weigh(&chain);
         Loss::new(&inquiry.cluster_id, kept, &inquiry.evidence, leases, options)
     }
@@ -414,10 +423,13 @@ impl Survivors {
         }
         let mut inquiry = Inquiry::new(cluster_id, options, observer);
         let mut rebuild = Rebuild::start(node, RestorePoint::End, &mut inquiry)?;
-        let later = self.inquire(&mut inquiry, targets, own_target, &rebuild.dir.scratch()).await?;
-        rebuild.replay(&self.kept_trail(), observer).await?;
-        if rebuild.meta().audit_head != committed.meta.audit_head {
-            return Err(best.failure(&corrupt(
+        let work_dir = rebuild.dir.scratch();
+        let sources = Sources { targets, own_target, work_dir: &work_dir };
+        let log = self.kept_log(&inquiry, &sources).await?;
+        let later = self.inquire(&mut inquiry, &log, &sources).await?;
+        rebuild.replay(&log.trail(), observer).await?;
+        if rebuild.meta().audit_head != log.state.meta.audit_head {
+            return Err(log.holder.failure(&corrupt(
                 "the ledger",
                 "its audit trail does not end at its stored head",
             )));
@@ -426,29 +438,68 @@ impl Survivors {
         rebuild.finish(inquiry).await
     }
 
-    fn kept_trail(&self) -> Trail<'_> {
-        self.best().trail(self.best().committed_index() + 1)
+    /// Chooses the entries to keep, and tells the operator of any beyond the commit position.
+    async fn kept_log(
+        &self,
+        inquiry: &Inquiry<'_>,
+        sources: &Sources<'_>,
+    ) -> Result<KeptLog<'_>, Failure> {
+        let log = KeptLog::choose(self)?;
+        if log.tail.is_empty() {
+            return Ok(log);
+        }
+        // A majority of old copies proves nothing, and only a target can reveal one. Evidence
+        // depends on what is kept, so this reading collects its own.
+        let mut trial = Inquiry::new(&inquiry.cluster_id, inquiry.options, &());
+        trial.unused_restores.clone_from(&inquiry.unused_restores);
+        trial.evidence.continuation = Some(Continuation::after(log.state.meta.audit_head));
+        self.read_targets(&mut trial, &log, sources).await?;
+        let is_continued = trial.evidence.continuation.is_some_and(|kept| !kept.records.is_empty());
+        let is_in_doubt = trial.evidence.first_committed.is_some_and(|at| log.is_in_doubt(at));
+        let dir = log.holder.dir.display();
+        let committed = self.best().committed_index();
+        if is_in_doubt && !is_continued {
+            inquiry.observer.note(&format!(
+                "warning: the backup target shows that {dir} is an old copy, so its entries after \
+                 log index {committed} are kept only if the target has them too"
+            ));
+            return Ok(KeptLog::without_tail(self.best()));
+        }
+        let last = log.state.position().index;
+        inquiry.observer.note(&format!(
+            "These directories are a majority of the voters, so the log in {dir} is kept through \
+             index {last}, beyond the commit position {committed}."
+        ));
+        Ok(log)
+    }
+
+    async fn read_targets(
+        &self,
+        inquiry: &mut Inquiry<'_>,
+        log: &KeptLog<'_>,
+        sources: &Sources<'_>,
+    ) -> Result<(), Failure> {
+        let kept = log.trail();
+        inquiry.evidence.know_leases(log.state.totals.recovery.leases.clone());
+        self.directories.all.iter().for_each(|survivor| inquiry.read_marks(&survivor.dir));
+        for location in sources.targets {
+            inquiry.read_given(&inquiry.open(location)?, &kept, sources.work_dir).await?;
+        }
+        inquiry.follow_leases(sources.own_target, &kept, sources.work_dir).await?;
+        Ok(())
     }
 
     /// Collects the evidence, and returns the records in the targets that continue the kept ones.
     async fn inquire(
         &self,
         inquiry: &mut Inquiry<'_>,
-        targets: &[Location],
-        own_target: Option<&Location>,
-        work_dir: &Path,
+        log: &KeptLog<'_>,
+        sources: &Sources<'_>,
     ) -> Result<Vec<Vec<u8>>, Failure> {
-        let committed = &self.best().node.committed;
-        let kept = self.kept_trail();
         // The target's history may be the one that the operator gives up.
         inquiry.evidence.continuation =
-            self.discarded().is_empty().then(|| Continuation::after(committed.meta.audit_head));
-        inquiry.evidence.know_leases(committed.totals.recovery.leases.clone());
-        self.directories.all.iter().for_each(|survivor| inquiry.read_marks(&survivor.dir));
-        for location in targets {
-            inquiry.read_given(&inquiry.open(location)?, &kept, work_dir).await?;
-        }
-        inquiry.follow_leases(own_target, &kept, work_dir).await?;
+            self.discarded().is_empty().then(|| Continuation::after(log.state.meta.audit_head));
+        self.read_targets(inquiry, log, sources).await?;
         let continuation = inquiry.evidence.continuation.take();
         if continuation.as_ref().is_some_and(|continuation| continuation.is_too_long) {
             let next = "keep it all with `stampede backup restore TARGET`, and give it the \
@@ -465,7 +516,7 @@ impl Survivors {
                  because it may know later sales and earlier restores",
             );
         }
-        self.directories.add_evidence(inquiry, &kept, self.relation)?;
+        self.directories.add_evidence(inquiry, &log.trail(), self.relation)?;
         Ok(continuation.map(|continuation| continuation.records).unwrap_or_default())
     }
 }

@@ -75,8 +75,9 @@ fn copies<const N: usize>() -> (Cluster, [String; N]) {
 }
 
 /// Appends an entry to the log of a stopped node, `later_terms` after its last one.
-fn append(dir: &str, later_terms: u64, commands: Vec<Command>, is_committed: bool) {
-    let data = DataDir::open(dir.as_ref(), 1).unwrap();
+pub(super) fn append(dir: &str, later_terms: u64, commands: Vec<Command>, is_committed: bool) {
+    let node_id = DataDir::identity_at(dir.as_ref()).unwrap().unwrap().node_id;
+    let data = DataDir::open(dir.as_ref(), node_id).unwrap();
     let (log, _ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     let last = log.read_state().unwrap().last.unwrap();
     let position = LogPosition { term: last.term + later_terms, index: last.index + 1 };
@@ -102,7 +103,7 @@ fn payment(order: OrderId, stamps: u32) -> Command {
 }
 
 /// Places and pays an order.
-fn sale(number: u128, stamps: u32) -> Vec<Command> {
+pub(super) fn sale(number: u128, stamps: u32) -> Vec<Command> {
     let order = order_id(number);
     let account = AccountId::new("007").unwrap();
     let series = SeriesCode::new("CPN").unwrap();
@@ -112,7 +113,7 @@ fn sale(number: u128, stamps: u32) -> Vec<Command> {
     ]
 }
 
-fn write_integrity(dir: &str, integrity: &Integrity) {
+pub(super) fn write_integrity(dir: &str, integrity: &Integrity) {
     let message = integrity.encode_to_vec();
     let length = u32::try_from(message.len()).unwrap().to_le_bytes();
     let checksum = crc32c::crc32c(&[&length[..], &message].concat()).to_le_bytes();

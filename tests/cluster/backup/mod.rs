@@ -9,6 +9,7 @@ mod health;
 mod history;
 mod key_rotation;
 mod leases;
+mod majority;
 mod prune;
 mod recover;
 mod restore;

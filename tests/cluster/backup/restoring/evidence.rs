@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde_json::json;
 
+use super::super::fork::{append, sale};
 use super::super::restored::{NewCluster, serial_status, sold};
 use super::super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
 use super::{archiving, gap, restore, sell_number, started, until_archived};
@@ -115,6 +116,22 @@ fn recover_keeps_the_archived_records_that_continue_the_survivor() {
         5,
         &["holds cluster"],
     );
+}
+
+#[test]
+fn archive_wins_over_the_uncommitted_entries_of_an_old_copy() {
+    let (mut old, folder) = archiving(&[]);
+    let copy = snapshot(&mut old);
+    append(&copy, 0, sale(1, 7), false);
+    sold(&old, "CPN");
+    until_archived(&old, &folder);
+    old.kill(1);
+
+    let plan = ["recover", "plan", "--from", &copy, "--target", folder.arg()];
+    assert_refused(&old.stampede(&plan), 0, &["is an old copy"]);
+    let planned = old.json(None, &plan);
+    assert_eq!(planned["gaps"][0]["first_number"], 2);
+    assert_eq!(planned["discarded_payments"], 1);
 }
 
 #[test]

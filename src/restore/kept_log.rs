@@ -1,0 +1,190 @@
+//! Choice of the entries that `recover` keeps from the survivors' logs.
+//!
+//! A node saves its commit position late, so the entries after it, the *tail*, may have been
+//! acknowledged. They may also have been replaced by a later leader, which gave their serial
+//! numbers to other orders. Raft's election rule tells the two apart: a log that is as up to date
+//! as those of a majority of the voters has every committed entry, so none of it was replaced.
+
+use std::collections::BTreeMap;
+
+use stampede_base::exit::Failure;
+use stampede_storage::audit::AuditBody;
+use stampede_storage::offline::Committed;
+use stampede_storage::proto::{Integrity, RepairCause};
+use stampede_storage::{LogPosition, Membership};
+
+use super::survivors::{Survivor, Survivors};
+use super::trail::Trail;
+
+/// The log of one survivor, up to the last entry to keep.
+pub(super) struct KeptLog<'a> {
+    pub(super) holder: &'a Survivor,
+    /// The state after the last entry to keep.
+    pub(super) state: Committed,
+    /// The kept records that no survivor knows to be committed.
+    pub(super) tail: Vec<Vec<u8>>,
+}
+
+impl<'a> KeptLog<'a> {
+    /// Keeps only what `holder` knows to be committed.
+    pub(super) fn without_tail(holder: &'a Survivor) -> Self {
+        Self { holder, state: holder.node.committed.clone(), tail: Vec::new() }
+    }
+
+    /// Keeps the most up-to-date log as far as a majority of the voters supports it.
+    pub(super) fn choose(survivors: &'a Survivors) -> Result<Self, Failure> {
+        let best = survivors.best();
+        let holder = most_up_to_date(survivors)?;
+        let log = holder.trail(holder.end());
+        // Without a tail there is nothing to choose, and one on another branch was replaced.
+        if holder.node.last_index() <= best.committed_index()
+            || !log.has(best.committed_index(), best.node.committed.meta.audit_head)?
+        {
+            return Ok(Self::without_tail(best));
+        }
+        let mut tail = Vec::new();
+        for index in best.committed_index() + 1..supported_end(survivors, holder)? {
+            tail.push(log.page(index)?.swap_remove(0));
+        }
+        let state = best.node.committed_after(&tail).map_err(|error| best.failure(&error))?;
+        Ok(Self { holder, state, tail })
+    }
+
+    pub(super) fn trail(&self) -> Trail<'a> {
+        self.holder.trail(self.state.position().index + 1)
+    }
+
+    /// Whether the tail may have been replaced. `other` is the first committed entry that neither
+    /// is in this log nor continues it.
+    pub(super) fn is_in_doubt(&self, other: LogPosition) -> bool {
+        let last = self.state.position();
+        if other.index > last.index {
+            // The records in between are missing. A leader never replaces its own entries.
+            return other.term != last.term;
+        }
+        // A history that parts before the tail is a fork, which the operator gives up.
+        other.index > last.index - self.tail.len() as u64
+    }
+}
+
+fn last_term(survivor: &Survivor) -> Result<u64, Failure> {
+    let last = survivor.records(survivor.node.last_index()..survivor.end()).next();
+    Ok(last.expect("the range has one index")?.position.term)
+}
+
+fn most_up_to_date(survivors: &Survivors) -> Result<&Survivor, Failure> {
+    let mut most = survivors.best();
+    for other in &survivors.all()[1..] {
+        if (last_term(other)?, other.end()) > (last_term(most)?, most.end()) {
+            most = other;
+        }
+    }
+    Ok(most)
+}
+
+/// Returns the index after the last entry of `holder` that is committed, or that a majority of the
+/// voters at that entry supports.
+fn supported_end(survivors: &Survivors, holder: &Survivor) -> Result<u64, Failure> {
+    let support = support_by_node(survivors, holder)?;
+    let committed = &survivors.best().node.committed;
+    let mut membership = committed.meta.membership.clone().and_then(|applied| applied.membership);
+    let tail = committed.position().index + 1..holder.end();
+    let mut end = tail.start;
+    for record in holder.records(tail) {
+        let record = record?;
+        let index = record.position.index;
+        if let AuditBody::Membership(changed) = record.body {
+            membership = Some(changed);
+        }
+        let supports = |node_id: u64| support.get(&node_id).is_some_and(|until| index < *until);
+        if membership.as_ref().is_some_and(|membership| is_majority(membership, supports)) {
+            end = index + 1;
+        }
+    }
+    Ok(end)
+}
+
+/// Returns the index before which each node supports the log of `holder`. A node that could vote
+/// for that log supports all of it, and any other only the entries that it holds too.
+fn support_by_node(
+    survivors: &Survivors,
+    holder: &Survivor,
+) -> Result<BTreeMap<u64, u64>, Failure> {
+    let term = last_term(holder)?;
+    let mut support = BTreeMap::new();
+    for survivor in survivors.all() {
+        let integrity = survivors.directories().integrity_in(&survivor.dir);
+        let could_vote = survivor.node.log_error.is_none()
+            && integrity.is_some_and(|integrity| !may_have_lost_later_term(integrity, term));
+        let until = if could_vote { holder.end() } else { holder.overlap(survivor)?.shared };
+        // Several directories may be copies of one node's.
+        let known = support.entry(survivor.node.identity.node_id).or_insert(until);
+        *known = until.max(*known);
+    }
+    Ok(support)
+}
+
+/// Whether the node may lack an entry that it acknowledged in a term after `term`.
+fn may_have_lost_later_term(integrity: &Integrity, term: u64) -> bool {
+    if integrity.fork.is_some() {
+        return true;
+    }
+    let Some(repair) = integrity.unfinished() else { return false };
+    let continues_another = integrity
+        .repairs
+        .iter()
+        .any(|earlier| earlier.finished_at_ms == Some(repair.started_at_ms));
+    let is_only_torn = repair.cause() == RepairCause::TornWrite && !continues_another;
+    let had_a_mark = repair.synced.is_some();
+    !is_only_torn || !had_a_mark || repair.term > term
+}
+
+/// Whether the nodes that count are a majority of each set of voters.
+pub(super) fn is_majority(membership: &Membership, counts: impl Fn(u64) -> bool) -> bool {
+    membership.voter_sets.iter().all(|set| {
+        let counted = set.node_ids.iter().filter(|node_id| counts(**node_id)).count();
+        2 * counted > set.node_ids.len()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_storage::proto::{Repair, VoterSet};
+
+    use super::*;
+
+    #[test]
+    fn joint_membership_needs_both_majorities() {
+        let voter_sets =
+            vec![VoterSet { node_ids: vec![1, 2, 3] }, VoterSet { node_ids: vec![1, 2, 3, 4] }];
+        let joint = Membership { voter_sets, nodes: Vec::new() };
+        assert!(is_majority(&joint, |node_id| node_id <= 3));
+        assert!(!is_majority(&joint, |node_id| node_id <= 2));
+    }
+
+    #[test]
+    fn node_in_repair_votes_only_after_a_torn_write_in_a_known_term() {
+        let torn = Repair {
+            cause: RepairCause::TornWrite.into(),
+            term: 4,
+            synced: Some(LogPosition { term: 4, index: 9 }),
+            ..Repair::default()
+        };
+        let old_copy = Repair { cause: RepairCause::OldCopy.into(), ..torn.clone() };
+        let table = [
+            (vec![], false),
+            (vec![torn.clone()], false),
+            (vec![Repair { term: 5, ..torn.clone() }], true),
+            (vec![Repair { synced: None, ..torn.clone() }], true),
+            (vec![old_copy.clone()], true),
+            (vec![old_copy, torn], true),
+        ];
+        for (repairs, expected) in table {
+            let mut integrity = Integrity::default();
+            for repair in repairs {
+                integrity.begin(repair);
+            }
+            assert_eq!(may_have_lost_later_term(&integrity, 4), expected, "{integrity:?}");
+        }
+    }
+}
