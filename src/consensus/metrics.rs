@@ -50,6 +50,8 @@ pub struct Metrics {
     pub disk_stall_step_downs: Counter,
     /// Times that this node transferred its leadership because of low disk space.
     pub disk_low_step_downs: Counter,
+    /// Appends that this node refused because of a wrong checksum.
+    pub appends_damaged: Counter,
     /// Commands in an entry or a forwarded batch.
     pub batch_commands: Histogram,
     /// Microseconds from `submit` until the entry was proposed.
@@ -176,6 +178,11 @@ fn publish_work(metrics: &Metrics) {
          earlier ones",
         PriorityClass::ALL
             .map(|class| ([("class", class.name())], metrics.queued_commands.of(class))),
+    );
+    publish::counter(
+        "stampede_raft_appends_damaged_total",
+        "Appends that this node refused because of a wrong checksum",
+        metrics.appends_damaged.get(),
     );
     publish::counter(
         "stampede_raft_commands_answered_total",

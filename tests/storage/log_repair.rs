@@ -160,8 +160,8 @@ fn last_write_with_a_zeroed_page_stops_the_log_until_it_is_cut() {
 /// An entry whose record has about `bytes`.
 fn padded(index: u64, bytes: usize) -> LogWrite {
     let payload = Some(Payload::Commands(vec![0x5a; bytes].into()));
-    let bytes =
-        LogEntry { position: Some(LogPosition { term: 1, index }), payload }.encode_to_vec().into();
+    let position = Some(LogPosition { term: 1, index });
+    let bytes = LogEntry { position, payload, checksum: None }.encode_to_vec().into();
     LogWrite::Append(vec![LogRecord { index, bytes }])
 }
 

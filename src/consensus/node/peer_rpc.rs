@@ -31,7 +31,7 @@ use crate::proto::{
 use crate::read_index::RoundError;
 use crate::repair::gate::Phase;
 use crate::types::codec::{self, WireError};
-use crate::types::{Snapshot, TypeConfig, wire};
+use crate::types::{Snapshot, TypeConfig, append_checksum, wire};
 
 impl From<WireError> for PeerError {
     fn from(error: WireError) -> Self {
@@ -66,10 +66,16 @@ where
         let node = self.clone();
         let applied = self.inner.ledger.meta().applied;
         let requests = requests.then(move |request| {
-            first_match_index.get_or_init(|| request.match_index);
-            unanswered_ms.store(request.unanswered_ms, Ordering::Relaxed);
+            let verified = node.verify_append(&request);
+            if verified.is_ok() {
+                first_match_index.get_or_init(|| request.match_index);
+                unanswered_ms.store(request.unanswered_ms, Ordering::Relaxed);
+            }
             let node = node.clone();
-            async move { node.admit_append(request, applied).await }
+            async move {
+                verified?;
+                node.admit_append(request, applied).await
+            }
         });
         let requests = requests.scan((), move |(), request| {
             std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok())
@@ -114,6 +120,22 @@ where
         results.chain(end).boxed()
     }
 
+    /// Refuses a damaged request, before any of its fields can count as evidence of a fork or of a
+    /// loss. The leader then reads the entries again, and stops if its own copy is the damaged one.
+    fn verify_append(&self, request: &AppendRequest) -> Result<(), PeerError> {
+        if append_checksum::is_intact(request, || self.inner.ledger.meta().cluster.level) {
+            return Ok(());
+        }
+        self.inner.metrics.appends_damaged.add(1);
+        tracing::warn!(
+            event = "append_damaged",
+            leader = request.vote.unwrap_or_default().node_id,
+            "refused an append with a wrong checksum, which the leader sends again; if this \
+             repeats, test the network and the memory of both machines"
+        );
+        Err(PeerError::Refused("the append's checksum is wrong".to_owned()))
+    }
+
     /// Decodes a request, and checks that this node may act on it. `applied` is any position that
     /// this node has applied.
     async fn admit_append(
@@ -135,6 +157,7 @@ where
         if let Some(level) = raised_level(&request) {
             self.pledge(level).await?;
         }
+        self.inner.gate.check_peer(request.vote.leader_id.voted_for)?;
         Ok(request)
     }
 
@@ -165,6 +188,7 @@ where
     {
         let gate = &self.inner.gate;
         gate.started().await;
+        gate.check_peer(request.vote.unwrap_or_default().node_id)?;
         gate.learn_marks(&request.mark)?;
         let request = wire::vote_request_from_wire(request)?;
         gate.check_vote(request.last_log_id)?;
@@ -233,6 +257,7 @@ where
             )));
         }
         self.pledge(level).await?;
+        self.inner.gate.check_peer(vote.leader_id.voted_for)?;
         let response =
             self.inner.raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
         let response = response.map_err(|fatal| PeerError::Stopped(fatal.to_string()))?;

@@ -2,7 +2,8 @@
 //!
 //! An entry is readable when `append` returns, and is reported as flushed after its sync. It stays
 //! in memory at least until then, which serves replication and apply. Older entries are read from
-//! disk.
+//! disk. Every entry is checked against its checksum when it is appended and when it is read, so a
+//! node whose copy has changed stops instead of sending or applying it.
 //!
 //! Entries before `tail.start` are on disk; the rest are in memory. All writes go through the
 //! store's single FIFO. The vote is synced before `save_vote` returns. The commit position may be
@@ -225,7 +226,10 @@ impl<L: LogStore> RaftLog<L> {
         let (on_disk, truncations) = {
             let tail = self.tail();
             if range.start >= tail.start {
-                return Ok(tail.entries(range, bytes_max));
+                let entries = tail.entries(range, bytes_max);
+                drop(tail);
+                entries.iter().try_for_each(Entry::verify)?;
+                return Ok(entries);
             }
             let disk_end = range
                 .end
@@ -413,7 +417,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
         let mut tail = self.tail();
         tail.committed = committed;
         tail.committed_is_queued = false;
-        // No append may follow, and `stampede recover` keeps only entries that are marked.
+        // No append may follow, and a recovery from a minority keeps only the marked entries.
         if committed == tail.last {
             drop(tail);
             self.save_committed_now();
@@ -434,6 +438,8 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
+        let entries: Vec<Entry> = entries.into_iter().collect();
+        entries.iter().try_for_each(Entry::verify).map_err(|error| self.failure.record(error))?;
         let _order = self.order();
         self.queue_committed();
         let mut records = Vec::new();
@@ -489,7 +495,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
 mod tests {
     use bytes::Bytes;
     use futures_util::{StreamExt, TryStreamExt};
-    use openraft::EntryPayload;
+    use openraft::entry::RaftEntry as _;
     use openraft_rt_tokio::TokioRuntime;
     use stampede_storage::WriteCallback;
 
@@ -536,8 +542,7 @@ mod tests {
 
     async fn filled(store: &MemoryLog) -> RaftLog<MemoryLog> {
         let (mut log, _) = RaftLog::open(store.clone()).await.expect("an empty log opens");
-        let entries = (0..ENTRIES)
-            .map(|index| Entry { log_id: log_id(1, index), payload: EntryPayload::Blank });
+        let entries = (0..ENTRIES).map(|index| Entry::new_blank(log_id(1, index)));
         let blocking = RaftLogStorage::<TypeConfig<TokioRuntime>>::append(
             &mut log,
             entries,
@@ -602,12 +607,49 @@ mod tests {
         assert!(log.read_some(1..10, usize::MAX).await.is_ok());
     }
 
+    fn with_altered_term(index: u64) -> Entry {
+        let mut entry = Entry::new_blank(log_id(1, index));
+        entry.log_id = log_id(3, index);
+        entry
+    }
+
+    #[tokio::test]
+    async fn entry_that_changed_in_the_cache_is_neither_sent_nor_applied() {
+        let mut log = filled(&MemoryLog::default()).await;
+        let last = ENTRIES - 1;
+        log.tail().entries.back_mut().unwrap().entry = with_altered_term(last);
+        let sent = RaftLogReader::<TypeConfig<TokioRuntime>>::limited_get_log_entries(
+            &mut log, last, ENTRIES,
+        )
+        .await;
+        assert!(sent.is_err());
+        assert!(matches!(log.failure().get(), Some(StorageError::Corrupt { .. })));
+        assert!(matches!(streamed(&mut log, last..ENTRIES).await.as_slice(), [Err(_)]));
+    }
+
+    #[tokio::test]
+    async fn entry_that_changed_before_its_append_is_not_stored() {
+        let store = MemoryLog::default();
+        let (mut log, _) = RaftLog::open(store.clone()).await.expect("an empty log opens");
+        let appended = RaftLogStorage::<TypeConfig<TokioRuntime>>::append(
+            &mut log,
+            [with_altered_term(0)],
+            IOFlushed::noop(),
+        )
+        .await;
+        assert!(appended.is_err());
+        assert!(matches!(log.failure().get(), Some(StorageError::Corrupt { .. })));
+        assert!(store.records().is_empty());
+    }
+
     #[tokio::test]
     async fn unreadable_entry_is_recorded_as_corruption() {
         let unreadable: fn(&mut Vec<LogRecord>) =
             |records| records[5].bytes = Bytes::from_static(&[0xff; 7]);
         let missing: fn(&mut Vec<LogRecord>) = |records| drop(records.remove(5));
-        for damage in [unreadable, missing] {
+        let altered: fn(&mut Vec<LogRecord>) =
+            |records| records[5].bytes = wire::entry_to_record(&with_altered_term(5));
+        for damage in [unreadable, missing, altered] {
             let store = MemoryLog::default();
             let mut log = filled(&store).await;
             damage(&mut store.records());

@@ -44,7 +44,7 @@ use crate::peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::proto::AppendResponse;
 use crate::repair::gate::Gate;
 use crate::types::codec::WireError;
-use crate::types::{LogId, Member, Snapshot, TypeConfig, Vote, wire};
+use crate::types::{LogId, Member, Snapshot, TypeConfig, Vote, append_checksum, wire};
 use crate::{limits, proto as raft};
 
 /// One link per member, created on first use and dropped when the member is removed or moves.
@@ -263,7 +263,7 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
         &self,
         rpc: &VoteRequest<TypeConfig<RT>>,
     ) -> Result<raft::VoteRequest, RPCError<TypeConfig<RT>>> {
-        self.heard.gate.check_lead().map_err(withheld)?;
+        self.heard.gate.check_send_to(self.target).map_err(withheld)?;
         Ok(raft::VoteRequest {
             mark: self.heard.gate.mark_of(self.target),
             ..wire::vote_request_to_wire(rpc)
@@ -279,7 +279,7 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
         self.heard
             .gate
             .learn_marks(&response.mark)
-            .and_then(|()| self.heard.gate.check_lead())
+            .and_then(|()| self.heard.gate.check_send_to(self.target))
             .map_err(withheld)?;
         wire::vote_response_from_wire(response).map_err(invalid_message)
     }
@@ -330,10 +330,10 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             } else {
                 heard.gate.mark_of(target).into_iter().collect()
             };
-            raft::AppendRequest {
+            append_checksum::add(raft::AppendRequest {
                 marks,
                 ..wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index)
-            }
+            })
         };
         let gate = self.heard.gate.clone();
         let answer_within = self.append_answer_within.unwrap_or_else(|| option.soft_ttl());
@@ -344,13 +344,14 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             let Some(first) = input.next().await.map(&to_wire) else {
                 return Ok(stream::empty().boxed());
             };
-            gate.check_lead().map_err(withheld)?;
+            gate.check_send_to(target).map_err(withheld)?;
             let link = self.link().clone();
             let responses = if is_heartbeat {
                 self.heartbeats.send(&link, first, answer_within).await
             } else {
                 let rest = delay_commit_notices(input).map(to_wire);
-                let rest = rest.take_while(move |_| std::future::ready(gate.check_lead().is_ok()));
+                let rest = rest
+                    .take_while(move |_| std::future::ready(gate.check_send_to(target).is_ok()));
                 link.append(stream::iter([first]).chain(rest).boxed(), answer_within).await
             };
             let heard = self.heard.clone();
@@ -429,7 +430,7 @@ impl<RT: AsyncRuntime, P: Peers> NetSnapshot<TypeConfig<RT>> for Network<RT, P> 
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig<RT>>, StreamingError<TypeConfig<RT>>> {
-        self.heard.gate.check_lead().map_err(withheld::<RT>)?;
+        self.heard.gate.check_send_to(self.target).map_err(withheld::<RT>)?;
         if !self.heard.divergence.may_copy_ledger(vote.leader_id.voted_for) {
             // openraft backs off and asks again.
             let withheld = LinkError::Unreachable(

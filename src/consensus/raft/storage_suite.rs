@@ -12,9 +12,10 @@ use std::io;
 use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
+use openraft::OptionalSend;
+use openraft::entry::RaftEntry as _;
 use openraft::storage::{EntryResponder, IOFlushed, LogState, RaftLogStorage, RaftStateMachine};
 use openraft::testing::log::{StoreBuilder, Suite};
-use openraft::{EntryPayload, OptionalSend};
 use openraft_rt_tokio::TokioRuntime;
 use stampede_storage::{DataDir, MemoryBudget, RocksLedger, RocksLog, RocksSnapshot};
 use tempfile::TempDir;
@@ -35,9 +36,7 @@ struct Gapless<T>(T);
 fn gap(last: Option<LogId>, first: Option<&Entry>) -> Vec<Entry> {
     let (term, next) = last.map_or((0, 0), |last| (last.leader_id.term, last.index + 1));
     let missing = next..first.map_or(0, |first| first.log_id.index);
-    missing
-        .map(|index| Entry { log_id: log_id(term, index), payload: EntryPayload::Blank })
-        .collect()
+    missing.map(|index| Entry::new_blank(log_id(term, index))).collect()
 }
 
 impl RaftLogStorage<Config> for Gapless<Log> {

@@ -1,7 +1,9 @@
 //! openraft's type configuration. Only the async runtime stays generic, so that the simulation runs
 //! the same code.
 
+pub(crate) mod append_checksum;
 pub(crate) mod codec;
+mod entry;
 pub(crate) mod wire;
 
 use std::cmp::Ordering;
@@ -11,12 +13,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::WireError;
+pub(crate) use entry::Entry;
 use openraft::impls::{InlineBatch, OneshotResponder, leader_id_std};
 use openraft::vote::RaftLeaderId;
 use openraft::vote::leader_id_std::CommittedLeaderId;
 use openraft::{AnyError, AsyncRuntime, OptionalSend, RaftTypeConfig};
 use parking_lot::Mutex;
 use stampede_domain::{FeatureLevel, Reply};
+use stampede_storage::codec::payload_checksum;
+use stampede_storage::proto::log_entry;
 use stampede_storage::{ClusterCommand, CommandBatch};
 
 /// Standard Raft: at most one leader per term.
@@ -24,7 +29,6 @@ pub(crate) type LeaderId = leader_id_std::LeaderId<u64, u64>;
 pub(crate) type LogId = openraft::LogId<CommittedLeaderId<u64>>;
 pub(crate) type Vote = openraft::Vote<LeaderId>;
 pub(crate) type Payload = openraft::EntryPayload<Batch, u64, Member>;
-pub(crate) type Entry = openraft::Entry<CommittedLeaderId<u64>, Payload>;
 pub(crate) type Membership = openraft::Membership<u64, Member>;
 pub(crate) type StoredMembership = openraft::StoredMembership<CommittedLeaderId<u64>, u64, Member>;
 pub(crate) type SnapshotMeta = openraft::SnapshotMeta<CommittedLeaderId<u64>, u64, Member>;
@@ -54,13 +58,20 @@ pub(crate) struct Batch(Arc<BatchForms>);
 
 struct BatchForms {
     encoded: Bytes,
+    /// Computed at once, because a proposal waits in a queue before it becomes an entry.
+    checksum: u32,
     decoded: Mutex<Option<CommandBatch>>,
 }
 
 impl Batch {
+    fn new(encoded: Bytes, decoded: Option<CommandBatch>) -> Self {
+        let checksum = payload_checksum(&log_entry::Payload::Commands(encoded.clone()));
+        Self(Arc::new(BatchForms { encoded, checksum, decoded: Mutex::new(decoded) }))
+    }
+
     pub(crate) fn of(batch: CommandBatch) -> Self {
         let encoded = batch.encoded().clone();
-        Self(Arc::new(BatchForms { encoded, decoded: Mutex::new(Some(batch)) }))
+        Self::new(encoded, Some(batch))
     }
 
     /// Wraps a batch from a peer. It is decoded at once, so that an invalid one is never stored.
@@ -68,12 +79,12 @@ impl Batch {
         // Copy it: a slice would keep the whole receive buffer alive while the entry is cached.
         let encoded = Bytes::copy_from_slice(encoded);
         let decoded = codec::decode_batch(&encoded)?;
-        Ok(Self(Arc::new(BatchForms { encoded, decoded: Mutex::new(Some(decoded)) })))
+        Ok(Self::new(encoded, Some(decoded)))
     }
 
     /// Wraps a batch from the local log. It is decoded only if it is applied.
     pub(crate) fn stored(encoded: Bytes) -> Self {
-        Self(Arc::new(BatchForms { encoded, decoded: Mutex::new(None) }))
+        Self::new(encoded, None)
     }
 
     pub(crate) fn encoded(&self) -> &Bytes {

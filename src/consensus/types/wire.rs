@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
+use openraft::entry::RaftEntry as _;
 use openraft::raft::{
     AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderRequest,
     VoteRequest, VoteResponse,
@@ -19,8 +20,8 @@ use stampede_storage::{AppliedMembership, LedgerMeta, LogPosition, proto as wire
 
 use super::codec::WireError;
 use super::{
-    Batch, Entry, LogId, Member, Membership, SnapshotMeta, StoredMembership, TypeConfig, Vote,
-    log_id, vote,
+    Batch, Entry, LogId, Member, Membership, Payload, SnapshotMeta, StoredMembership, TypeConfig,
+    Vote, log_id, vote,
 };
 use crate::proto as raft;
 
@@ -45,15 +46,22 @@ pub(crate) fn vote_from_wire(wire: Option<wire::Vote>) -> Result<Vote, WireError
     Ok(vote(wire.term, wire.node_id, wire.committed))
 }
 
-pub(crate) fn entry_to_wire(entry: &Entry) -> wire::LogEntry {
-    let payload = match &entry.payload {
+pub(super) fn payload_to_wire(payload: &Payload) -> log_entry::Payload {
+    match payload {
         EntryPayload::Blank => log_entry::Payload::Blank(wire::Blank {}),
         EntryPayload::Normal(batch) => log_entry::Payload::Commands(batch.encoded().clone()),
         EntryPayload::Membership(membership) => {
             log_entry::Payload::Membership(membership_to_wire(membership))
         }
-    };
-    wire::LogEntry { position: Some(position(&entry.log_id)), payload: Some(payload) }
+    }
+}
+
+pub(crate) fn entry_to_wire(entry: &Entry) -> wire::LogEntry {
+    wire::LogEntry {
+        position: Some(position(&entry.log_id)),
+        payload: Some(payload_to_wire(&entry.payload)),
+        checksum: Some(entry.checksum),
+    }
 }
 
 pub(crate) fn entry_to_record(entry: &Entry) -> Bytes {
@@ -84,7 +92,11 @@ fn entry_from_wire(
             EntryPayload::Membership(membership_from_wire(membership)?)
         }
     };
-    Ok(Entry { log_id: log_id_of(&position), payload })
+    let entry = Entry::new(log_id_of(&position), payload);
+    if wire.checksum.is_some_and(|checksum| checksum != entry.checksum) {
+        return Err(WireError::new("log entry", "its checksum is wrong"));
+    }
+    Ok(entry)
 }
 
 pub(crate) fn membership_to_wire(membership: &Membership) -> wire::Membership {
@@ -150,7 +162,7 @@ pub(crate) fn append_to_wire<RT: AsyncRuntime>(
         refuses_new_orders,
         unanswered_ms: u64::try_from(unanswered.as_millis()).unwrap_or(u64::MAX),
         match_index,
-        marks: Vec::new(),
+        ..raft::AppendRequest::default()
     }
 }
 

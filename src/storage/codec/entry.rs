@@ -48,6 +48,7 @@ pub(crate) fn decode_commands(
     Ok((LedgerTime(batch.proposed_at_ms), commands, cluster))
 }
 
+/// The result has no checksum, which only consensus adds.
 #[must_use]
 pub fn entry_to_proto(position: LogPosition, body: &EntryBody) -> proto::LogEntry {
     let payload = match body {
@@ -55,7 +56,7 @@ pub fn entry_to_proto(position: LogPosition, body: &EntryBody) -> proto::LogEntr
         EntryBody::Commands(batch) => Payload::Commands(batch.encoded().clone()),
         EntryBody::Membership(membership) => Payload::Membership(membership.clone()),
     };
-    proto::LogEntry { position: Some(position), payload: Some(payload) }
+    proto::LogEntry { position: Some(position), payload: Some(payload), checksum: None }
 }
 
 /// # Errors

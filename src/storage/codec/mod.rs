@@ -17,6 +17,7 @@
 mod access;
 mod audit;
 mod books;
+mod checksum;
 mod cluster;
 mod command;
 mod correction;
@@ -40,6 +41,8 @@ use std::fmt::Display;
 pub(crate) use audit::{AuditBodyRef, encode_audit_parts};
 pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
 pub(crate) use books::{decode_movement, decode_running_sum, encode_movement, encode_running_sum};
+pub(crate) use checksum::decode_log_record;
+pub use checksum::{entry_checksum, matches_checksum, payload_checksum};
 pub use cluster::{
     command_from_proto as cluster_command_from_proto, command_to_proto as cluster_command_to_proto,
 };

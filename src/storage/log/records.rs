@@ -6,9 +6,8 @@ use bytes::Bytes;
 use prost::Message;
 use rocksdb::{DB, DBRawIterator, ReadOptions};
 
-use crate::codec::corrupt;
+use crate::codec::{corrupt, decode_log_record};
 use crate::files::rocks;
-use crate::proto::LogEntry;
 use crate::{LogPosition, LogRecord, LogState, StorageError, Vote, keys};
 
 fn message<M: Message + Default>(
@@ -111,8 +110,7 @@ fn decode_record(key: &[u8], value: &[u8]) -> Result<(LogRecord, LogPosition), S
     };
     let what = || format!("log record {index}");
     let bytes = Bytes::copy_from_slice(value);
-    // The commands stay a slice of `bytes`: nothing more is copied.
-    let entry = LogEntry::decode(bytes.clone()).map_err(|error| corrupt(&what(), error))?;
+    let entry = decode_log_record(index, &bytes)?;
     match entry.position {
         Some(position) if position.index == index => Ok((LogRecord { index, bytes }, position)),
         Some(position) => {

@@ -43,7 +43,9 @@ fn undecodable(position: LogPosition) -> LogRecord {
     let payload = Some(log_entry::Payload::Commands(vec![0xff; 7].into()));
     LogRecord {
         index: position.index,
-        bytes: LogEntry { position: Some(position), payload }.encode_to_vec().into(),
+        bytes: LogEntry { position: Some(position), payload, checksum: None }
+            .encode_to_vec()
+            .into(),
     }
 }
 

@@ -59,7 +59,7 @@ where
         // Read before the terms, so that they are at least the one in which it was committed.
         let committed =
             self.inner.log.committed_and_last().0.max(applied.as_ref().map(wire::log_id_of));
-        let leader_term = self.inner.gate.check_follow(leader.term)?;
+        let leader_term = self.inner.gate.check_follow(leader.node_id, leader.term)?;
         let own = self.inner.log.vote();
         let (Some(committed), Some(own)) = (committed.as_ref().map(wire::position), own) else {
             return Ok(());
