@@ -25,6 +25,7 @@ mod service;
 pub(crate) mod status;
 pub(crate) mod streaming;
 pub mod support;
+pub mod waiting_port;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -96,6 +96,12 @@ pub(crate) const EARLY_PAYMENT_POLL_INTERVAL: Duration = Duration::from_millis(1
 pub(crate) const REBUILD_PERMIT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between those requests.
 pub(crate) const REBUILD_RETRY_DELAY: Duration = Duration::from_millis(250);
+/// Characters of the error that a node without stores shows. It travels twice in the headers of a
+/// refusal, and gRPC clients commonly limit those to 8 KiB.
+pub(crate) const WAIT_DETAIL_CHARS_MAX: usize = 600;
+/// How long such a node waits for its clients to disconnect before it starts. It responds to every
+/// call at once, so this covers only the network.
+pub(crate) const WAITING_PORTS_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Interval at which a node without any series looks for another cluster in its backup target. It
 /// is shorter than an operator takes from mounting a volume to the next command.

@@ -10,12 +10,15 @@ use stampede_base::exit::{Code, Failure};
 use stampede_operations::health::assessment::{
     assess, backup_warning, is_uninitialized, prefix_verdict, verdict_word, voters,
 };
-use stampede_operations::health::diagnosis;
+use stampede_operations::health::{diagnosis, waiting};
 use stampede_operations::peer_watch::TIMING;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{GetStatusRequest, GetStatusResponse, HaltCause, NodeRole, Repair};
 use stampede_storage::limits::REPAIR_PERIOD_MS;
+use stampede_transport::wire::waiting::{NO_STORES, WaitingNode};
 use tokio::time::{Instant, sleep};
+use tonic::transport::Channel;
+use tonic::{Request, Response};
 
 use crate::connection::resolve::recognize;
 use crate::connection::{Call, Servers, fail_if_denied};
@@ -159,11 +162,13 @@ async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
     let asked = global
         .admin
         .iter()
-        .map(async |address| (address, status_within(global, address, within).await));
+        .map(async |address| (address, poll_node(global, address, within).await));
     let responses = join_all(asked).await;
     let statuses: Vec<GetStatusResponse> =
         responses.iter().filter_map(|(_, status)| status.clone().ok()).collect();
-    for status in statuses.iter().filter(|status| !is_uninitialized(status)) {
+    for status in
+        statuses.iter().filter(|status| waiting::has_stores(status) && !is_uninitialized(status))
+    {
         // The cluster may have been initialised from elsewhere. A reader need not be able to write.
         let _optional =
             global.known_clusters.remember(&status.serial_key_checks, &status.cluster_id);
@@ -175,6 +180,9 @@ async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
     let mut errors = Vec::new();
     for (address, status) in responses {
         match status {
+            Ok(status) if !waiting::has_stores(&status) => {
+                rows.push(waiting_row(address, status.node_id));
+            }
             Ok(status) => rows.push(describe(address, &status, leader)),
             Err(failure) => {
                 let configured = statuses
@@ -306,6 +314,17 @@ fn failed_row(address: &str, node_id: Option<u64>, code: Code) -> Record {
     COLUMNS.map(|column| (column, known(column))).to_vec()
 }
 
+fn waiting_row(address: &str, node_id: u64) -> Record {
+    let known = |column: &str| match column {
+        "admin" => json!(address),
+        "node" => json!(node_id),
+        "role" => json!("waiting"),
+        "repair" => json!(NO_STORES),
+        _ => json!(null),
+    };
+    COLUMNS.map(|column| (column, known(column))).to_vec()
+}
+
 pub(crate) async fn status_of(
     global: &Global,
     address: &str,
@@ -313,14 +332,37 @@ pub(crate) async fn status_of(
     status_within(global, address, global.timeout).await
 }
 
+/// Fails at once for a node without stores, as for one that is down.
 pub(crate) async fn status_within(
+    global: &Global,
+    address: &str,
+    within: Duration,
+) -> Result<GetStatusResponse, Failure> {
+    let status = poll_node(global, address, within).await?;
+    match status.problems.first() {
+        Some(problem) if !waiting::has_stores(&status) => {
+            Err(Failure::new(Code::Unreachable, &problem.description, &problem.next_step))
+        }
+        _ => Ok(status),
+    }
+}
+
+/// Returns the node's status, or the one that stands for a node without stores.
+async fn poll_node(
     global: &Global,
     address: &str,
     within: Duration,
 ) -> Result<GetStatusResponse, Failure> {
     let call = Call::read("reading the status");
     let servers = Servers { timeout: within, ..global.admin_at(address) };
-    servers.send(&call, Client::get_status, &GetStatusRequest {}).await
+    let read = async |client: &mut Client<Channel>, request: Request<GetStatusRequest>| {
+        let response = client.get_status(request).await;
+        match response.as_ref().err().and_then(WaitingNode::from_refusal) {
+            Some(node) => Ok(Response::new(waiting::status(&node))),
+            None => response,
+        }
+    };
+    servers.send(&call, read, &GetStatusRequest {}).await
 }
 
 #[cfg(test)]

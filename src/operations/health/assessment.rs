@@ -7,6 +7,7 @@ use stampede_base::exit::{Code, Failure, counted};
 use stampede_proto::admin::{GetStatusResponse, NodeRole, Problem};
 use stampede_transport::peers::Cause;
 
+use super::waiting::has_stores;
 use super::{backups, diagnosis, repairs};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 
@@ -210,6 +211,11 @@ fn unhealthy_reason(
 ) -> Option<(String, String)> {
     let id = status.node_id;
     let (why, next) = match status {
+        status if !has_stores(status) => {
+            let problem = status.problems.first();
+            let next = problem.map_or(repairs::WAIT, |problem| &problem.next_step);
+            ("cannot use its stores", next.to_owned())
+        }
         GetStatusResponse { repair: Some(repair), .. } => {
             return Some((
                 format!("node {id} is in repair ({})", repair.cause),
@@ -306,7 +312,7 @@ fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, String)> {
     }
     for (at, one) in answers.iter().enumerate() {
         for other in &answers[at + 1..] {
-            if one.cluster_id != other.cluster_id {
+            if has_stores(one) && has_stores(other) && one.cluster_id != other.cluster_id {
                 let message = format!(
                     "nodes {} and {} belong to different clusters",
                     one.node_id, other.node_id

@@ -6,17 +6,27 @@ use stampede_input::endpoint;
 use stampede_proto::admin::{GetStatusResponse, Member, Problem};
 use stampede_transport::peers::Cause;
 
+use super::waiting::has_stores;
 use crate::peer_watch::TIMING;
 
 /// Returns the problems without repeats: many nodes see the same one.
 pub fn distinct_problems(answers: &[GetStatusResponse]) -> Vec<&Problem> {
     let mut seen = BTreeSet::new();
-    let problems = answers.iter().flat_map(|status| &status.problems);
-    problems
+    problems(answers)
         .filter(|problem| {
             seen.insert((&problem.cause, (problem.cause != TIMING).then_some(problem.peer_id)))
         })
         .collect()
+}
+
+/// A node without stores speaks for itself. The others see only its closed peer port, and would
+/// advise starting it.
+fn problems(answers: &[GetStatusResponse]) -> impl Iterator<Item = &Problem> {
+    let is_explained = move |problem: &Problem| {
+        problem.cause == Cause::Refused.name()
+            && answers.iter().any(|status| status.node_id == problem.peer_id && !has_stores(status))
+    };
+    answers.iter().flat_map(|status| &status.problems).filter(move |problem| !is_explained(problem))
 }
 
 fn breaks_contact(problem: &Problem) -> bool {
@@ -25,14 +35,14 @@ fn breaks_contact(problem: &Problem) -> bool {
 
 /// Returns the best explanation of why `node` does not respond, or has no contact with a leader.
 pub(crate) fn cause_at(answers: &[GetStatusResponse], node: u64) -> Option<&Problem> {
-    let all = || answers.iter().flat_map(|status| &status.problems);
+    let all = || problems(answers);
     let to_it = all().find(|problem| problem.peer_id == node && breaks_contact(problem));
     let Some(status) = answers.iter().find(|status| status.node_id == node) else { return to_it };
     let from_it = || {
         status
             .problems
             .iter()
-            .find(|problem| breaks_contact(problem) && responds(answers, problem.peer_id))
+            .find(|problem| breaks_contact(problem) && takes_part(answers, problem.peer_id))
     };
     to_it.or_else(from_it).or_else(|| all().find(|problem| problem.cause == TIMING))
 }
@@ -44,7 +54,7 @@ pub(crate) fn cause_of_no_leader<'a>(
     voters: &BTreeSet<u64>,
 ) -> Option<&'a Problem> {
     let running: Vec<u64> =
-        voters.iter().copied().filter(|voter| responds(answers, *voter)).collect();
+        voters.iter().copied().filter(|voter| takes_part(answers, *voter)).collect();
     let among_running = running.iter().filter(|_| running.len() > voters.len() / 2);
     among_running
         .chain(voters.iter().filter(|voter| !running.contains(voter)))
@@ -61,6 +71,10 @@ pub(super) fn members(answers: &[GetStatusResponse]) -> &[Member] {
 
 fn responds(answers: &[GetStatusResponse], node: u64) -> bool {
     answers.iter().any(|status| status.node_id == node)
+}
+
+fn takes_part(answers: &[GetStatusResponse], node: u64) -> bool {
+    answers.iter().any(|status| status.node_id == node && has_stores(status))
 }
 
 /// Returns the id of the member at an admin `address` that does not respond, if the others can

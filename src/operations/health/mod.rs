@@ -11,6 +11,7 @@ pub(crate) mod backups;
 pub mod diagnosis;
 pub mod digests;
 mod repairs;
+pub mod waiting;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -192,6 +193,10 @@ fn ledger_problem(status: &NodeStatus, report: &RepairReport) -> Option<String> 
     if let Some(repair) = &report.current {
         let progress = match (repair.is_history_lost, repair.is_waiting) {
             (true, _) => format!("but {}", repairs::HISTORY_LOST),
+            (false, _) if !repair.waits_for.is_empty() => {
+                let awaited = repair.waits_for.iter().copied().collect();
+                format!("and waits for a leader or for {}", repairs::nodes(&awaited))
+            }
             (false, true) => "and waits for a leader or for all members".to_owned(),
             (false, false) => "and is catching up".to_owned(),
         };

@@ -9,9 +9,12 @@ use stampede_base::exit::{Code, Failure};
 use stampede_proto::admin::{Fork, GetStatusResponse, HaltCause};
 
 use super::diagnosis;
+use super::waiting::{has_stores, resumes_if_whole};
 
 pub(super) const WAIT: &str =
     "no action is needed: a repair finishes by itself; wait for it with `stampede health --wait`";
+const ASK_ALL: &str =
+    "pass the admin addresses of all members to --admin, and start those that do not respond";
 const COMPARE: &str =
     "keep every node's data, and list the orders of each history with `stampede recover compare`";
 pub(super) const HISTORY_LOST: &str =
@@ -73,11 +76,7 @@ pub(super) fn check_history(answers: &[GetStatusResponse]) -> Result<(), Failure
 
 /// Returns for example "nodes 1, 2 are in repair", if any is.
 pub(super) fn in_repair(answers: &[GetStatusResponse]) -> Option<String> {
-    let ids: BTreeSet<u64> = answers
-        .iter()
-        .filter(|status| status.repair.is_some())
-        .map(|status| status.node_id)
-        .collect();
+    let ids = ids_where(answers, |status| status.repair.is_some());
     (!ids.is_empty())
         .then(|| format!("{} {} in repair", nodes(&ids), if ids.len() == 1 { "is" } else { "are" }))
 }
@@ -90,11 +89,7 @@ pub(super) fn cause_of_no_leader(
     has_silent: bool,
 ) -> Option<(String, String)> {
     let in_repair = in_repair(answers)?;
-    let intact = answers
-        .iter()
-        .filter(|status| status.repair.is_none())
-        .map(|status| status.node_id)
-        .collect();
+    let intact = ids_where(answers, |status| status.repair.is_none());
     // An intact majority can elect a leader whatever the others wait for.
     if voters.intersection(&intact).count() > voters.len() / 2 {
         return None;
@@ -102,39 +97,82 @@ pub(super) fn cause_of_no_leader(
     let responding: BTreeSet<u64> = answers.iter().map(|status| status.node_id).collect();
     let absent = voters - &responding;
     let repairs = answers.iter().filter_map(|status| status.repair.as_ref());
-    let mut awaited: BTreeSet<u64> =
-        repairs.flat_map(|repair| &repair.waits_for).copied().collect();
-    if awaited.is_empty() && has_silent {
-        awaited.clone_from(&absent);
-    }
-    let cause_at =
-        |nodes: &BTreeSet<u64>| nodes.iter().find_map(|node| diagnosis::cause_at(answers, *node));
-    if awaited.is_empty() {
-        let next = if absent.is_empty() && !voters.is_empty() {
-            cause_at(voters).map_or(WAIT, |cause| &cause.next_step)
-        } else {
-            "pass the admin addresses of all members to --admin, and start those that do not \
-             respond"
-        };
-        return Some((in_repair, next.to_owned()));
-    }
-    let down = &awaited - &responding;
-    let next = if down.is_empty() {
-        let next = cause_at(&awaited)
+    let reported: BTreeSet<u64> = repairs.flat_map(|repair| &repair.waits_for).copied().collect();
+    let awaited = if reported.is_empty() && has_silent { &absent } else { &reported };
+    let down = awaited - &responding;
+    let without_stores = ids_where(answers, |status| !has_stores(status));
+    let missing = &down | &without_stores;
+    let rest_is_majority = (voters - &missing).len() > voters.len() / 2;
+    let blocking = if rest_is_majority { &missing & awaited } else { missing };
+    let cause_at = |nodes: &BTreeSet<u64>| {
+        nodes.difference(&without_stores).find_map(|node| diagnosis::cause_at(answers, *node))
+    };
+    let next = if !blocking.is_empty() {
+        let can_give_up = rest_is_majority && !reported.is_empty();
+        let mut steps = steps_without_loss(answers, &down);
+        if voters.is_empty() {
+            steps.push(ASK_ALL.to_owned());
+        }
+        steps.push(last_resort(&blocking, can_give_up));
+        steps.join("; ")
+    } else if !awaited.is_empty() {
+        let next = cause_at(awaited)
             .map_or("check the network between the members", |cause| &cause.next_step);
         format!("the repair needs every member to respond on its peer port: {next}")
+    } else if absent.is_empty() && !voters.is_empty() {
+        cause_at(voters).map_or(WAIT, |cause| &cause.next_step).to_owned()
     } else {
-        format!(
-            "start or reconnect {}, which loses nothing; if {} gone for good, `stampede recover` \
-             is the way on",
-            nodes(&down),
-            if down.len() == 1 { "it is" } else { "one is" }
-        )
+        ASK_ALL.to_owned()
     };
-    Some((format!("{in_repair}, waiting for {}", nodes(&awaited)), next))
+    let mut cause = in_repair;
+    if !awaited.is_empty() {
+        cause.push_str(&format!(", waiting for {}", nodes(awaited)));
+    }
+    if !without_stores.is_empty() {
+        cause.push_str(&format!("; the stores of {} are unusable", nodes(&without_stores)));
+    }
+    Some((cause, next))
 }
 
-fn nodes(ids: &BTreeSet<u64>) -> String {
+fn steps_without_loss(answers: &[GetStatusResponse], down: &BTreeSet<u64>) -> Vec<String> {
+    let mut steps = Vec::new();
+    if !down.is_empty() {
+        steps.push(format!("start or reconnect {}, which loses nothing", nodes(down)));
+    }
+    let resumable = ids_where(answers, resumes_if_whole);
+    if !resumable.is_empty() {
+        steps.push(format!(
+            "put back any files of {} that were moved or are not mounted, which loses nothing",
+            nodes(&resumable)
+        ));
+    }
+    steps
+}
+
+/// Returns the advice for the case that the `blocking` members never return with their data.
+fn last_resort(blocking: &BTreeSet<u64>, can_give_up: bool) -> String {
+    if !can_give_up {
+        return "only if no majority of the voters can return with their data, keep every node's \
+                files and use `stampede recover`"
+            .to_owned();
+    }
+    let ids: Vec<String> = blocking.iter().map(ToString::to_string).collect();
+    format!(
+        "only if the data of {} is gone for good, run `stampede member give-up {} --dry-run`, \
+         which says what is risked; if that finds lost history, use `stampede recover`",
+        nodes(blocking),
+        ids.join(" ")
+    )
+}
+
+fn ids_where(
+    answers: &[GetStatusResponse],
+    matches: impl Fn(&GetStatusResponse) -> bool,
+) -> BTreeSet<u64> {
+    answers.iter().filter(|status| matches(status)).map(|status| status.node_id).collect()
+}
+
+pub(super) fn nodes(ids: &BTreeSet<u64>) -> String {
     let listed: Vec<String> = ids.iter().map(ToString::to_string).collect();
     format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, listed.join(", "))
 }
@@ -142,6 +180,7 @@ fn nodes(ids: &BTreeSet<u64>) -> String {
 #[cfg(test)]
 mod tests {
     use stampede_proto::admin::{Member, NodeRole, Problem, RepairStatus};
+    use stampede_transport::wire::waiting::WaitingNode;
 
     use super::super::assessment::{assess, check_quorum_without, prefix_verdict};
     use super::*;
@@ -290,8 +329,7 @@ mod tests {
 
     #[test]
     fn cluster_without_a_leader_names_the_node_that_it_waits_for() {
-        let start_3 = "start or reconnect node 3, which loses nothing; if it is gone for good, \
-                       `stampede recover`";
+        let start_3 = "start or reconnect node 3, which loses nothing; only if";
         let empty = Status { hears_leader: false, ..rebuilding(1) };
         let catching_up =
             Status { repair: Some(repair("catching_up", "old_copy")), ..leaderless(1) };
@@ -348,6 +386,62 @@ mod tests {
             assert!(failure.next.contains(next), "{failure}");
             assert_eq!(failure.next.contains("recover"), next.starts_with("start"), "{failure}");
         }
+    }
+
+    fn without_stores(node_id: u64, resumes_if_whole: bool) -> Status {
+        crate::health::waiting::status(&WaitingNode {
+            node_id,
+            cause: "corruption".to_owned(),
+            detail: "/data/ledger is missing".to_owned(),
+            resumes_if_whole,
+        })
+    }
+
+    #[test]
+    fn giving_up_is_advised_only_for_an_awaited_member_that_a_majority_can_spare() {
+        let table = [
+            (vec![waiting(1, &[3]), leaderless(2)], Some(3)),
+            (vec![waiting(1, &[3]), leaderless(2), without_stores(3, true)], Some(3)),
+            // Node 4 is a learner.
+            (vec![waiting(1, &[4]), waiting(2, &[4]), leaderless(3)], Some(4)),
+            (vec![waiting(1, &[2, 3])], None),
+            (vec![waiting(1, &[2, 3]), without_stores(2, true)], None),
+            (vec![waiting(1, &[3]), waiting(2, &[3]), leaderless(3)], None),
+            (vec![waiting(1, &[]), leaderless(2), without_stores(3, true)], None),
+            (vec![leaderless(1), without_stores(2, true)], None),
+        ];
+        for (answers, member) in table {
+            let next = verdict(&answers, 3).next;
+            let advised = (1..=4).find(|id| next.contains(&format!("member give-up {id} --")));
+            assert_eq!(advised, member, "{next}");
+        }
+    }
+
+    #[test]
+    fn putting_files_back_is_advised_only_where_it_helps() {
+        let all = [without_stores(1, true), without_stores(2, false), without_stores(3, true)];
+        let failure = verdict(&all, 3);
+        assert_eq!(failure.code, Code::Unhealthy);
+        assert!(failure.message.ends_with("the stores of nodes 1, 2, 3 are unusable"), "{failure}");
+        assert!(failure.next.starts_with("put back any files of nodes 1, 3 "), "{failure}");
+    }
+
+    #[test]
+    fn node_without_stores_is_not_mistaken_for_a_stopped_or_foreign_one() {
+        let refused = Problem { cause: "refused".into(), peer_id: 3, ..Problem::default() };
+        let peer = |node_id| Status {
+            cluster_id: "a".to_owned(),
+            problems: vec![refused.clone()],
+            ..follower(node_id)
+        };
+        let all = [peer(1), peer(2), without_stores(3, true)];
+        assert_eq!(
+            verdict(&all, 3).message,
+            "degraded: node 3 cannot use its stores; one more failure stops the cluster"
+        );
+        let problems = diagnosis::distinct_problems(&all);
+        assert_eq!(problems.len(), 1);
+        assert!(problems[0].description.ends_with("/data/ledger is missing"));
     }
 
     #[test]

@@ -13,6 +13,7 @@ pub mod process;
 mod runtimes;
 mod security;
 mod storage;
+pub(crate) mod waits;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -136,7 +137,7 @@ impl<O: Observed> Metrics<O> {
         let now = LedgerTime(clock::unix_ms());
         let page = self.lifecycle.tasks.registry.render(|| {
             publish_ledger(&stats, &unpaid, &survey, now);
-            self.publish_identity(&status, &repairs);
+            self.publish_node(&status, &repairs);
             self.publish_consensus(&status, &repairs);
             self.publish_storage(&status, now);
             self.publish_ports();
@@ -152,36 +153,9 @@ impl<O: Observed> Metrics<O> {
         readiness_with(&self.observed.status(), &self.observed.repairs(), &self.lifecycle)
     }
 
-    fn publish_identity(&self, status: &NodeStatus, repairs: &RepairReport) {
-        let build = [
-            ("version", env!("CARGO_PKG_VERSION")),
-            ("revision", stampede_base::build_info::revision()),
-            ("profile", if cfg!(debug_assertions) { "dev" } else { "release" }),
-            ("features", self.features.as_str()),
-        ];
-        publish::gauges(
-            "stampede_build_info",
-            "Version, revision, profile and features of this binary",
-            [(build, 1_u64)],
-        );
-        let names = (self.names)();
-        let node = [
-            ("node_id", names.node_id.as_str()),
-            ("node_name", names.node_name.as_str()),
-            ("cluster_id", names.cluster_id.as_str()),
-            ("cluster_name", names.cluster_name.as_str()),
-        ];
-        publish::gauges(
-            "stampede_node_info",
-            "Identity of this node and its cluster",
-            [(node, 1_u64)],
-        );
+    fn publish_node(&self, status: &NodeStatus, repairs: &RepairReport) {
         let checks = readiness_with(status, repairs, &self.lifecycle);
-        publish::gauges(
-            "stampede_healthcheck",
-            "Checks of /readyz: 1 passes, 0 fails",
-            checks.into_iter().map(|check| ([("name", check.name)], check.is_ok)),
-        );
+        publish_identity(&(self.names)(), &self.features, &checks);
         publish::gauge(
             "stampede_draining",
             "1 while new calls should go to other nodes",
@@ -195,6 +169,7 @@ impl<O: Observed> Metrics<O> {
         stampede_consensus::status_metrics::publish_state(status, self.observed.unheard_voters());
         stampede_consensus::status_metrics::publish_members(status, &others);
         stampede_consensus::repair::metrics::publish(repairs);
+        waits::publish(&others, repairs);
         stampede_transport::peers::publish_calls(&others, &self.peers);
         peers::publish_timing(&others, &self.findings.lock());
         publish::counter(
@@ -242,6 +217,32 @@ impl<O: Observed> Metrics<O> {
         self.runtimes.publish();
         process::publish(self.started_at_ms);
     }
+}
+
+fn publish_identity(names: &NodeLabels, features: &str, checks: &[Check]) {
+    let build = [
+        ("version", env!("CARGO_PKG_VERSION")),
+        ("revision", stampede_base::build_info::revision()),
+        ("profile", if cfg!(debug_assertions) { "dev" } else { "release" }),
+        ("features", features),
+    ];
+    publish::gauges(
+        "stampede_build_info",
+        "Version, revision, profile and features of this binary",
+        [(build, 1_u64)],
+    );
+    let node = [
+        ("node_id", names.node_id.as_str()),
+        ("node_name", names.node_name.as_str()),
+        ("cluster_id", names.cluster_id.as_str()),
+        ("cluster_name", names.cluster_name.as_str()),
+    ];
+    publish::gauges("stampede_node_info", "Identity of this node and its cluster", [(node, 1_u64)]);
+    publish::gauges(
+        "stampede_healthcheck",
+        "Checks of /readyz: 1 passes, 0 fails",
+        checks.iter().map(|check| ([("name", check.name)], check.is_ok)),
+    );
 }
 
 /// Publishes the metrics that are equal on all nodes.

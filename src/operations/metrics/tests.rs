@@ -220,6 +220,16 @@ fn state_is_one_hot_and_times_are_in_seconds() {
 }
 
 #[test]
+fn awaited_member_is_exported() {
+    let mut report = in_repair(true, false);
+    report.current.as_mut().unwrap().waits_for = vec![3];
+    let others = [2, 3].map(|node_id: u64| (node_id, node_id.to_string()));
+    let page = Registry::default().render(|| waits::publish(&others, &report));
+    assert!(page.contains("stampede_repair_waits_for{peer=\"2\"} 0\n"), "{page}");
+    assert!(page.contains("stampede_repair_waits_for{peer=\"3\"} 1\n"), "{page}");
+}
+
+#[test]
 fn repairs_and_forks_are_exported() {
     let page_of = |report| {
         render_with(Ok(LedgerStats::default()), report, Arc::new(|error| panic!("{error}")))

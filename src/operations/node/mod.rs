@@ -6,7 +6,7 @@
 //!   close the ports → stop consensus → close the stores → exit.
 //!
 //! If the cluster is not initialised yet, the node starts fully and logs that it is waiting for
-//! `init`.
+//! `init`. A node that cannot use its stores opens only its metrics and admin ports (`waiting`).
 //!
 //! If a port, consensus or the disk fails, the process exits with a specific code ([`fatal`]). A
 //! supervisor restarts it, and a half-working node would be worse than a stopped one. A node that
@@ -29,6 +29,7 @@ mod scrub;
 mod settings;
 pub mod stop;
 pub mod supervisor;
+mod waiting;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +47,6 @@ use stampede_storage::data_dir::NodeIdentity;
 use stampede_storage::proto::AddressChange;
 use stampede_storage::{DataDir, LedgerMeta, LedgerStore as _, RocksLog, StorageError};
 use stampede_transport::peers::contact;
-use stampede_transport::security::Dialer;
 use stampede_transport::{ClusterIdentity, ClusterNode, GrpcPeers, OnStorageError};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -61,6 +61,7 @@ use self::repair::Repairer;
 pub use self::settings::members;
 use self::settings::{configured_members, dial, log_budget, settings};
 use self::stop::{LeadershipTransfer, StopRequests, hand_over};
+use self::waiting::Waiting;
 use super::config::{Config, LoadedConfig};
 use super::health::Lifecycle;
 use super::storage_stats::StorageSample;
@@ -134,7 +135,7 @@ pub async fn run_once(
         );
     }
     let (running, repairs_before) = tokio::select! {
-        started = start(config, join, secrets.serial_keys.checks(), secrets.protection.dialer()) => started?,
+        started = start(config, join, secrets.serial_keys.checks(), &secrets.protection) => started?,
         // Joining a cluster can take a long time.
         _reason = requests.next() => return Ok(()),
     };
@@ -264,9 +265,10 @@ async fn start(
     config: &Config,
     join: Option<&str>,
     key_checks: Vec<KeyCheck>,
-    dialer: Dialer,
+    protection: &Protection,
 ) -> Result<(RunningNode, u64), Ended> {
     let started = std::time::Instant::now();
+    let dialer = protection.dialer();
     let (data, at) = join::resolve_identity(config, join, &key_checks, &dialer).await?;
     let identity =
         ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
@@ -286,7 +288,9 @@ async fn start(
         Some(known) => Some(check_disk(known).await?),
         None => None,
     };
-    let (log, ledger) = repairer.open_stores(config, &identity, &peers).await?;
+    let waiting = Waiting::new(config, &data);
+    let opening = repairer.open_stores(config, &identity, &peers, &waiting);
+    let (log, ledger) = waiting.show_during(config, protection, opening).await??;
     let repairs_before = repairer.count();
     let NodeIdentity { node_id, cluster_id, .. } = data.identity();
     tracing::info!(

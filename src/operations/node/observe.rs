@@ -11,7 +11,7 @@ use stampede_domain::portal::{PortalName, Quota, QuotaHolder};
 use stampede_gateways::WebhookMetrics;
 use stampede_proto::admin::{AdminAddress, GetStatusResponse};
 use stampede_refunds::survey::RefundSurvey;
-use stampede_storage::{LedgerStore as _, StorageError};
+use stampede_storage::{DataDir, LedgerStore as _, StorageError};
 use stampede_transport::{CallMetrics, ClusterNode};
 use tokio::runtime::Handle;
 
@@ -80,22 +80,10 @@ pub(super) fn node_metrics(
     let node_id = running.data.identity().node_id;
     let others = config.cluster.members.iter().map(|member| member.id).filter(|id| *id != node_id);
     let data = running.data.clone();
-    let node_name = if config.node.name.is_empty() {
-        format!("node-{node_id}")
-    } else {
-        config.node.name.clone()
-    };
+    let name = config.node.name.clone();
     Metrics {
         observed: running.node.clone(),
-        names: Box::new(move || {
-            let identity = data.identity();
-            NodeLabels {
-                node_id: identity.node_id.to_string(),
-                node_name: node_name.clone(),
-                cluster_id: identity.cluster_id,
-                cluster_name: identity.cluster_name,
-            }
-        }),
+        names: Box::new(move || node_labels(&name, &data)),
         calls,
         notices,
         peers: running.peers.metrics(),
@@ -112,6 +100,18 @@ pub(super) fn node_metrics(
         started_at_ms: clock::unix_ms(),
         features,
         on_storage_error: running.on_storage_error(),
+    }
+}
+
+/// `name` is `node.name`, which may be empty.
+pub(super) fn node_labels(name: &str, data: &DataDir) -> NodeLabels {
+    let identity = data.identity();
+    let node_id = identity.node_id;
+    NodeLabels {
+        node_id: node_id.to_string(),
+        node_name: if name.is_empty() { format!("node-{node_id}") } else { name.to_owned() },
+        cluster_id: identity.cluster_id,
+        cluster_name: identity.cluster_name,
     }
 }
 

@@ -372,12 +372,15 @@ async fn drain(tasks: &mut JoinSet<Ended>, deadline: Instant) -> bool {
     }
 }
 
-async fn wait_for(mut signal: watch::Receiver<bool>) {
+pub(super) async fn wait_for(mut signal: watch::Receiver<bool>) {
     // An error means that the sender has gone, and the node with it.
     let _ = signal.wait_for(|is_set| *is_set).await;
 }
 
-async fn bind(name: &'static str, address: std::net::SocketAddr) -> Result<TcpListener, Failure> {
+pub(super) async fn bind(
+    name: &'static str,
+    address: std::net::SocketAddr,
+) -> Result<TcpListener, Failure> {
     TcpListener::bind(address).await.map_err(|error| {
         Failure::new(
             Code::Failed,

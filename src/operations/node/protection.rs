@@ -285,7 +285,7 @@ impl Protection {
         Listener { acceptor, ..tcp.into() }
     }
 
-    fn acceptor(&self, port: Port) -> Acceptor {
+    pub(super) fn acceptor(&self, port: Port) -> Acceptor {
         self.stats.node.clone().map_or(Acceptor::Plaintext, |tls| {
             Acceptor::Node(tls, port, self.stats.denials.clone())
         })

@@ -20,6 +20,7 @@ mod stream;
 pub mod table;
 mod tls;
 mod verifier;
+mod without_ledger;
 
 pub use accept::{Acceptor, Remote};
 pub use access::{Access, Guarded, bearer_key};
@@ -35,3 +36,4 @@ pub use stream::Stream;
 pub use tls::{
     HttpsCertificate, KEY_REFUSED, NodeCertificates, Port, Tls, TlsMode, Validity, install_provider,
 };
+pub use without_ledger::AccessWithoutLedger;

@@ -14,6 +14,7 @@ mod refunds;
 pub mod repairs;
 pub mod validate;
 pub mod validate_refunds;
+pub mod waiting;
 
 pub use history::{events, logged_command, seals};
 pub use payments::{correction, payment_state_of, reversed_payment};

@@ -19,6 +19,7 @@ mod roles;
 mod rotation;
 mod seals;
 mod shares;
+mod waiting;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -154,6 +154,7 @@ export const CLUSTER = {
   Restart: "Dimulai ulang",
   Role: "Peran",
   "Run {command} for the cause.": "Jalankan {command} untuk melihat penyebabnya.",
+  "Run {command} for the next step.": "Jalankan {command} untuk melihat langkah berikutnya.",
   "Sales can be lost with the disks. Set backup.target on every node.":
     "Data penjualan dapat hilang bersama disk. Atur backup.target di setiap node.",
   "Set backup.target to schedule backups": "Atur backup.target untuk menjadwalkan pencadangan",

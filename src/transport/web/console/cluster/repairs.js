@@ -57,7 +57,10 @@ function progress({ state, waits_for, history_lost }) {
 /** @param {RepairStatus} repair */
 export function repairStatus(repair) {
   const why = note(causeName(repair.cause), repair.detail && ": ", diagnostic(repair.detail));
-  return [badge("warn", t("In repair")), note(progress(repair)), why];
+  const parts = [badge("warn", t("In repair")), note(progress(repair)), why];
+  if (repair.waits_for.length === 0) return parts;
+  const advice = rich("Run {command} for the next step.", { command: code("stampede status") });
+  return [...parts, note(...advice)];
 }
 
 /** @param {Member[]} members */

@@ -1,0 +1,53 @@
+//! Readiness and status of a node that waits without stores.
+
+use stampede_proto::admin::{GetStatusResponse, Problem, RepairStatus};
+use stampede_transport::wire::waiting::{NO_STORES, WaitingNode};
+
+use super::Check;
+
+/// The cause of the node's problem, if it starts once its files are whole.
+const FILES_DAMAGED: &str = "files_damaged";
+/// The cause of the node's problem, if only a rebuild helps.
+const REBUILD_NEEDED: &str = "rebuild_needed";
+
+fn problem(node: &WaitingNode) -> Problem {
+    let rebuild = "it is rebuilt as soon as it reaches a leader, so keep its files";
+    let (cause, next_step) = if node.resumes_if_whole {
+        let undo = "if files were moved or are not mounted, put them back (never an older copy), \
+                    and it starts by itself";
+        (FILES_DAMAGED, format!("{undo}; otherwise {rebuild}"))
+    } else {
+        (REBUILD_NEEDED, rebuild.to_owned())
+    };
+    let description = node.description();
+    Problem { cause: cause.to_owned(), peer_id: node.node_id, description, next_step }
+}
+
+pub(crate) fn readiness(node: &WaitingNode) -> Vec<Check> {
+    let Problem { description, next_step, .. } = problem(node);
+    vec![Check { name: "started", is_ok: false, detail: format!("{description}; {next_step}") }]
+}
+
+/// Returns the status that stands for the node in an assessment. Only its id, its repair and its
+/// problem have a meaning.
+pub fn status(node: &WaitingNode) -> GetStatusResponse {
+    let repair = RepairStatus {
+        state: NO_STORES.to_owned(),
+        cause: node.cause.clone(),
+        ..RepairStatus::default()
+    };
+    GetStatusResponse {
+        node_id: node.node_id,
+        repair: Some(repair),
+        problems: vec![problem(node)],
+        ..GetStatusResponse::default()
+    }
+}
+
+pub fn has_stores(status: &GetStatusResponse) -> bool {
+    status.repair.as_ref().is_none_or(|repair| repair.state != NO_STORES)
+}
+
+pub(super) fn resumes_if_whole(status: &GetStatusResponse) -> bool {
+    status.problems.iter().any(|problem| problem.cause == FILES_DAMAGED)
+}
