@@ -356,6 +356,27 @@ groups:
           summary: 'Repair of node {{ $labels.instance }} of {{ $labels.cluster }} is stuck'
           description: 'The node has been in repair for 15 minutes (value {{ $value }}). It serves no clients and is not a full voter.'
           runbook_url: runbooks/StampedeRepairStuck.md
+      - alert: StampedeNodeWithoutStores
+        expr: stampede_waiting_for_stores == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Node {{ $labels.instance }} of {{ $labels.cluster }} cannot use its stores'
+          description: 'The node waits for its files or for a leader (value {{ $value }}). Run stampede status for the path. Put back what was moved or is not mounted, and start the members that are down.'
+          runbook_url: runbooks/StampedeNodeWithoutStores.md
+      - alert: StampedeRepairWaitsForMember
+        # A node that is cut off from a working cluster waits for members too.
+        expr: |
+          max by (cluster, job, peer) (stampede_repair_waits_for) == 1
+          unless on (cluster, job) (stampede_raft_has_leader == 1 or stampede_history_forked == 1 or stampede_history_lost == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} waits for node {{ $labels.peer }}'
+          description: 'There is no leader, and a repair needs node {{ $labels.peer }} to respond (value {{ $value }}). Start or reconnect it. If it is gone for good, stampede status says whether it can be given up.'
+          runbook_url: runbooks/StampedeRepairWaitsForMember.md
       - alert: StampedeStorageSilent
         expr: time() - (stampede_storage_asked_timestamp_seconds > 0) > 120
         for: 1m

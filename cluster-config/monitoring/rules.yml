@@ -17,7 +17,12 @@ groups:
   - name: stampede-cluster
     rules:
       - record: cluster:stampede_up:sum
-        expr: sum by (cluster, job) (up{job="stampede"})
+        # A node without stores responds to scrapes, but is no part of a quorum.
+        expr: |
+          sum by (cluster, job) (
+            (up{job="stampede"} unless on (cluster, job, instance) stampede_waiting_for_stores == 1)
+            or 0 * up{job="stampede"}
+          )
       - record: cluster:stampede_targets:count
         expr: count by (cluster, job) (up{job="stampede"})
       - record: cluster:stampede_raft_voters:max

@@ -44,6 +44,8 @@ tests:
       - {series: 'stampede_ledgers_disagree{cluster="c",job="stampede",instance="1"}', values: '0x500'}
       - {series: 'stampede_repair_state{cluster="c",job="stampede",instance="1",state="waiting"}', values: '0x500'}
       - {series: 'stampede_repair_timestamp_seconds{cluster="c",job="stampede",instance="1",cause="torn_write"}', values: '0x500'}
+      - {series: 'stampede_repair_waits_for{cluster="c",job="stampede",instance="1",peer="2"}', values: '0x500'}
+      - {series: 'stampede_waiting_for_stores{cluster="c",job="stampede",instance="1"}', values: '0x500'}
       - {series: 'stampede_history_lost{cluster="c",job="stampede",instance="1"}', values: '0x500'}
       - {series: 'stampede_history_forked{cluster="c",job="stampede",instance="1"}', values: '0x500'}
       - {series: 'process_start_time_seconds{cluster="c",job="stampede",instance="1"}', values: '1000x500'}
@@ -321,6 +323,8 @@ tests:
       - {eval_time: 8h, alertname: StampedeStorageErrors, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeNodeRepaired, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeRepairStuck, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedeNodeWithoutStores, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedeRepairWaitsForMember, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeHistoryForked, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeHistoryLost, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStorageSilent, exp_alerts: []}

@@ -81,6 +81,54 @@ tests:
               runbook_url: 'runbooks/StampedeRepairStuck.md'
               summary: 'Repair of node 1 of c is stuck'
       - {eval_time: 32m, alertname: StampedeRepairStuck, exp_alerts: []}
+  - name: 'A node without stores pages, and does not count towards the quorum'
+    interval: 1m
+    input_series:
+      - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x20'}
+      - {series: 'up{cluster="c",job="stampede",instance="2"}', values: '1x20'}
+      - {series: 'up{cluster="c",job="stampede",instance="3"}', values: '1x20'}
+      - {series: 'stampede_raft_voters{cluster="c",job="stampede",instance="1"}', values: '3x4 stale'}
+      - {series: 'stampede_waiting_for_stores{cluster="c",job="stampede",instance="1"}', values: '0x4 1x9 0x5'}
+      - {series: 'stampede_waiting_for_stores{cluster="c",job="stampede",instance="2"}', values: '0x9 1x4 0x5'}
+      - {series: 'stampede_waiting_for_stores{cluster="c",job="stampede",instance="3"}', values: '0x9 1x4 0x5'}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: StampedeNodeWithoutStores, exp_alerts: []}
+      - eval_time: 7m
+        alertname: StampedeNodeWithoutStores
+        exp_alerts:
+          - exp_labels: {severity: 'critical', instance: '1', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'The node waits for its files or for a leader (value 1). Run stampede status for the path. Put back what was moved or is not mounted, and start the members that are down.'
+              runbook_url: 'runbooks/StampedeNodeWithoutStores.md'
+              summary: 'Node 1 of c cannot use its stores'
+      - {eval_time: 9m, alertname: StampedeInsufficientMembers, exp_alerts: []}
+      - eval_time: 12m
+        alertname: StampedeInsufficientMembers
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'Fewer than a majority of the voters are up (nodes up: 0). The cluster cannot place orders or record payments.'
+              runbook_url: 'runbooks/StampedeInsufficientMembers.md'
+              summary: 'Cluster c has lost quorum'
+      - {eval_time: 16m, alertname: StampedeNodeWithoutStores, exp_alerts: []}
+  - name: 'An awaited member is named once, and only while the cluster has no leader'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_repair_waits_for{cluster="c",job="stampede",instance="1",peer="2"}', values: '0x20'}
+      - {series: 'stampede_repair_waits_for{cluster="c",job="stampede",instance="1",peer="3"}', values: '0x4 1x15'}
+      - {series: 'stampede_repair_waits_for{cluster="c",job="stampede",instance="2",peer="3"}', values: '0x4 1x4 0x10'}
+      - {series: 'stampede_raft_has_leader{cluster="c",job="stampede",instance="2"}', values: '0x9 1x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: StampedeRepairWaitsForMember, exp_alerts: []}
+      - eval_time: 6m
+        alertname: StampedeRepairWaitsForMember
+        exp_alerts:
+          - exp_labels: {severity: 'critical', peer: '3', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'There is no leader, and a repair needs node 3 to respond (value 1). Start or reconnect it. If it is gone for good, stampede status says whether it can be given up.'
+              runbook_url: 'runbooks/StampedeRepairWaitsForMember.md'
+              summary: 'Cluster c waits for node 3'
+      - {eval_time: 11m, alertname: StampedeRepairWaitsForMember, exp_alerts: []}
   - name: 'Lost history pages once, in place of the stuck repairs'
     interval: 1m
     input_series:
