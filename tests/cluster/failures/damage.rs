@@ -56,6 +56,11 @@ pub(super) fn tear(cluster: &Cluster, node: u64) {
         bytes.resize((bytes.len() + 100).next_multiple_of(4096), 0);
         bytes.extend([0x5a; 100]);
     });
+    // A copy of the mark is only a lower bound, as the mark is after a reboot.
+    let mark = cluster.data_dir(node).join("MARK");
+    let copied = mark.with_extension("copy");
+    fs::copy(&mark, &copied).unwrap();
+    fs::rename(copied, mark).unwrap();
 }
 
 /// Returns the leader, and then the followers.

@@ -2,10 +2,13 @@
 //!
 //! A log that was truncated or zeroed looks intact, but ends before its mark. The file is
 //! overwritten in the page cache after each sync of the log, and a thread syncs it later. So no
-//! commit waits for the disk on its account, and only a power cut makes it lag.
+//! commit waits for the disk on its account, and it lags only if the page cache is lost. The
+//! file's [`cache_tag`] tells whether that may have happened.
 //!
 //! The mark also has the commit position, so that the log needs no unsynced writes, and what this
 //! node knows of the other members' disks.
+
+mod cache_tag;
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt as _;
@@ -38,6 +41,20 @@ pub(crate) fn replace(dir: &Path, mark: &LogMark) -> Result<(), StorageError> {
     replace_file(dir, MARK, &bytes, || ())
 }
 
+/// Whether the mark in `dir` proves that the node has acknowledged nothing beyond `log`. A bad tail
+/// that follows `log` is then no loss.
+pub(crate) fn is_exact_for(dir: &Path, log: &LogState) -> Result<bool, StorageError> {
+    if !read(dir)?.is_some_and(|mark| mark.ends_with(log)) {
+        return Ok(false);
+    }
+    cache_tag::is_valid(&open(dir)?).map_err(io("check the log's mark"))
+}
+
+fn open(dir: &Path) -> Result<File, StorageError> {
+    let file = OpenOptions::new().read(true).write(true).open(dir.join(MARK));
+    file.map_err(io("open the log's mark"))
+}
+
 impl LogPosition {
     /// The key by which Raft compares how up to date two logs are.
     pub const fn rank(self) -> (u64, u64) {
@@ -46,6 +63,12 @@ impl LogPosition {
 }
 
 impl LogMark {
+    /// Whether the mark has the last entry and the term of `log`. The mark is written between any
+    /// two writes of the log, so one that is behind the write before a bad tail is out of date.
+    pub fn ends_with(&self, log: &LogState) -> bool {
+        self.synced == log.last && self.term == log.vote.map_or(0, |vote| vote.term)
+    }
+
     /// Describes the synced data that `log` lacks, if it lacks any.
     pub(crate) fn missing_from(&self, log: &LogState) -> Option<String> {
         let show = |at: LogPosition| format!("entry {} of term {}", at.index, at.term);
@@ -99,10 +122,8 @@ impl Mark {
     /// Replaces the file in the data directory `dir`, and keeps it open.
     pub(super) fn create(dir: &Path, value: LogMark) -> Result<Self, StorageError> {
         replace(dir, &value)?;
-        let file = OpenOptions::new()
-            .write(true)
-            .open(dir.join(MARK))
-            .map_err(io("open the log's mark"))?;
+        let file = open(dir)?;
+        cache_tag::write(&file, framing::encode(&value).len()).map_err(io("tag the log's mark"))?;
         let file =
             MarkFile { file, written: Mutex::new((value.clone(), true)), failure: OnceLock::new() };
         Ok(Self { value: Mutex::new(value), file: Some(file) })
@@ -128,9 +149,10 @@ impl Mark {
     /// Makes the value durable, even if another thread's sync of it is still in flight.
     pub(super) fn sync(&self) -> Result<(), StorageError> {
         self.write()?;
-        self.file
-            .as_ref()
-            .map_or(Ok(()), |mark| mark.file.sync_data().map_err(io("sync the log's mark")))
+        let Some(MarkFile { file, .. }) = &self.file else { return Ok(()) };
+        file.sync_data()
+            .map_err(|failure| cache_tag::revoke(file, failure))
+            .map_err(io("sync the log's mark"))
     }
 }
 
@@ -176,5 +198,59 @@ impl Drop for Syncer {
         drop(self.stop.take());
         // A panic was already reported on the thread itself.
         let _ = self.thread.take().map(JoinHandle::join);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::Vote;
+
+    fn log(term: u64, index: u64) -> LogState {
+        LogState {
+            vote: Some(Vote { term, ..Vote::default() }),
+            last: Some(LogPosition { term: 1, index }),
+            ..LogState::default()
+        }
+    }
+
+    /// A directory whose mark was written for `log(2, 7)`, and not synced.
+    fn after_a_kill() -> tempfile::TempDir {
+        let dir = tempfile::tempdir().unwrap();
+        let mark = Mark::create(dir.path(), LogMark::default()).unwrap();
+        mark.with(|mark| *mark = LogMark::default().moved_to(&log(2, 7)));
+        mark.write().unwrap();
+        dir
+    }
+
+    #[test]
+    fn mark_is_exact_only_for_the_log_that_it_ends_with() {
+        let dir = after_a_kill();
+        let is_supported = cache_tag::current(&open(dir.path()).unwrap()).is_some();
+        assert_eq!(is_exact_for(dir.path(), &log(2, 7)).unwrap(), is_supported);
+        for other in [log(2, 6), log(2, 8), log(1, 7), log(3, 7)] {
+            assert!(!is_exact_for(dir.path(), &other).unwrap(), "{other:?}");
+        }
+    }
+
+    #[test]
+    fn mark_that_was_copied_replaced_or_not_written_back_is_a_lower_bound() {
+        let changes: [fn(&Path); 3] = [
+            |dir| {
+                fs::copy(dir.join(MARK), dir.join("copy")).unwrap();
+                fs::rename(dir.join("copy"), dir.join(MARK)).unwrap();
+            },
+            // Offline commands and release 0.3.0 write this form.
+            |dir| replace(dir, &read(dir).unwrap().unwrap()).unwrap(),
+            |dir| drop(cache_tag::revoke(&open(dir).unwrap(), std::io::Error::other("failed"))),
+        ];
+        for change in changes {
+            let dir = after_a_kill();
+            change(dir.path());
+            assert!(read(dir.path()).unwrap().unwrap().ends_with(&log(2, 7)));
+            assert!(!is_exact_for(dir.path(), &log(2, 7)).unwrap());
+        }
     }
 }

@@ -1,0 +1,83 @@
+//! Tag that binds the mark's file to the page cache through which it is written.
+//!
+//! A file whose tag is valid has every write that was made to it, synced or not. The tag is a hash
+//! of the boot, the mount and the file's identity, so it does not survive a reboot, a new mount or
+//! a copy. It lies in the file's padding, which earlier releases ignore and then replace.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::path::Path;
+use std::time::UNIX_EPOCH;
+
+use super::FILE_BYTES;
+
+const OFFSET: usize = FILE_BYTES - blake3::OUT_LEN;
+
+/// Tags a file whose mark takes `used_bytes`. A mark that grows over the tag invalidates it.
+pub(super) fn write(file: &File, used_bytes: usize) -> io::Result<()> {
+    match current(file) {
+        Some(tag) if used_bytes <= OFFSET => file.write_all_at(tag.as_bytes(), OFFSET as u64),
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn is_valid(file: &File) -> io::Result<bool> {
+    let Some(expected) = current(file) else { return Ok(false) };
+    let mut stored = [0; blake3::OUT_LEN];
+    file.read_exact_at(&mut stored, OFFSET as u64)?;
+    if expected != stored {
+        return Ok(false);
+    }
+    check_write_back(file).map_err(|failure| revoke(file, failure))?;
+    Ok(true)
+}
+
+/// Invalidates the tag after a failed write-back, and returns the error to report. The kernel may
+/// drop the page and read an older one, which has the same tag. So this changes the file's length,
+/// which is not stored in that page.
+pub(super) fn revoke(file: &File, failure: io::Error) -> io::Error {
+    match file.metadata().and_then(|metadata| file.set_len(metadata.len() + 1)) {
+        Ok(()) => failure,
+        Err(error) => io::Error::other(format!("{failure}, and it cannot be resized: {error}")),
+    }
+}
+
+/// Reports a write-back that failed after the writer had exited.
+fn check_write_back(file: &File) -> io::Result<()> {
+    file.sync_data()?;
+    // The file system remembers the failure even if the file has left the cache.
+    #[cfg(target_os = "linux")]
+    rustix::fs::syncfs(file)?;
+    Ok(())
+}
+
+/// Returns `None` if any part is unknown. The mark is then a lower bound, which is always safe.
+pub(super) fn current(file: &File) -> Option<blake3::Hash> {
+    let metadata = file.metadata().ok().filter(|metadata| metadata.len() == FILE_BYTES as u64)?;
+    let boot_id = fs::read("/proc/sys/kernel/random/boot_id").ok().filter(|id| !id.is_empty())?;
+    // Inode numbers are reused.
+    let created = metadata.created().ok()?.duration_since(UNIX_EPOCH).ok()?;
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(&boot_id);
+    hasher.update(&mount_number(file)?.to_le_bytes());
+    hasher.update(&metadata.dev().to_le_bytes());
+    hasher.update(&metadata.ino().to_le_bytes());
+    hasher.update(&created.as_nanos().to_le_bytes());
+    Some(hasher.finalize())
+}
+
+/// A number that changes whenever the file system is read from its device again. ext4 and XFS then
+/// create a new folder in sysfs. A mount id would also change with each container and each start
+/// under systemd.
+fn mount_number(file: &File) -> Option<u64> {
+    let device = rustix::fs::fstat(file).ok()?.st_dev;
+    let major = rustix::fs::major(device);
+    let minor = rustix::fs::minor(device);
+    let device_path = fs::read_link(format!("/sys/dev/block/{major}:{minor}")).ok()?;
+    let name = device_path.file_name()?;
+    let folder = ["/sys/fs/ext4", "/sys/fs/xfs"]
+        .into_iter()
+        .find_map(|kind| fs::metadata(Path::new(kind).join(name)).ok())?;
+    Some(folder.ino())
+}
