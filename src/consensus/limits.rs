@@ -204,6 +204,9 @@ pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(25);
 pub(crate) const REBUILD_START_MAX: Duration = Duration::from_secs(60);
 /// Timeout of one inspection, which may read a record from disk. Scaled with the heartbeat.
 pub(crate) const INSPECT_TIMEOUT: Duration = Duration::from_millis(500);
+/// Upper bound of that timeout when members are given up. An absent member may use all of it, and
+/// the command line waits three seconds for a response.
+pub(crate) const GIVE_UP_CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 // Deadlines and retries
 

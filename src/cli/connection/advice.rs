@@ -69,6 +69,9 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
         ("MEMBER_RUNNING", _) => {
             (Code::RefusedForSafety, "stop that node, then repeat this command")
         }
+        ("GIVE_UP_REFUSED", _) => {
+            (Code::RefusedForSafety, "`stampede status` shows what the cluster waits for")
+        }
         ("LEDGERS_DISAGREE", _) => {
             (Code::RefusedForSafety, "follow the runbook of the alert StampedeLedgersDisagree")
         }

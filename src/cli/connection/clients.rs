@@ -29,6 +29,7 @@ clients!(
     admin::quota_service_client::QuotaServiceClient<Channel>,
     admin::recovery_service_client::RecoveryServiceClient<Channel>,
     admin::refund_service_client::RefundServiceClient<Channel>,
+    admin::repair_service_client::RepairServiceClient<Channel>,
     admin::support_service_client::SupportServiceClient<Channel>,
     v1::document_service_client::DocumentServiceClient<Channel>,
     v1::event_service_client::EventServiceClient<Channel>,

@@ -310,8 +310,9 @@ fn hides_earlier_attempt(reason: &str) -> bool {
 }
 
 /// Refusals of a membership change that are transient, or that an earlier attempt may have caused.
-const MEMBERSHIP_REFUSALS: [&str; 6] = [
+const MEMBERSHIP_REFUSALS: [&str; 7] = [
     "CHANGE_IN_PROGRESS",
+    "GIVE_UP_REFUSED",
     "MEMBER_RUNNING",
     "MEMBER_UNKNOWN",
     "MEMBERS_FULL",

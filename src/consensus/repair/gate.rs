@@ -1,7 +1,8 @@
 //! The gate in front of Raft: decides which messages a node may still act on.
 //!
 //! Every Raft RPC passes it, in both directions. It closes at once on evidence of an old copy or a
-//! fork; `node::repair` then makes the evidence durable.
+//! fork; `node::repair` then makes the evidence durable. It also fences the members that an
+//! operator has given up.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,6 +68,7 @@ struct State {
     /// Evidence of an old copy, which arrived while the restart was distrusted anyway.
     old_copy: Option<String>,
     fork: Option<Fork>,
+    given_up: BTreeSet<u64>,
     waits_for: Vec<u64>,
     is_history_lost: bool,
 }
@@ -100,6 +102,7 @@ impl Gate {
         run: Run,
         repair: Option<Repair>,
         fork: Option<Fork>,
+        given_up: Vec<u64>,
         marks: Vec<MemberMark>,
         holds: Holds,
     ) -> Self {
@@ -111,6 +114,7 @@ impl Gate {
             next_repair: None,
             old_copy: None,
             fork,
+            given_up: given_up.into_iter().collect(),
             waits_for: Vec::new(),
             is_history_lost: false,
         };
@@ -143,9 +147,39 @@ impl Gate {
             && self.phase() != Phase::Trusted
     }
 
-    /// Checks that this node may take entries or a snapshot from the leader of `term`. Returns the
-    /// highest term of any such leader.
-    pub(crate) fn check_follow(&self, term: u64) -> Result<u64, PeerError> {
+    /// Fences another member permanently.
+    pub(crate) fn give_up(&self, member: u64) {
+        if member != self.run.node_id && self.state.lock().given_up.insert(member) {
+            tracing::warn!(
+                event = "member_given_up",
+                member,
+                "an operator has given up this member: the cluster goes on without it"
+            );
+        }
+    }
+
+    pub(crate) fn given_up(&self) -> BTreeSet<u64> {
+        self.state.lock().given_up.clone()
+    }
+
+    /// Checks that this node may exchange messages with `peer`.
+    pub(crate) fn check_peer(&self, peer: u64) -> Result<(), PeerError> {
+        if self.state.lock().given_up.contains(&peer) {
+            return refused(&format!("an operator has given up node {peer}"));
+        }
+        Ok(())
+    }
+
+    /// Checks that this node may ask `peer` for its vote, or replicate to it.
+    pub(crate) fn check_send_to(&self, peer: u64) -> Result<(), PeerError> {
+        self.check_peer(peer)?;
+        self.check_lead()
+    }
+
+    /// Checks that this node may take entries or a snapshot from `leader`, which leads in `term`.
+    /// Returns the highest term of any such leader.
+    pub(crate) fn check_follow(&self, leader: u64, term: u64) -> Result<u64, PeerError> {
+        self.check_peer(leader)?;
         let mut state = self.state.lock();
         state.check(DiskBug::AcknowledgeWhileWaiting)?;
         state.leader_term = state.leader_term.max(term);
@@ -316,5 +350,23 @@ impl Gate {
             is_forgotten
                 .then(|| "a peer knows of a start of this node that it has no record of".to_owned())
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn member_that_is_given_up_is_neither_followed_nor_called() {
+        let run = Run { node_id: 1, nonce: 0, starts: Vec::new() };
+        let gate = Gate::new(run, None, None, vec![4], Vec::new(), Box::new(|_| true));
+        gate.give_up(3);
+        for fenced in [3, 4] {
+            assert!(gate.check_follow(fenced, 9).is_err());
+            assert!(gate.check_send_to(fenced).is_err());
+        }
+        assert_eq!(gate.check_follow(2, 5).unwrap(), 5);
+        assert!(gate.check_send_to(2).is_ok());
     }
 }

@@ -47,6 +47,11 @@ pub fn publish(report: &RepairReport) {
          acknowledged",
         current.is_some_and(|repair| repair.is_history_lost),
     );
+    publish::gauge(
+        "stampede_members_given_up",
+        "Members that an operator has given up, as this data directory records",
+        as_f64(report.given_up.len() as u64),
+    );
     let is_halted_by = |cause| report.fork.is_some_and(|fork| fork.cause() == cause);
     publish::gauges(
         "stampede_history_halted",

@@ -2,6 +2,7 @@
 //! that is safe. `docs/concepts/disk-faults.md` has the protocol and its safety argument.
 
 pub(super) mod gate;
+pub mod give_up;
 pub(super) mod history;
 pub mod metrics;
 pub mod report;

@@ -9,6 +9,8 @@ pub struct RepairReport {
     /// The most recent repairs, oldest first. Those caused only by a restart are not listed.
     pub history: Vec<Repair>,
     pub fork: Option<Fork>,
+    /// The members that an operator has given up, removed or not.
+    pub given_up: Vec<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,7 +19,7 @@ pub struct CurrentRepair {
     pub detail: String,
     /// The node neither votes nor acknowledges. Otherwise it is catching up.
     pub is_waiting: bool,
-    /// While there is no leader: the members that do not respond.
+    /// While there is no leader: the members that do not respond, and are not given up.
     pub waits_for: Vec<u64>,
     /// All members respond, and none has all entries that may have been acknowledged.
     pub is_history_lost: bool,

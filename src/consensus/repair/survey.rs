@@ -13,6 +13,8 @@ pub(crate) struct Survey<'a> {
     pub(crate) states: &'a BTreeMap<u64, NodeState>,
     /// The voters of the surveyor's effective and committed memberships.
     pub(crate) voter_sets: &'a [BTreeSet<u64>],
+    /// The members that have no state here, because an operator has given them up.
+    pub(crate) given_up: &'a BTreeSet<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,6 +39,20 @@ impl Survey<'_> {
             .filter_map(|(_, it)| it.last)
     }
 
+    /// The voter with the most up-to-date log. The surveyor wins a tie.
+    pub(crate) fn best_voter(&self) -> Option<u64> {
+        let voters = self.states.iter().filter(|(_, state)| state.is_voter);
+        let best = voters.max_by_key(|(node_id, state)| (rank(state.last), **node_id == self.me));
+        best.map(|(node_id, _)| *node_id)
+    }
+
+    /// Whether the nodes that count are a majority of every voter set.
+    pub(crate) fn is_majority(&self, counts: impl Fn(u64) -> bool) -> bool {
+        self.voter_sets.iter().filter(|voters| !voters.is_empty()).all(|voters| {
+            2 * voters.iter().filter(|node_id| counts(**node_id)).count() > voters.len()
+        })
+    }
+
     /// Returns `None` if the verdict is another node's to give, or nothing needs one.
     /// `has_branches` says that one of [`Self::logs`] is not in the surveyor's log.
     pub(crate) fn verdict(&self, has_branches: bool) -> Option<Verdict> {
@@ -46,9 +62,15 @@ impl Survey<'_> {
         if in_repair().next().is_none() || self.logs().any(|last| last.rank() > own.rank()) {
             return None;
         }
-        // Unless the nodes in repair are a quorum, a trusted one has every committed entry.
+        if !self.is_majority(|node_id| !self.given_up.contains(&node_id)) {
+            return None;
+        }
+        // Unless the nodes that are in repair or given up are a quorum, a trusted one has every
+        // committed entry.
         let is_quorum = |voters: &BTreeSet<u64>| {
-            2 * in_repair().filter(|(id, _)| voters.contains(id)).count() > voters.len()
+            let repairing = in_repair().filter(|(id, _)| voters.contains(id)).count();
+            let given_up = voters.intersection(self.given_up).count();
+            2 * (repairing + given_up) > voters.len()
         };
         // The entry with which a later leader committed another branch may be what was lost.
         let may_have_more = |state: &NodeState| {
@@ -87,7 +109,13 @@ mod tests {
     /// The verdict of node 1. Nodes 1 to 3 are its voters.
     fn verdict(states: &[NodeState], has_branches: bool) -> Option<Verdict> {
         let states = (1..).zip(states.iter().copied()).collect();
-        Survey { me: 1, states: &states, voter_sets: &[[1, 2, 3].into()] }.verdict(has_branches)
+        Survey {
+            me: 1,
+            states: &states,
+            voter_sets: &[[1, 2, 3].into()],
+            given_up: &BTreeSet::new(),
+        }
+        .verdict(has_branches)
     }
 
     fn floor(term: u64, position: Option<LogPosition>) -> Option<Verdict> {

@@ -171,6 +171,7 @@ reasons! {
     QuorumAtRisk "QUORUM_AT_RISK" FailedPrecondition None;
     AddressInUse "ADDRESS_IN_USE" FailedPrecondition None;
     MemberRunning "MEMBER_RUNNING" FailedPrecondition None;
+    GiveUpRefused "GIVE_UP_REFUSED" FailedPrecondition None;
     LedgersDisagree "LEDGERS_DISAGREE" FailedPrecondition None;
     LevelUnsupported "LEVEL_UNSUPPORTED" FailedPrecondition None;
     KeyUnknown "KEY_UNKNOWN" NotFound None;

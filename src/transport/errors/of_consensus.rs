@@ -1,5 +1,6 @@
 //! Conversion of the errors of consensus to API errors.
 
+use stampede_consensus::repair::give_up::GiveUpError;
 use stampede_consensus::{
     InitError, MemberError, PeerError, ReadError, RetryReason, SnapshotError, SubmitError,
     TransferError, UnknownReason,
@@ -67,6 +68,24 @@ impl From<TransferError> for Failure {
             TransferError::NotEligible(_) => Reason::NotEligible,
             TransferError::Deadline => Reason::OutcomeUnknown,
             TransferError::Stopped(_) => Reason::NodeStopped,
+        };
+        Self::new(reason, error.to_string())
+    }
+}
+
+impl From<GiveUpError> for Failure {
+    fn from(error: GiveUpError) -> Self {
+        let reason = match &error {
+            GiveUpError::Unknown(_) => Reason::MemberUnknown,
+            GiveUpError::AskOther(_) => Reason::NoLeader,
+            GiveUpError::Responds(_)
+            | GiveUpError::NotNeeded
+            | GiveUpError::NoMajority
+            | GiveUpError::AlsoAbsent(_)
+            | GiveUpError::Outdated(_)
+            | GiveUpError::HistoryLost
+            | GiveUpError::Halted => Reason::GiveUpRefused,
+            GiveUpError::Storage(_) => Reason::StorageFailed,
         };
         Self::new(reason, error.to_string())
     }

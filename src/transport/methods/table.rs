@@ -160,6 +160,9 @@ methods! {
         pub get_upgrade_status: admin("GetUpgradeStatus", OBSERVERS);
         pub finalize_upgrade: admin("FinalizeUpgrade", OPERATOR);
     }
+    "stampede.admin.v1.RepairService" {
+        pub give_up_members: admin("GiveUpMembers", OPERATOR).served_while_behind();
+    }
     "stampede.admin.v1.PaymentService" {
         pub reverse_payment: admin("ReversePayment", Roles(&[Gateway, Clerk, Drill]));
         pub correct_entry: admin("CorrectEntry", Roles(&[Clerk, Drill]));

@@ -1,9 +1,10 @@
-//! `member list|add|promote|remove|replace|set-address`: cluster membership.
+//! `member list|add|promote|remove|replace|give-up|set-address`: cluster membership.
 //!
 //! The cluster holds all state and every step is idempotent, so an interrupted command can simply
 //! be run again. Only the leader serves these calls: other nodes return `NOT_LEADER`, and the next
-//! address is tried.
+//! address is tried. The exception is `give-up`, which is for a cluster without a leader.
 
+mod give_up;
 mod plan;
 mod replace;
 mod set_address;
@@ -46,6 +47,15 @@ pub(crate) enum MemberCommand {
         "stampede member replace 3 --with node-4:7701 --confirm stamps",
     ))]
     Replace(replace::ReplaceArgs),
+    /// Give up the absent members that a cluster in repair waits for, and go on without them
+    ///
+    /// Needs no leader, but a majority of the voters; pass them all to --admin. The members can
+    /// never return, so start them instead if you can.
+    #[command(after_help = examples!(
+        "stampede member give-up 3 --dry-run",
+        "stampede member give-up 3 --confirm stamps",
+    ))]
+    GiveUp(give_up::GiveUpArgs),
     /// Change the addresses of one member, or with --offline those of all members
     ///
     /// To change a peer address, stop that node first. If the other nodes have no leader without
@@ -84,6 +94,7 @@ pub(crate) async fn run(global: &Global, command: MemberCommand) -> Result<(), F
         MemberCommand::Promote(args) => promote(global, &args).await,
         MemberCommand::Remove(args) => remove(global, &args).await,
         MemberCommand::Replace(args) => replace::run(global, &args).await,
+        MemberCommand::GiveUp(args) => give_up::run(global, &args).await,
         MemberCommand::SetAddress(args) => set_address::run(global, args).await,
     }
 }

@@ -11,7 +11,7 @@ use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
 use stampede_base::planted::DiskBug;
-use stampede_storage::{LedgerStore, LogPosition, LogStore};
+use stampede_storage::{LedgerStore, LogPosition, LogStore, StorageError};
 
 use crate::health::leadership::has_recent_ack;
 use crate::limits;
@@ -26,6 +26,15 @@ pub(crate) struct Inspected {
     pub(crate) state: NodeState,
     /// The member is known to have the same entries as this node up to this log index.
     pub(crate) same_entries_through: Option<u64>,
+    /// The nodes that the member has fenced durably.
+    given_up: Vec<u64>,
+}
+
+/// One round of a survey.
+#[derive(PartialEq)]
+struct Round {
+    states: BTreeMap<u64, NodeState>,
+    given_up: BTreeSet<u64>,
 }
 
 /// Runs until the node stops.
@@ -45,11 +54,11 @@ where
             .await;
     node.inner.gate.end_start();
     node.allow_elections();
-    let mut previous_round = BTreeMap::new();
+    let mut previous_round = None;
     let mut floors = BTreeMap::new();
     while !node.inner.stopped.load(Ordering::Acquire) {
         if node.hears_leader() {
-            previous_round.clear();
+            previous_round = None;
             node.inner.gate.set_waits_for(Vec::new());
             node.help_silent_members(&mut floors).await;
         } else {
@@ -87,7 +96,8 @@ where
             Some(theirs) => node.compare_with_peer(node_id, &member, theirs).await,
             None => None,
         };
-        Some((node_id, Inspected { state: response.state?, same_entries_through }))
+        let given_up = response.given_up.unwrap_or_default().node_ids;
+        Some((node_id, Inspected { state: response.state?, same_entries_through, given_up }))
     };
     join_all(node.other_members().into_iter().map(inspect)).await.into_iter().flatten().collect()
 }
@@ -120,7 +130,7 @@ where
         both.into_iter().flat_map(|stored| stored.membership().get_joint_config().clone()).collect()
     }
 
-    /// Makes one call. Returns `None` if the member does not respond.
+    /// Makes one call. Returns `None` if the member does not respond, or is given up.
     pub(super) async fn inspect(
         &self,
         node_id: u64,
@@ -128,6 +138,7 @@ where
         request: InspectRequest,
     ) -> Option<InspectResponse> {
         let gate = &self.inner.gate;
+        gate.check_peer(node_id).ok()?;
         let request = InspectRequest {
             node_id: gate.run.node_id,
             mark: gate.mark_of(node_id),
@@ -193,33 +204,55 @@ where
         (self.inner.log.term() == at.term).then_some(at)
     }
 
+    /// Whether one of the survey's logs ends with an entry that is not in this node's.
+    pub(super) async fn has_branches(&self, survey: &Survey<'_>) -> Result<bool, StorageError> {
+        let logs: Vec<LogPosition> = survey.logs().collect();
+        for last in logs {
+            if !self.inner.log.may_contain(last).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Runs one round of a survey. If it equals the previous one, tells the nodes in repair the
     /// verdict.
-    async fn survey(&self, previous_round: &mut BTreeMap<u64, NodeState>) {
+    async fn survey(&self, previous_round: &mut Option<Round>) {
         let me = self.inner.settings.node_id;
         let others = self.other_members();
         let voter_sets = self.voter_sets();
+        let given_up = self.given_up_members();
+        let inspected = inspect_all(self).await;
+        let is_fenced_by_all = given_up.iter().all(|node_id| {
+            self.inner.log.store().integrity().given_up.contains(node_id)
+                && inspected.values().all(|other| other.given_up.contains(node_id))
+        });
         let mut states: BTreeMap<_, _> =
-            inspect_all(self).await.into_iter().map(|(id, it)| (id, it.state)).collect();
-        let silent: Vec<u64> =
-            others.keys().copied().filter(|node_id| !states.contains_key(node_id)).collect();
+            inspected.into_iter().map(|(id, it)| (id, it.state)).collect();
+        let silent: Vec<u64> = others
+            .keys()
+            .copied()
+            .filter(|node_id| !states.contains_key(node_id) && !given_up.contains(node_id))
+            .collect();
         states.insert(me, self.node_state());
         let has_leader = states.values().any(|state| state.leads);
         let is_complete = silent.is_empty()
             || DiskBug::SurveyOnlyMajority.is_active() && states.len() > silent.len();
         self.inner.gate.set_waits_for(if has_leader { Vec::new() } else { silent });
-        let is_repeated = std::mem::replace(previous_round, states.clone()) == states;
+        if !is_fenced_by_all {
+            *previous_round = None;
+            return;
+        }
+        let round = Round { states: states.clone(), given_up: given_up.clone() };
+        let is_repeated = previous_round.as_ref() == Some(&round);
+        *previous_round = Some(round);
         let is_current = self.other_members() == others && self.voter_sets() == voter_sets;
         if has_leader || !(is_complete && is_repeated && is_current) {
             return;
         }
-        let survey = Survey { me, states: &states, voter_sets: &voter_sets };
-        let mut has_branches = false;
-        for last in survey.logs().collect::<Vec<_>>() {
-            // A purge may overtake the read. The next round tries again.
-            let Ok(is_contained) = self.inner.log.may_contain(last).await else { return };
-            has_branches |= !is_contained;
-        }
+        let survey = Survey { me, states: &states, voter_sets: &voter_sets, given_up: &given_up };
+        // A purge may overtake the read. The next round tries again.
+        let Ok(has_branches) = self.has_branches(&survey).await else { return };
         let Some(verdict) =
             survey.verdict(has_branches).filter(|_| self.inner.gate.fork().is_none())
         else {

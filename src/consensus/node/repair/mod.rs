@@ -2,6 +2,7 @@
 //! a leader's history. `consensus::repair` has the rules.
 
 mod fork;
+mod give_up;
 mod inspect;
 mod progress;
 pub mod rebuild;
@@ -55,7 +56,8 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
         log.next_index() >= entries
             || ledger.meta().applied.is_some_and(|at| at.index + 1 >= entries)
     };
-    Ok(Arc::new(Gate::new(run, repair, before.fork, store.member_marks(), Box::new(holds))))
+    let marks = store.member_marks();
+    Ok(Arc::new(Gate::new(run, repair, before.fork, before.given_up, marks, Box::new(holds))))
 }
 
 fn random_nonce(mut source: impl rand::Rng) -> u64 {

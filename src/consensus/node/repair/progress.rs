@@ -56,6 +56,7 @@ where
         let gate = &self.inner.gate;
         let store = self.inner.log.store();
         self.update_marks();
+        self.save_given_up().await?;
         let membership = self.inner.ledger.meta().membership;
         if membership.as_ref().map(AppliedMembership::index) > saved.membership_index {
             saved.membership_index = membership.as_ref().map(AppliedMembership::index);

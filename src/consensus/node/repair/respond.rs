@@ -7,7 +7,7 @@ use stampede_storage::{LedgerStore, LogStore};
 use crate::api::PeerError;
 use crate::node::Node;
 use crate::peer_link::{PeerLink, Peers};
-use crate::proto::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
+use crate::proto::{Floor, GivenUp, InspectRequest, InspectResponse, NodeState, RepairPhase};
 use crate::repair::gate::Phase;
 use crate::repair::report::RepairReport;
 use crate::types::{log_id, vote, wire};
@@ -23,6 +23,12 @@ where
     /// A node responds in every state, so that the others can repair it or learn of a fork.
     pub async fn on_inspect(&self, request: InspectRequest) -> Result<InspectResponse, PeerError> {
         let gate = &self.inner.gate;
+        gate.check_peer(request.node_id)?;
+        if let Some(member) = request.give_up {
+            gate.give_up(member);
+        }
+        // Read before the state, which is then one that those members can no longer change.
+        let given_up = GivenUp { node_ids: self.inner.log.store().integrity().given_up };
         // Either closes the gate, which is all that needs doing.
         let _forked = request.fork.map(|fork| gate.record_fork(fork));
         let _is_old_copy = gate.learn_marks(&request.mark);
@@ -53,6 +59,7 @@ where
             fork: gate.fork(),
             history,
             may_discard,
+            given_up: Some(given_up),
         })
     }
 
@@ -124,6 +131,7 @@ where
             current: self.inner.gate.current_repair(),
             history: durable.repairs,
             fork: durable.fork,
+            given_up: durable.given_up,
         }
     }
 }

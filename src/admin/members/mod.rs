@@ -1,5 +1,7 @@
 //! `stampede.admin.v1.MemberService`: cluster membership and upgrades, on the admin port.
 
+mod give_up;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 

@@ -1,0 +1,88 @@
+//! `stampede.admin.v1.RepairService`: the one change of the members that needs no leader.
+
+use std::collections::BTreeSet;
+
+use stampede_domain::FeatureLevel;
+use stampede_domain::caller::ShortText;
+use stampede_proto::admin::repair_service_server::RepairService;
+use stampede_proto::admin::{GiveUpMembersRequest, GiveUpMembersResponse};
+use stampede_storage::ClusterCommand;
+use stampede_transport::errors::Failure;
+use stampede_transport::peers::node_keys;
+use tonic::{Request, Response, Status};
+
+use super::{CallContext, Members};
+
+impl Members {
+    async fn give_up(
+        &self,
+        request: GiveUpMembersRequest,
+        context: CallContext,
+    ) -> Result<GiveUpMembersResponse, Failure> {
+        let members: BTreeSet<u64> = request.node_ids.into_iter().collect();
+        if members.is_empty() || members.contains(&0) {
+            return Err(Failure::invalid("node_ids", "must list node ids, which start at 1"));
+        }
+        let node = self.handler.node();
+        let plan = node.give_up(&members, request.dry_run).await?;
+        if !request.dry_run && !plan.was_begun {
+            let caller = context.caller.map(|caller| caller.to_string());
+            tracing::warn!(
+                event = "give_up_requested",
+                ?members,
+                caller = caller.as_deref(),
+                "an operator has given up absent members"
+            );
+        }
+        if !request.dry_run && plan.is_removed {
+            self.record_give_up(&members, context).await?;
+        }
+        let certificate_notes = members
+            .iter()
+            .filter_map(|member| {
+                node_keys::describe_removal(node.ledger(), &self.identity, *member)
+            })
+            .map(|(_, note)| note)
+            .collect();
+        Ok(GiveUpMembersResponse {
+            cluster_name: self.identity.data().identity().cluster_name,
+            remaining_voter_ids: plan.remaining_voters.into_iter().collect(),
+            was_begun: plan.was_begun,
+            removed: plan.is_removed,
+            certificate_notes,
+        })
+    }
+
+    /// The audit record needs a leader, so it follows the removal that it explains.
+    async fn record_give_up(
+        &self,
+        members: &BTreeSet<u64>,
+        context: CallContext,
+    ) -> Result<(), Failure> {
+        let node = self.handler.node();
+        let Some(caller) = context.caller.filter(|_| node.level() >= FeatureLevel::TWO) else {
+            return Ok(());
+        };
+        for member in members {
+            let request = format!("give up member {member}");
+            let request = ShortText::new(&request).expect("a request is a few words and a node id");
+            node.record(ClusterCommand::RecordRequest { request, caller }, context.left())
+                .await
+                .map_err(|error| self.failure(error))?;
+        }
+        Ok(())
+    }
+}
+
+#[tonic::async_trait]
+impl RepairService for Members {
+    async fn give_up_members(
+        &self,
+        request: Request<GiveUpMembersRequest>,
+    ) -> Result<Response<GiveUpMembersResponse>, Status> {
+        let context = CallContext::of(&request);
+        let given_up =
+            async { Ok(Response::new(self.give_up(request.into_inner(), context).await?)) };
+        self.calls.give_up_members.count(given_up).await
+    }
+}
