@@ -73,7 +73,7 @@ impl Target {
             Location::S3 { bucket, prefix } => {
                 Arc::new(PrefixStore::new(s3::client(bucket)?, prefix.as_str()))
             }
-            Location::Folder(path) if !path.is_dir() => {
+            Location::Folder(path) if is_no_folder(path) => {
                 return Err(Failure::new(
                     Code::NotFound,
                     format!("there is no folder {location}"),
@@ -262,7 +262,8 @@ impl Target {
     /// process added but did not sync.
     pub(super) fn sync(&self) -> Result<(), Failure> {
         let Location::Folder(root) = &self.location else { return Ok(()) };
-        let folders = FOLDERS.iter().map(|folder| root.join(folder)).filter(|path| path.is_dir());
+        let folders =
+            FOLDERS.iter().map(|folder| root.join(folder)).filter(|path| !is_no_folder(path));
         folders
             .chain([root.clone()])
             .try_for_each(|path| sync(&path))
@@ -289,10 +290,20 @@ impl Target {
             Ok(())
         };
         let mut folders =
-            FOLDERS.iter().map(|folder| root.join(folder)).filter(|path| path.is_dir());
+            FOLDERS.iter().map(|folder| root.join(folder)).filter(|path| !is_no_folder(path));
         folders
             .try_for_each(sweep)
             .map_err(|error| failed(&self.location, "remove partial files in", &error))
+    }
+}
+
+/// Whether `path` is known to be no folder. If it cannot be examined, its use reports the cause.
+fn is_no_folder(path: &std::path::Path) -> bool {
+    match fs::metadata(path) {
+        Ok(found) => !found.is_dir(),
+        Err(error) => {
+            matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
+        }
     }
 }
 

@@ -78,10 +78,15 @@ impl Volume {
                 "mount it, or remove its line from /etc/fstab",
             ));
         }
-        let remembered = self.memory().filter(|memory| memory.path == *folder);
-        if remembered.is_none_or(|memory| {
-            folder.join(OWNER).exists() || FolderId::of(folder).is_ok_and(|id| id == memory.id)
-        }) {
+        if folder.join(OWNER).exists() {
+            return Ok(());
+        }
+        let remembered = self.memory().map_err(|error| {
+            let message = format!("cannot read {MEMORY} in node.data_dir: {error}");
+            Failure::new(Code::Failed, message, "check the file's permissions, and the disk")
+        })?;
+        let remembered = remembered.filter(|memory| memory.path == *folder);
+        if remembered.is_none_or(|memory| FolderId::of(folder).is_ok_and(|id| id == memory.id)) {
             return Ok(());
         }
         let folder = folder.display();
@@ -95,8 +100,13 @@ impl Volume {
         Err(Failure::new(Code::Failed, message, next))
     }
 
-    fn memory(&self) -> Option<Memory> {
-        serde_json::from_slice(&fs::read(self.data_dir.as_ref()?.join(MEMORY)).ok()?).ok()
+    fn memory(&self) -> io::Result<Option<Memory>> {
+        let Some(data_dir) = &self.data_dir else { return Ok(None) };
+        match fs::read(data_dir.join(MEMORY)) {
+            Ok(bytes) => Ok(serde_json::from_slice(&bytes).ok()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Records the folder, in which the caller has just found its cluster's target.
@@ -106,8 +116,9 @@ impl Volume {
         };
         let write = || {
             let memory = Memory { path: folder.clone(), id: FolderId::of(folder)? };
+            let is_known = self.memory().is_ok_and(|known| known.as_ref() == Some(&memory));
             // The volume may have been unmounted since.
-            if self.memory().as_ref() == Some(&memory) || !folder.join(OWNER).exists() {
+            if is_known || !folder.join(OWNER).exists() {
                 return Ok(());
             }
             if fs::metadata(folder)?.dev() == fs::metadata(data_dir)?.dev() {
@@ -144,7 +155,7 @@ pub(super) fn replace_file(data_dir: &Path, name: &str, content: &[u8]) -> io::R
 }
 
 /// Returns a mount point of fstab, at or above `folder`, on which nothing is mounted.
-fn missing_mount(folder: &Path) -> Option<PathBuf> {
+pub fn missing_mount(folder: &Path) -> Option<PathBuf> {
     // mount(8) reads the same variable.
     let fstab =
         fs::read(std::env::var_os("LIBMOUNT_FSTAB").unwrap_or_else(|| "/etc/fstab".into())).ok()?;

@@ -129,3 +129,20 @@ fn leased_target(view: &RocksView) -> Option<Address> {
     let leases = view.totals().ok()?.recovery.leases;
     leases.target?.parse().ok()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_missing_list_of_targets_is_empty() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join(LEASE_TARGETS);
+        assert!(read_targets(&file).unwrap().is_empty());
+        fs::create_dir(&file).unwrap();
+        assert!(read_targets(&file).is_err(), "it is unreadable");
+        fs::remove_dir(&file).unwrap();
+        fs::write(&file, "[").unwrap();
+        assert!(read_targets(&file).is_err(), "it is damaged");
+    }
+}
