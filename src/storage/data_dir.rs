@@ -32,7 +32,8 @@ use stampede_domain::FeatureLevel;
 
 use super::codec::corrupt;
 use super::files::{
-    create_dir, create_dir_durably, io, list_dir, read_file, replace_file, sync_dir,
+    OpenedDir, create_dir, create_dir_durably, exists, io, list_dir, read_file, replace_file,
+    sync_dir,
 };
 use super::format::check_format;
 pub use super::format::{FORMAT_VERSION, FORMAT_VERSION_READ_MIN, format_of, supported_level};
@@ -82,10 +83,11 @@ impl DataDir {
     }
 
     pub(super) fn open_locked(path: &Path, node_id: u64, lock: File) -> Result<Self, StorageError> {
+        let dir = OpenedDir::open(path)?;
         let found = read_file(&path.join(NODE))?
             .map(|bytes| decode_identity_of_node(path, &bytes, node_id))
             .transpose()?;
-        let identity = Arc::new(IdentityFile::new(path, found.clone().unwrap_or_default()));
+        let identity = Arc::new(IdentityFile::new(dir, found.clone().unwrap_or_default()));
         let data = Self { path: path.to_owned(), identity, lock };
         match found {
             None => data.create(node_id)?,
@@ -171,14 +173,19 @@ impl DataDir {
     /// The advice does not suggest a backup: an older copy lacks votes and entries that the node
     /// has acknowledged since.
     fn incomplete_error(&self, cause: &str) -> StorageError {
-        let advice = "restore the files that were removed, or start from an empty directory with \
-                      a new node id";
+        let advice = "if files were moved, or their volume is not mounted, put them back";
         corrupt(&self.path.display().to_string(), format_args!("{cause}: {advice}"))
     }
 
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
+    }
+
+    /// Fails if the path leads to another directory than the one that was locked. The stores must
+    /// then not even be closed, because RocksDB deletes the files that it does not know.
+    pub(super) fn check_in_place(&self) -> Result<(), StorageError> {
+        self.identity.dir().checked_path().map(drop)
     }
 
     /// Returns the size and free space of the file system. Blocks if the disk stalls.
@@ -283,10 +290,21 @@ impl DataDir {
         let tail = recovery::find_bad_tail(&self.log_path())?;
         let found = mark::read(&self.path)?;
         recovery::check_droppable(tail.as_ref())?;
-        if let Some(found) = found.clone().filter(|_| tail.is_some()) {
+        if let Some(found) = found.clone()
+            && let Some(tail) = &tail
+            && !self.is_unacknowledged(tail)?
+        {
             mark::replace(&self.path, &LogMark { tail_dropped: true, ..found })?;
         }
         Ok(OpenedLog::open(&self.log_path(), memory)?.start_offline(found.unwrap_or_default())?)
+    }
+
+    /// Whether the mark proves that the node never acknowledged the write in `tail`.
+    pub(super) fn is_unacknowledged(&self, tail: &recovery::BadTail) -> Result<bool, StorageError> {
+        if tail.check_is_last_write().is_err() {
+            return Ok(false);
+        }
+        mark::is_exact_for(&self.path, &recovery::state_without_tail(&self.log_path())?)
     }
 
     pub(super) fn require_log(&self) -> Result<(), StorageError> {
@@ -311,7 +329,7 @@ impl DataDir {
 
     /// Checks for a file that RocksDB or the ledger would otherwise silently recreate as empty.
     fn require_file(&self, part: &str) -> Result<(), StorageError> {
-        if self.path.join(part).is_file() { Ok(()) } else { Err(self.missing_part_error(part)) }
+        if exists(&self.path.join(part))? { Ok(()) } else { Err(self.missing_part_error(part)) }
     }
 
     fn missing_part_error(&self, part: &str) -> StorageError {
@@ -320,7 +338,7 @@ impl DataDir {
 }
 
 pub fn reject_unfinished_restore(path: &Path) -> Result<(), OpenError> {
-    if !path.join(RESTORING).exists() {
+    if !exists(&path.join(RESTORING))? {
         return Ok(());
     }
     Err(OpenError::UnfinishedRestore(path.to_owned()))

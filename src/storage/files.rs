@@ -4,8 +4,8 @@
 use std::fmt::Display;
 use std::fs::{self, DirBuilder, File};
 use std::io::Write;
-use std::os::unix::fs::DirBuilderExt as _;
-use std::path::Path;
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
+use std::path::{Path, PathBuf};
 
 use rocksdb::ErrorKind;
 
@@ -16,11 +16,16 @@ pub(super) fn io<E: Display>(operation: &'static str) -> impl FnOnce(E) -> Stora
     move |cause| StorageError::Io { operation, cause: cause.to_string() }
 }
 
+/// Like [`io`], and names the path too.
+fn io_at(operation: &'static str, path: &Path) -> impl FnOnce(std::io::Error) -> StorageError {
+    move |error| io(operation)(format!("{}: {error}", path.display()))
+}
+
 /// Like [`io`], for RocksDB errors. A checksum failure is reported as corruption, because a restart
 /// would find it again even on a healthy disk.
 pub(super) fn rocks(operation: &'static str) -> impl FnOnce(rocksdb::Error) -> StorageError {
     move |error| match error.kind() {
-        ErrorKind::Corruption => StorageError::Corrupt {
+        ErrorKind::Corruption if !wraps_failed_access(error.as_ref()) => StorageError::Corrupt {
             what: "a database".to_owned(),
             cause: format!("{operation}: {error}"),
         },
@@ -28,9 +33,44 @@ pub(super) fn rocks(operation: &'static str) -> impl FnOnce(rocksdb::Error) -> S
     }
 }
 
+/// Whether RocksDB's report of corruption quotes an I/O error, other than that of a missing file.
+fn wraps_failed_access(message: &str) -> bool {
+    message.contains("IO error: ") && !message.contains("No such file or directory")
+}
+
+/// Unlike [`Path::exists`], this does not take a denied permission or an I/O error for absence.
+pub(super) fn exists(path: &Path) -> Result<bool, StorageError> {
+    path.try_exists().map_err(io_at("look for a file", path))
+}
+
+/// A directory, as it was when it was opened. A volume that is mounted later puts another one at
+/// the same path, whose files must not be overwritten with what was read from the first.
+#[derive(Debug, Clone)]
+pub(super) struct OpenedDir {
+    path: PathBuf,
+    device_and_inode: (u64, u64),
+}
+
+impl OpenedDir {
+    pub(super) fn open(path: &Path) -> Result<Self, StorageError> {
+        let found = fs::metadata(path).map_err(io_at("open a directory", path))?;
+        Ok(Self { path: path.to_owned(), device_and_inode: (found.dev(), found.ino()) })
+    }
+
+    /// Returns the path, unless it leads to another directory. If it leads nowhere, its next use
+    /// reports that.
+    pub(super) fn checked_path(&self) -> Result<&Path, StorageError> {
+        if Self::open(&self.path).is_ok_and(|now| now.device_and_inode != self.device_and_inode) {
+            let cause = format!("{} was mounted or replaced after the start", self.path.display());
+            return Err(io("use the data directory")(cause));
+        }
+        Ok(&self.path)
+    }
+}
+
 /// A directory's entries are durable once the directory itself is synced.
 pub(super) fn sync_dir(dir: &Path) -> Result<(), StorageError> {
-    File::open(dir).and_then(|dir| dir.sync_all()).map_err(io("sync a directory"))
+    File::open(dir).and_then(|dir| dir.sync_all()).map_err(io_at("sync a directory", dir))
 }
 
 /// A new directory is private, because it holds orders. One that exists keeps its mode, and missing
@@ -39,7 +79,7 @@ pub(super) fn create_dir(dir: &Path) -> Result<(), StorageError> {
     let ancestors = dir.parent().map_or(Ok(()), fs::create_dir_all);
     ancestors
         .and_then(|()| DirBuilder::new().recursive(true).mode(0o700).create(dir))
-        .map_err(io("create a directory"))
+        .map_err(io_at("create a directory", dir))
 }
 
 /// Creates `dir` and any missing ancestors, and syncs the parent of each new directory.
@@ -82,8 +122,10 @@ pub(super) fn replace_file(
     before_rename: impl FnOnce(),
 ) -> Result<(), StorageError> {
     let written = dir.join(format!("{name}.tmp"));
-    let mut file = File::create(&written).map_err(io("create a file"))?;
-    file.write_all(bytes).and_then(|()| file.sync_all()).map_err(io("write a file"))?;
+    let mut file = File::create(&written).map_err(io_at("create a file", &written))?;
+    file.write_all(bytes)
+        .and_then(|()| file.sync_all())
+        .map_err(io_at("write a file", &written))?;
     before_rename();
     fs::rename(&written, dir.join(name)).map_err(io("rename a file"))?;
     sync_dir(dir)
@@ -94,15 +136,15 @@ pub(super) fn read_file(path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(io("read a file")(format!("{}: {error}", path.display()))),
+        Err(error) => Err(io_at("read a file", path)(error)),
     }
 }
 
 /// Returns the sorted names of the entries in `dir`.
 pub(super) fn list_dir(dir: &Path) -> Result<Vec<String>, StorageError> {
     let mut names = Vec::new();
-    for entry in fs::read_dir(dir).map_err(io("list a directory"))? {
-        let entry = entry.map_err(io("list a directory"))?;
+    for entry in fs::read_dir(dir).map_err(io_at("list a directory", dir))? {
+        let entry = entry.map_err(io_at("list a directory", dir))?;
         let name = entry.file_name().into_string();
         names.push(name.map_err(|name| {
             StorageError::Unusable(format!(
@@ -113,4 +155,20 @@ pub(super) fn list_dir(dir: &Path) -> Result<Vec<String>, StorageError> {
     }
     names.sort_unstable();
     Ok(names)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failed_access_is_no_corruption() {
+        for (message, is_failed_access) in [
+            ("Corruption: block checksum mismatch in 000009.sst", false),
+            ("Corruption: IO error: No such file or directory: 000009.sst", false),
+            ("Corruption: IO error: 000009.sst: Permission denied", true),
+        ] {
+            assert_eq!(wraps_failed_access(message), is_failed_access, "{message}");
+        }
+    }
 }

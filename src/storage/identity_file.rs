@@ -1,7 +1,7 @@
 //! The files that say who a node is and where its peers are: `NODE` has the format version, node id
 //! and cluster, and `ADDRESSES` any member addresses that were set offline.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use parking_lot::Mutex;
 use prost::Message;
@@ -9,7 +9,7 @@ use stampede_domain::FeatureLevel;
 
 use super::StorageError;
 use super::codec::corrupt;
-use super::files::{io, read_file, replace_file, sync_dir};
+use super::files::{OpenedDir, io, read_file, replace_file, sync_dir};
 use super::format::{format_of, level_of};
 use crate::proto::{AddressChange, NodeIdentity};
 
@@ -18,7 +18,7 @@ const ADDRESSES: &str = "ADDRESSES";
 
 #[derive(Debug)]
 pub(super) struct IdentityFile {
-    dir: PathBuf,
+    dir: OpenedDir,
     /// The contents on disk. Every peer call reads them, so this is never locked during a write.
     durable: Mutex<NodeIdentity>,
     /// Serialises updates.
@@ -27,8 +27,12 @@ pub(super) struct IdentityFile {
 
 impl IdentityFile {
     /// `found` is the file's contents, or the default if there is no file yet.
-    pub(super) fn new(dir: &Path, found: NodeIdentity) -> Self {
-        Self { dir: dir.to_owned(), durable: Mutex::new(found), writing: Mutex::new(()) }
+    pub(super) fn new(dir: OpenedDir, found: NodeIdentity) -> Self {
+        Self { dir, durable: Mutex::new(found), writing: Mutex::new(()) }
+    }
+
+    pub(super) const fn dir(&self) -> &OpenedDir {
+        &self.dir
     }
 
     pub(super) fn get(&self) -> NodeIdentity {
@@ -44,7 +48,7 @@ impl IdentityFile {
         let _one_at_a_time = self.writing.lock();
         let new = change(self.get())?;
         if new != self.get() {
-            replace_file(&self.dir, NODE, &new.encode_to_vec(), before_rename)?;
+            replace_file(self.dir.checked_path()?, NODE, &new.encode_to_vec(), before_rename)?;
             *self.durable.lock() = new;
         }
         Ok(())

@@ -16,7 +16,7 @@ use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};
 
 use super::StorageError;
-use super::files::{io, list_dir};
+use super::files::{exists, io, list_dir};
 
 const BLOCK_BYTES: usize = 32 * 1024;
 const HEADER_BYTES: usize = 7;
@@ -29,7 +29,7 @@ const LAST: u8 = 4;
 
 /// Returns the WAL files of a database, oldest first. A database that does not exist has none.
 pub(super) fn files(database: &Path) -> Result<Vec<PathBuf>, StorageError> {
-    if !database.exists() {
+    if !exists(database)? {
         return Ok(Vec::new());
     }
     let numbered =

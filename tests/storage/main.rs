@@ -18,6 +18,7 @@ mod ledger;
 mod ledger_recovery;
 mod log;
 mod log_repair;
+mod self_repair;
 mod snapshot;
 mod snapshot_reuse;
 mod start;

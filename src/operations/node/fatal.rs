@@ -6,9 +6,14 @@ use stampede_base::exit::{Code, Failure};
 use stampede_consensus::StartError;
 use stampede_storage::{NoRepair, OpenError, StorageError};
 
-const DISK: &str = "check the disk and the kernel log; restart the node once the disk is healthy";
-const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a \
-                       new id, and keep the data until `stampede health` reports a healthy cluster";
+const DISK: &str = "check the disk: it must be mounted, have free space, and let the node's user \
+                    read and write; see the kernel log too, and then restart the node";
+/// A node that exits cannot know whether its directory holds one of the last copies.
+const CORRUPT: &str = "keep this data directory; if its files cannot be put back, replace the node \
+                       while the others have a leader, and otherwise see \
+                       docs/operate/disaster-recovery.md";
+const TURN_ON: &str = "keep this data directory, which may hold the last copy of a sale; set \
+                       repair.automatic = true, and restart the node";
 const TORN: &str = "after a power cut, run `stampede repair log`; if there was none, the disk is \
                     faulty: replace the node, and keep its data until the cluster is healthy";
 const UNUSABLE: &str = "use the node's own data directory, or the node id and version that this \
@@ -36,7 +41,14 @@ pub(super) fn from_open_error(error: OpenError) -> Failure {
         OpenError::TornWrite { .. } => (Code::StorageCorrupt, TORN),
         OpenError::NotRepaired { error, obstacle } => {
             let failure = of_storage(error);
-            let next = if *obstacle == NoRepair::Forked { FORKED } else { &failure.next };
+            let next = match obstacle {
+                NoRepair::Forked => FORKED,
+                NoRepair::TurnedOff => TURN_ON,
+                NoRepair::LevelTooLow
+                | NoRepair::OnlyVoter
+                | NoRepair::NoOtherMajority
+                | NoRepair::TooOften => failure.next.as_str(),
+            };
             return Failure::new(
                 failure.code,
                 error.to_string(),
@@ -89,6 +101,16 @@ mod tests {
         for (failure, code) in table {
             assert_eq!(failure.code, code, "{failure}");
         }
+    }
+
+    #[test]
+    fn node_with_repairs_turned_off_is_not_advised_to_give_up_its_data() {
+        let error = StorageError::Corrupt { what: "log".to_owned(), cause: "torn".to_owned() };
+        let failure =
+            from_open_error(OpenError::NotRepaired { error, obstacle: NoRepair::TurnedOff });
+        assert_eq!(failure.code, Code::StorageCorrupt);
+        assert!(failure.next.contains("repair.automatic = true"), "{failure}");
+        assert!(!failure.next.contains("replace"), "{failure}");
     }
 
     #[test]

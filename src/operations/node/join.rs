@@ -10,6 +10,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
+use stampede_backup::volume::missing_mount;
 use stampede_base::exit::{Code, Failure};
 use stampede_consensus::proto::JoinToken;
 use stampede_domain::KeyCheck;
@@ -64,6 +65,9 @@ pub(super) async fn resolve_identity(
         return Err(foreign_cluster(&path, found, join));
     }
     let is_bound = found.as_ref().is_some_and(|found| !found.cluster_id.is_empty());
+    if !is_bound {
+        check_mounted(&path)?;
+    }
     match (config.node.id, found, join) {
         (0, Some(found), _) if is_bound => Ok((open(&path, found.node_id, None).await?, at)),
         // Fail before requesting an id, which would be wasted.
@@ -95,6 +99,18 @@ pub(super) async fn resolve_identity(
         }
         (id, ..) => Ok((open(&path, id, None).await?, at)),
     }
+}
+
+/// A bare mount point would be taken for the directory of a new or a wiped node.
+fn check_mounted(path: &Path) -> Result<(), Failure> {
+    let Some(point) = missing_mount(path) else { return Ok(()) };
+    let message = format!(
+        "the volume of {} is not mounted at {}, as fstab says",
+        path.display(),
+        point.display()
+    );
+    let next = "mount it, or remove its line from /etc/fstab; then restart the node";
+    Err(Failure::new(Code::StorageIo, message, next))
 }
 
 /// Names the owner of a directory that another user wrote, for example by a restore under `sudo`.

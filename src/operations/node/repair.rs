@@ -2,30 +2,36 @@
 //!
 //! A repair always begins at a start. A node that finds a fault later records it, and the command
 //! line replaces the process with a new one, which closes every file and connection.
+//!
+//! A node whose stores are unusable waits for whichever comes first: a leader's permit to discard
+//! them, or the return of its files.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use stampede_base::exit::Failure;
-use stampede_base::planted;
+use stampede_base::exit::{Code, Failure};
+use stampede_base::{clock, planted};
+use stampede_consensus::limits::scaled_timeout;
 use stampede_consensus::node::repair::rebuild::may_discard;
 use stampede_consensus::{Peers as _, StartError};
-use stampede_storage::offline::SelfRepair;
+use stampede_storage::offline::{Listing, SelfRepair, Stores};
 use stampede_storage::proto::{AppliedMembership, Repair, RepairCause};
 use stampede_storage::{
-    DataDir, LedgerMeta, LogPosition, MemoryBudget, OpenError, RepairPolicy, RocksLedger, RocksLog,
-    StorageError,
+    DataDir, LedgerMeta, MemoryBudget, OpenError, RepairPolicy, RocksLedger, RocksLog, StorageError,
 };
+use stampede_transport::peers::contact;
 use stampede_transport::{ClusterIdentity, GrpcPeers};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
-use super::{configured_members, fatal, join};
+use super::waiting::{Wait, Waiting};
+use super::{addresses, configured_members, fatal, join};
 use crate::config::Config;
 use crate::limits;
 
 /// The end of a node's run, other than a requested stop.
 pub struct Ended {
     pub failure: Failure,
-    /// A repair is recorded, which a new process will carry out.
+    /// A new process can go on, for example by carrying out a recorded repair.
     pub restarts: bool,
 }
 
@@ -33,6 +39,13 @@ impl From<Failure> for Ended {
     fn from(failure: Failure) -> Self {
         Self { failure, restarts: false }
     }
+}
+
+/// The reason why a node without stores stops asking for a permit.
+enum WaitEnd {
+    Permitted,
+    FilesChanged,
+    TimedOut,
 }
 
 #[derive(Clone)]
@@ -59,6 +72,29 @@ impl Repairer {
         done.map_err(|panic| fatal::of_consensus(&panic.to_string(), None))
     }
 
+    async fn try_blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&SelfRepair) -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<T, Failure> {
+        self.blocking(work).await?.map_err(|error| fatal::of_storage(&error))
+    }
+
+    /// Fails if another directory has taken the place of the node's, as after a late mount. The
+    /// process must then exit without closing its stores.
+    pub(super) async fn check_in_place(&self) -> Result<(), Failure> {
+        self.try_blocking(SelfRepair::check_in_place).await
+    }
+
+    /// Completes when [`Self::check_in_place`] fails.
+    pub(super) async fn displaced(&self) -> Failure {
+        loop {
+            sleep(limits::DATA_DIR_POLL_INTERVAL).await;
+            if let Err(failure) = self.check_in_place().await {
+                return failure;
+            }
+        }
+    }
+
     /// The members as this node last applied them, if its ledger is unusable or not yet rebuilt.
     pub(super) fn members_during_rebuild(&self) -> Option<LedgerMeta> {
         let record = self.0.record();
@@ -77,38 +113,99 @@ impl Repairer {
         config: &Config,
         identity: &ClusterIdentity,
         peers: &GrpcPeers,
+        waiting: &Waiting,
     ) -> Result<(RocksLog, RocksLedger), Ended> {
-        if let Some(repair) =
-            self.0.due().map_err(fatal::from_open_error)?.filter(|repair| repair.must_set_aside)
-        {
-            let committed = self.0.committed().map_err(|error| fatal::of_storage(&error))?;
-            tokio::select! {
-                () = self.wait_for_permit(config, identity, peers, &repair, committed) => {}
-                ban = identity.banned() => return Err(join::banned(ban).into()),
-            }
-            let spare_bytes = config.node.disk_floor.bytes();
-            let moved = self.blocking(move |it| it.set_aside(repair.number, spare_bytes)).await?;
-            moved.map_err(|error| fatal::of_storage(&error))?;
-        }
         let memory =
             MemoryBudget(usize::try_from(config.node.storage_memory.bytes()).unwrap_or(usize::MAX));
-        match self.blocking(move |it| it.open_stores(memory)).await? {
-            Ok(stores) => Ok(stores),
-            Err(OpenError::Gap(error) | OpenError::Other(error @ StorageError::Corrupt { .. })) => {
-                Err(self.rebuild(&error).await)
+        let mut recheck_after = scaled_timeout(limits::STORES_RECHECK_DELAY, config.raft.heartbeat);
+        let mut just_recorded = self.rebuild_just_recorded();
+        let mut reported = None;
+        loop {
+            let rebuild = match just_recorded.take() {
+                Some(rebuild) => rebuild,
+                None => {
+                    let opened = self.blocking(move |it| it.open(memory)).await?;
+                    match opened.map_err(fatal::from_open_error)? {
+                        Stores::Open(log, ledger) => return Ok((log, ledger)),
+                        Stores::Unusable(rebuild) => rebuild,
+                    }
+                }
+            };
+            let files = self.blocking(SelfRepair::listing).await?;
+            if reported.is_none() && self.members_during_rebuild().is_none() {
+                self.check_is_own_disk(config, identity).await?;
             }
-            Err(error) => Err(fatal::from_open_error(error).into()),
+            if reported.as_ref() != Some(&rebuild.detail) {
+                self.report(rebuild.clone(), waiting).await?;
+                reported = Some(rebuild.detail.clone());
+            }
+            let end = tokio::select! {
+                end = self.wait(config, identity, peers, files, recheck_after) => end?,
+                ban = identity.banned() => return Err(join::banned(ban).into()),
+            };
+            if self.try_blocking(SelfRepair::is_outdated).await? {
+                let message = "the data directory's files were replaced while the node waited";
+                let failure = Failure::new(Code::StorageIo, message, "restart the node");
+                return Err(Ended { failure, restarts: true });
+            }
+            match end {
+                WaitEnd::Permitted => {
+                    let spare_bytes = config.node.disk_floor.bytes();
+                    self.try_blocking(move |it| it.set_aside(rebuild, spare_bytes)).await?;
+                }
+                WaitEnd::FilesChanged => {}
+                WaitEnd::TimedOut => recheck_after = recheck_after.saturating_mul(2),
+            }
         }
     }
 
-    async fn wait_for_permit(
+    /// The rebuild that this process was started for. It is put to the leader before the stores are
+    /// verified, or else damage that only a running node finds would never be repaired.
+    fn rebuild_just_recorded(&self) -> Option<Repair> {
+        // Opening the stores reports a refusal.
+        let Ok(Some(repair)) = self.0.due() else { return None };
+        let age = Duration::from_millis(clock::unix_ms().abs_diff(repair.started_at_ms));
+        (repair.must_set_aside && age < limits::REBUILD_RESTART_MAX).then_some(repair)
+    }
+
+    /// Keeps a copy of another node's disk from asking for a permit in that node's name.
+    async fn check_is_own_disk(
+        &self,
+        config: &Config,
+        identity: &ClusterIdentity,
+    ) -> Result<(), Failure> {
+        let known = LedgerMeta { membership: self.0.record().membership, ..LedgerMeta::default() };
+        addresses::load(identity, &known).map_err(|error| fatal::of_storage(&error))?;
+        let at = join::advertised_addresses(config)?;
+        let named = configured_members(config);
+        contact::check_disk(identity, &at.peer, &known, &named).await.map_err(join::wrong_disk)
+    }
+
+    async fn report(&self, rebuild: Repair, waiting: &Waiting) -> Result<(), Failure> {
+        let cause = rebuild.cause();
+        let detail = rebuild.detail.clone();
+        let resumes_if_whole = self.try_blocking(move |it| it.can_withdraw(&rebuild)).await?;
+        tracing::warn!(
+            event = "repair_waiting",
+            cause = cause.name(),
+            detail,
+            "this node cannot use its stores: it keeps them until a leader confirms that a \
+             majority has all their data"
+        );
+        waiting.report(Wait { cause, detail, resumes_if_whole });
+        Ok(())
+    }
+
+    /// Asks for a permit, for as long as the directory matches `files`.
+    async fn wait(
         &self,
         config: &Config,
         identity: &ClusterIdentity,
         peers: &GrpcPeers,
-        repair: &Repair,
-        committed: Option<LogPosition>,
-    ) {
+        files: Listing,
+        timeout: Duration,
+    ) -> Result<WaitEnd, Failure> {
+        let committed = self.try_blocking(SelfRepair::committed).await?;
         let me = identity.data().identity().node_id;
         let record = self.0.record();
         let recorded = record.membership.iter().flat_map(AppliedMembership::members);
@@ -119,19 +216,32 @@ impl Repairer {
         members.dedup();
         let links: Vec<_> =
             members.iter().map(|(node_id, address)| peers.link(*node_id, address)).collect();
-        tracing::warn!(
-            event = "repair_waiting",
-            cause = repair.cause().name(),
-            detail = repair.detail,
-            "this node needs new stores: it keeps the old ones until a leader confirms that a \
-             majority has all their data"
-        );
-        let within = stampede_consensus::limits::scaled_timeout(
-            limits::REBUILD_PERMIT_TIMEOUT,
-            config.raft.heartbeat,
-        );
-        while !may_discard(me, committed, &links, within).await {
+        let within = scaled_timeout(limits::REBUILD_PERMIT_TIMEOUT, config.raft.heartbeat);
+        let started = Instant::now();
+        while started.elapsed() < timeout {
+            let is_permitted = may_discard(me, committed, &links, within).await;
+            if self.blocking(SelfRepair::listing).await? != files {
+                self.until_files_settle().await?;
+                return Ok(WaitEnd::FilesChanged);
+            }
+            if is_permitted {
+                return Ok(WaitEnd::Permitted);
+            }
             sleep(limits::REBUILD_RETRY_DELAY).await;
+        }
+        // The files may have begun to change during the last pause.
+        self.until_files_settle().await?;
+        Ok(WaitEnd::TimedOut)
+    }
+
+    /// A log that is still being copied back would look as if it had lost its end.
+    async fn until_files_settle(&self) -> Result<(), Failure> {
+        loop {
+            let before = self.blocking(SelfRepair::listing).await?;
+            sleep(limits::STORES_SETTLE_DELAY).await;
+            if self.blocking(SelfRepair::listing).await? == before {
+                return Ok(());
+            }
         }
     }
 

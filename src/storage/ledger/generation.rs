@@ -10,13 +10,14 @@ use rocksdb::{
     DBRecoveryMode, ErrorKind, IteratorMode, Options, WriteBatch, WriteOptions, properties,
 };
 
-use super::recovery;
+use super::scan::{digest_of_database, open_checkpoint};
+use super::{recovery, view};
 use crate::codec::corrupt;
 use crate::files::{
-    create_dir, io, list_dir, read_file, remove_dir, replace_file, rocks, spawn_blocking_or_run,
-    sync_dir,
+    create_dir, exists, io, list_dir, read_file, remove_dir, replace_file, rocks,
+    spawn_blocking_or_run, sync_dir,
 };
-use crate::{MemoryBudget, StorageError, crash_point, limits};
+use crate::{LedgerMeta, MemoryBudget, StorageError, crash_point, limits};
 
 const CURRENT: &str = "CURRENT";
 
@@ -100,6 +101,22 @@ impl Generation {
         )
     }
 
+    /// Reads every row of a closed ledger, checks its digest, and changes nothing.
+    pub(crate) fn verify_current(ledger_dir: &Path) -> Result<LedgerMeta, StorageError> {
+        let db = open_checkpoint(&Self::current_path(ledger_dir)?)?;
+        let meta = view::stored_meta(&db)?;
+        let scanned = digest_of_database(&db)?;
+        if scanned != meta.digest {
+            let cause = format!("it has digest {}, but its records hash to {scanned}", meta.digest);
+            return Err(corrupt("the ledger", cause));
+        }
+        // The digest leaves out the derived tables, whose blocks have checksums too.
+        for row in db.iterator(IteratorMode::Start) {
+            row.map_err(rocks("scan the ledger"))?;
+        }
+        Ok(meta)
+    }
+
     /// Opens an existing generation. It never creates one, because an empty database here would be
     /// a ledger that lost all its data.
     pub(super) fn open(
@@ -113,7 +130,7 @@ impl Generation {
 
     fn existing_path(ledger_dir: &Path, number: u64) -> Result<PathBuf, StorageError> {
         let dir = Self::path(ledger_dir, number);
-        if !dir.join(CURRENT).is_file() {
+        if !exists(&dir.join(CURRENT))? {
             return Err(corrupt(
                 "ledger",
                 format_args!("{} is missing", dir.join(CURRENT).display()),
@@ -216,7 +233,7 @@ pub(crate) fn reject_leftover_files(database: &Path) -> Result<(), StorageError>
     let is_data = |name: &String| {
         Path::new(name).extension().is_some_and(|kind| kind == "sst" || kind == "log")
     };
-    if !database.join(CURRENT).exists()
+    if !exists(&database.join(CURRENT))?
         && let Some(name) = list_dir(database)?.into_iter().find(is_data)
     {
         return Err(corrupt(

@@ -1,18 +1,19 @@
 //! The `INTEGRITY` file: a data directory's repairs and forks, and the rules for starting a repair.
 //!
 //! Evidence is saved here before any other file changes, so neither a crash nor a restart makes a
-//! node trust its data again.
+//! node trust its data again. Only a report of corruption can be withdrawn, because only that can
+//! be disproved by reading the stores.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use parking_lot::Mutex;
 use stampede_domain::FeatureLevel;
 
 use super::framing;
 use crate::codec::corrupt;
-use crate::files::{read_file, replace_file};
+use crate::files::{OpenedDir, read_file, replace_file};
 use crate::proto::{HaltCause, Integrity, LogMark, Repair, RepairCause, VoterSet};
-use crate::{LogPosition, StorageError, limits};
+use crate::{LogPosition, LogState, StorageError, limits};
 
 pub(crate) const INTEGRITY: &str = "INTEGRITY";
 
@@ -164,6 +165,30 @@ impl Integrity {
         self.starts = vec![self.starts.last().map_or(known_start, |last| known_start.max(*last))];
     }
 
+    /// The recorded rebuild that would be needless if the stores proved to be whole.
+    pub fn suspected_corruption(&self) -> Option<&Repair> {
+        let repair = self.unfinished()?;
+        let is_suspicion = repair.cause() == RepairCause::Corruption && repair.must_set_aside;
+        (is_suspicion && self.fork.is_none()).then_some(repair)
+    }
+
+    /// Withdraws that rebuild, for stores that are whole and whose log is in the state `log`. A
+    /// repair that it took over resumes, and synced data that the log lacks is recorded as lost.
+    pub fn withdraw_corruption(&mut self, log: &LogState, now_ms: u64) {
+        let Some(withdrawn) = self.suspected_corruption().cloned() else { return };
+        self.repairs.pop();
+        let mark = LogMark { term: withdrawn.term, synced: withdrawn.synced, ..LogMark::default() };
+        // `begin` ends a repair at the instant at which the next one takes over.
+        if let Some(earlier) = self.repairs.last_mut()
+            && earlier.finished_at_ms == Some(withdrawn.started_at_ms)
+        {
+            earlier.finished_at_ms = None;
+            earlier.had_synced(mark.term, mark.synced);
+        } else if let Some(lost) = mark.missing_from(log) {
+            self.begin(Repair::new(RepairCause::LostWrites, lost, now_ms).with_mark(&mark));
+        }
+    }
+
     /// Adds a repair. It takes over what is left of an unfinished one.
     pub fn begin(&mut self, mut repair: Repair) {
         repair.number = self.repairs.last().map_or(1, |last| last.number + 1);
@@ -192,7 +217,7 @@ pub fn read(dir: &Path) -> Result<Integrity, StorageError> {
 
 #[derive(Debug)]
 pub(crate) struct IntegrityFile {
-    dir: PathBuf,
+    dir: OpenedDir,
     /// The contents on disk. Never locked during a write.
     durable: Mutex<Integrity>,
     /// Serialises updates.
@@ -201,7 +226,11 @@ pub(crate) struct IntegrityFile {
 
 impl IntegrityFile {
     pub(crate) fn open(dir: &Path) -> Result<Self, StorageError> {
-        Ok(Self { dir: dir.to_owned(), durable: Mutex::new(read(dir)?), writing: Mutex::new(()) })
+        Ok(Self {
+            dir: OpenedDir::open(dir)?,
+            durable: Mutex::new(read(dir)?),
+            writing: Mutex::new(()),
+        })
     }
 
     pub(crate) fn get(&self) -> Integrity {
@@ -213,7 +242,7 @@ impl IntegrityFile {
         let _one_at_a_time = self.writing.lock();
         let mut new = self.get();
         change(&mut new);
-        replace_file(&self.dir, INTEGRITY, &framing::encode(&new), || ())?;
+        replace_file(self.dir.checked_path()?, INTEGRITY, &framing::encode(&new), || ())?;
         *self.durable.lock() = new;
         Ok(())
     }
@@ -266,6 +295,35 @@ mod tests {
             [Corruption, OldCopy].map(|cause| check(&[1, 2], &[(cause, 1)])),
             [Err(NoRepair::NoOtherMajority), Ok(())]
         );
+    }
+
+    #[test]
+    fn withdrawal_keeps_all_other_evidence() {
+        use RepairCause::{Corruption, Divergence, LostWrites, OldCopy, TornWrite};
+        for cause in [Divergence, LostWrites, OldCopy, TornWrite] {
+            let mut record = after(&[1, 2, 3], &[(cause, 1), (Corruption, 2)]);
+            // The second call finds nothing to withdraw.
+            for _ in 0..2 {
+                record.withdraw_corruption(&LogState::default(), 0);
+                assert_eq!(record, after(&[1, 2, 3], &[(cause, 1)]));
+            }
+        }
+        let mut forked = after(&[1, 2, 3], &[(Corruption, 1)]);
+        forked.fork = Some(crate::proto::Fork::default());
+        assert_eq!(forked.suspected_corruption(), None);
+    }
+
+    #[test]
+    fn withdrawal_for_an_older_log_records_lost_writes() {
+        let synced = Some(LogPosition { term: 3, index: 9 });
+        let mut record = after(&[1, 2, 3], &[(RepairCause::Corruption, 1)]);
+        record.repairs[0].synced = synced;
+        let last = Some(LogPosition { term: 3, index: 8 });
+        record.withdraw_corruption(&LogState { last, ..LogState::default() }, 0);
+        let repair = record.unfinished().unwrap();
+        assert_eq!(repair.cause(), RepairCause::LostWrites);
+        assert_eq!(repair.synced, synced);
+        assert!(!repair.must_set_aside);
     }
 
     #[test]

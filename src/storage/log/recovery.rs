@@ -2,8 +2,8 @@
 //!
 //! Each group commit is one batch in the WAL, and is synced before the next is written. A power cut
 //! can therefore tear only the last one. A disk that damages acknowledged writes can leave the same
-//! bytes, so a node that repairs itself treats every bad tail as a loss (`storage::offline`).
-//! Otherwise:
+//! bytes, so a node that repairs itself treats a bad tail as a loss, unless the mark proves that it
+//! was never acknowledged (`storage::offline`). Otherwise:
 //!
 //! | the newest file ends with | the log |
 //! |---|---|
@@ -18,10 +18,11 @@ use std::path::{Path, PathBuf};
 use rocksdb::{DB, DBRecoveryMode};
 
 use super::options::options;
+use super::records::{read_records, read_state};
 use crate::codec::corrupt;
 use crate::files::rocks;
 use crate::wal::{self, Batches, Tail};
-use crate::{LogState, MemoryBudget, OpenError, StorageError, limits};
+use crate::{LogRecord, LogState, MemoryBudget, OpenError, StorageError, limits};
 
 /// The `what` of the [`StorageError::Corrupt`] that [`LogRepair`](super::LogRepair) can repair.
 pub const LAST_WRITE: &str = "the last write to the log";
@@ -75,11 +76,15 @@ impl std::fmt::Display for BadTail {
 pub(crate) fn check_droppable(tail: Option<&BadTail>) -> Result<(), OpenError> {
     let Some(tail) = tail else { return Ok(()) };
     tail.check_is_unfinished()?;
+    warn_of_drop(tail);
+    Ok(())
+}
+
+pub(crate) fn warn_of_drop(tail: &BadTail) {
     let file = tail.file.display();
     let offset = tail.offset;
     let bytes = tail.bytes.len();
     tracing::warn!(event = "log_tail_dropped", %file, offset, bytes, "dropping an unfinished write at the end of the log");
-    Ok(())
 }
 
 /// Reads every WAL file in `dir`. Damage in a closed one is an error.
@@ -108,7 +113,7 @@ pub(crate) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError>
 }
 
 /// Opens the log in `dir` up to a damaged last write, without changing it.
-pub(super) fn open_read_only(dir: &Path) -> Result<DB, StorageError> {
+fn open_read_only(dir: &Path) -> Result<DB, StorageError> {
     let mut options = options(MemoryBudget::default());
     options.create_if_missing(false);
     options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
@@ -117,7 +122,28 @@ pub(super) fn open_read_only(dir: &Path) -> Result<DB, StorageError> {
 
 /// The state of the log in `dir` without its damaged last write.
 pub(crate) fn state_without_tail(dir: &Path) -> Result<LogState, StorageError> {
-    super::records::read_state(&open_read_only(dir)?)
+    read_state(&open_read_only(dir)?)
+}
+
+/// Like [`state_without_tail`], and also passes every record to `check`.
+pub(crate) fn verify_without_tail(
+    dir: &Path,
+    check: impl Fn(&LogRecord) -> Result<(), StorageError>,
+) -> Result<LogState, StorageError> {
+    let db = open_read_only(dir)?;
+    let state = read_state(&db)?;
+    let mut next = state.purged.map_or(0, |purged| purged.index + 1);
+    let end = state.last.map_or(0, |last| last.index + 1);
+    while next < end {
+        let range = next..end.min(next + limits::LOG_READ_ENTRIES_MAX);
+        let records = read_records(&db, &range)?;
+        if records.len() as u64 != range.end - range.start {
+            return Err(corrupt("log", format_args!("some of the records {range:?} are missing")));
+        }
+        records.iter().try_for_each(&check)?;
+        next = range.end;
+    }
+    Ok(state)
 }
 
 fn damage_before_last_write(file: &Path, offset: usize) -> StorageError {

@@ -12,15 +12,14 @@ use stampede_domain::FeatureLevel;
 
 use super::integrity::IntegrityFile;
 use super::mark;
-use super::records::{read_records, read_state};
-use super::recovery::{BadTail, find_bad_tail, open_read_only};
+use super::recovery::{BadTail, find_bad_tail, verify_without_tail};
 use crate::codec::corrupt;
 use crate::data_dir::{self, DataDir, NodeIdentity, REPAIRS};
 use crate::files::{create_dir_durably, replace_file};
 use crate::format::level_of;
 use crate::proto::{LogMark, Repair, RepairCause};
 use crate::wal::{self, Tail};
-use crate::{LogState, StorageError, limits};
+use crate::{LogState, StorageError};
 
 /// The examined log of a stopped node. The data directory stays locked until this is dropped.
 pub struct LogRepair {
@@ -69,7 +68,7 @@ impl LogRepair {
         let damaged = tail
             .filter(|tail| tail.kind == Tail::DamagedLast)
             .map(|tail| DamagedWrite::new(tail, path));
-        let kept = verify_rest(&dir)?;
+        let kept = verify_without_tail(&dir, |_| Ok(()))?;
         let mark = mark::read(path)?.unwrap_or_default();
         let lost = mark.missing_from(&kept);
         if let (None, Some(lost)) = (&damaged, &lost) {
@@ -119,20 +118,4 @@ impl DamagedWrite {
     pub fn copy(&self) -> PathBuf {
         self.copy_dir.join(&self.copy_name)
     }
-}
-
-/// Opens the log read-only, up to the damaged write, and reads every entry.
-fn verify_rest(dir: &Path) -> Result<LogState, StorageError> {
-    let db = open_read_only(dir)?;
-    let state = read_state(&db)?;
-    let [mut next, end] = [state.purged, state.last]
-        .map(|position| position.map_or(0, |position| position.index + 1));
-    while next < end {
-        let range = next..end.min(next + limits::LOG_READ_ENTRIES_MAX);
-        if read_records(&db, &range)?.len() as u64 != range.end - range.start {
-            return Err(corrupt("log", format_args!("some of the records {range:?} are missing")));
-        }
-        next = range.end;
-    }
-    Ok(state)
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use crate::data_dir::REPAIRS;
 use crate::files::{
-    create_dir_durably, io, list_dir, read_file, remove_dir, replace_file, sync_dir,
+    create_dir_durably, exists, io, list_dir, read_file, remove_dir, replace_file, sync_dir,
 };
 use crate::identity_file::NODE;
 use crate::log::integrity::INTEGRITY;
@@ -37,6 +37,11 @@ impl KeptFiles {
         Ok(kept)
     }
 
+    /// Whether the repair with this number has a folder, which precedes any change to the stores.
+    pub(super) fn exist(data_dir: &Path, number: u64) -> Result<bool, StorageError> {
+        exists(&data_dir.join(REPAIRS).join(number.to_string()))
+    }
+
     /// The folders of other repairs, oldest first.
     fn earlier(&self) -> Result<Vec<PathBuf>, StorageError> {
         let parent = self.data_dir.join(REPAIRS);
@@ -62,19 +67,20 @@ impl KeptFiles {
         for earlier in self.earlier()? {
             STORES.iter().try_for_each(|store| remove_dir(&earlier.join(store)))?;
         }
-        for name in [INTEGRITY, MARK, NODE].into_iter().filter(|name| !self.dir.join(name).exists())
-        {
-            if let Some(bytes) = read_file(&self.data_dir.join(name))? {
+        for name in [INTEGRITY, MARK, NODE] {
+            if !exists(&self.dir.join(name))?
+                && let Some(bytes) = read_file(&self.data_dir.join(name))?
+            {
                 replace_file(&self.dir, name, &bytes, || ())?;
             }
         }
         for store in STORES {
             let from = self.data_dir.join(store);
             let to = self.dir.join(store);
-            if to.exists() {
+            if exists(&to)? {
                 // The empty store of an interrupted attempt.
                 remove_dir(&from)?;
-            } else if from.exists() {
+            } else if exists(&from)? {
                 fs::rename(from, to).map_err(io("move a damaged store"))?;
             }
         }

@@ -3,6 +3,7 @@
 
 mod index_repair;
 mod kept_files;
+mod listing;
 mod restored;
 mod scratch;
 mod self_repair;
@@ -10,9 +11,10 @@ mod stopped;
 mod verifier;
 
 pub use index_repair::IndexRepair;
+pub use listing::Listing;
 pub use restored::{RestoredDir, is_restore_vote};
 pub use scratch::ScratchDir;
-pub use self_repair::SelfRepair;
+pub use self_repair::{SelfRepair, Stores};
 pub use stopped::{Committed, StoppedNode};
 pub use verifier::failure::CHECK_STATE_DIR;
 pub use verifier::{Replayed, Verifier, VerifyError, violations_on_disk};

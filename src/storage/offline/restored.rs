@@ -14,7 +14,9 @@ use std::path::{Path, PathBuf};
 use tokio::sync::oneshot;
 
 use crate::data_dir::{self, DataDir, RESTORING};
-use crate::files::{create_dir, create_dir_durably, io, list_dir, read_file, remove_dir, sync_dir};
+use crate::files::{
+    create_dir, create_dir_durably, exists, io, list_dir, read_file, remove_dir, sync_dir,
+};
 use crate::ledger::snapshot::backup::adopt_checkpoint;
 use crate::ledger::{IndexFault, index_faults_of_checkpoint};
 use crate::{
@@ -50,7 +52,7 @@ impl RestoredDir {
     /// # Errors
     /// [`StorageError::Unusable`] if the directory holds anything else, or is in use.
     pub fn create(path: &Path, node_id: u64) -> Result<Self, StorageError> {
-        let existed = path.exists();
+        let existed = exists(path)?;
         create_dir_durably(path)?;
         // The first check keeps a lock file out of a folder that is not ours.
         check_unused(path)?;
@@ -193,8 +195,11 @@ struct Cleanup {
 
 impl Drop for Cleanup {
     fn drop(&mut self) {
-        let lists_attempts =
-            || self.path.join(RESTORING).metadata().is_ok_and(|marker| marker.len() > 0);
+        // A marker that cannot be examined may list some.
+        let lists_attempts = || match self.path.join(RESTORING).metadata() {
+            Ok(marker) => marker.len() > 0,
+            Err(error) => error.kind() != std::io::ErrorKind::NotFound,
+        };
         // If anything stays, so does the marker, and the next restore removes it.
         if self.is_needed && remove_contents(&self.path).is_ok() && !lists_attempts() {
             let _harmless = [RESTORING, LOCK].map(|name| remove_file(&self.path.join(name)));

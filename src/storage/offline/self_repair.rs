@@ -3,6 +3,9 @@
 //! The order is always the same: record the evidence in `INTEGRITY`, keep the damaged bytes, cut
 //! them, and only then lower the mark. After a crash at any step, the node either finds the same
 //! evidence again or finds the record. Consensus does the rest (`docs/concepts/disk-faults.md`).
+//!
+//! Stores that do not open are no such evidence, because their files may come back. Their rebuild
+//! is only planned here, and is recorded once a leader has permitted it.
 
 use std::sync::Arc;
 
@@ -10,17 +13,26 @@ use stampede_base::clock;
 use stampede_base::planted::{self, DiskBug};
 
 use super::kept_files::KeptFiles;
-use crate::codec::corrupt;
+use super::listing::Listing;
+use crate::codec::{corrupt, decode_entry};
 use crate::data_dir::check_no_gap;
 use crate::format::level_of;
-use crate::log::integrity::IntegrityFile;
+use crate::ledger::Generation;
+use crate::log::integrity::{self, IntegrityFile};
 use crate::log::recovery::{self, BadTail};
 use crate::log::{OpenedLog, mark};
 use crate::proto::{Integrity, LogMark, Repair, RepairCause};
 use crate::{
-    DataDir, LedgerStore as _, LogPosition, MemoryBudget, NoRepair, OpenError, RepairPolicy,
-    RocksLedger, RocksLog, StorageError, wal,
+    DataDir, LedgerStore as _, LogPosition, LogState, MemoryBudget, NoRepair, OpenError,
+    RepairPolicy, RocksLedger, RocksLog, StorageError, wal,
 };
+
+/// The result of an attempt to open the stores.
+pub enum Stores {
+    Open(RocksLog, RocksLedger),
+    /// The node needs this rebuild, whose number is 0 while it is not recorded.
+    Unusable(Repair),
+}
 
 /// Every method blocks. Cheap to clone.
 #[derive(Clone)]
@@ -42,6 +54,23 @@ impl SelfRepair {
     /// The commit position in the log's mark, which outlives a corrupt store.
     pub fn committed(&self) -> Result<Option<LogPosition>, StorageError> {
         Ok(mark::read(self.data.path())?.and_then(|mark| mark.committed))
+    }
+
+    pub fn listing(&self) -> Listing {
+        Listing::read(self.data.path())
+    }
+
+    /// Fails if another directory has taken the place of the node's, as after a late mount.
+    pub fn check_in_place(&self) -> Result<(), StorageError> {
+        self.data.check_in_place()
+    }
+
+    /// Whether the directory, `NODE` or `INTEGRITY` was replaced since this process read it.
+    pub fn is_outdated(&self) -> Result<bool, StorageError> {
+        let path = self.data.path();
+        Ok(self.check_in_place().is_err()
+            || DataDir::identity_at(path)? != Some(self.data.identity())
+            || integrity::read(path)? != self.record())
     }
 
     fn check(&self, record: &Integrity) -> Result<(), NoRepair> {
@@ -74,18 +103,100 @@ impl SelfRepair {
         cause: RepairCause,
         detail: String,
     ) -> Result<Result<(), NoRepair>, StorageError> {
+        match self.plan(cause, detail)? {
+            Ok(repair) => self.integrity.update(|record| record.begin(repair)).map(Ok),
+            Err(obstacle) => Ok(Err(obstacle)),
+        }
+    }
+
+    fn plan(
+        &self,
+        cause: RepairCause,
+        detail: String,
+    ) -> Result<Result<Repair, NoRepair>, StorageError> {
         let repair = Repair::new(cause, detail, clock::unix_ms())
             .with_mark(&mark::read(self.data.path())?.unwrap_or_default());
         let mut planned = self.record();
         planned.begin(repair.clone());
-        if let Err(obstacle) = self.check(&planned) {
-            return Ok(Err(obstacle));
-        }
-        self.integrity.update(|record| record.begin(repair)).map(Ok)
+        Ok(self.check(&planned).map(|()| repair))
     }
 
-    /// Replaces the stores with empty ones, for the repair with this number.
-    pub fn set_aside(&self, number: u64, spare_bytes: u64) -> Result<(), StorageError> {
+    /// Whether `rebuild` is called off if the stores prove to be whole.
+    pub fn can_withdraw(&self, rebuild: &Repair) -> Result<bool, StorageError> {
+        if rebuild.number == 0 {
+            return Ok(true);
+        }
+        Ok(self.record().suspected_corruption().is_some()
+            && !KeptFiles::exist(self.data.path(), rebuild.number)?)
+    }
+
+    /// Opens the stores of a starting node, or returns the rebuild that they need. Stores that are
+    /// recorded as corrupt are first read in full, and the record is withdrawn if they are whole.
+    ///
+    /// # Errors
+    /// A file cannot be read or written, or the node may not repair itself.
+    pub fn open(&self, memory: MemoryBudget) -> Result<Stores, OpenError> {
+        let damage = self.withdraw_if_whole()?;
+        if let Some(mut rebuild) = self.due()?.filter(|repair| repair.must_set_aside) {
+            if let Some(damage) = damage {
+                rebuild.detail = damage.to_string();
+            }
+            return Ok(Stores::Unusable(rebuild));
+        }
+        match self.open_stores(memory) {
+            Ok((log, ledger)) => Ok(Stores::Open(log, ledger)),
+            Err(OpenError::Gap(error) | OpenError::Other(error @ StorageError::Corrupt { .. })) => {
+                let planned = self.plan(RepairCause::Corruption, error.to_string())?;
+                planned
+                    .map(Stores::Unusable)
+                    .map_err(|obstacle| OpenError::NotRepaired { error, obstacle })
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the damage, if the stores were read and are not whole.
+    fn withdraw_if_whole(&self) -> Result<Option<StorageError>, StorageError> {
+        let record = self.record();
+        let Some(rebuild) = record.suspected_corruption() else { return Ok(None) };
+        if !self.can_withdraw(rebuild)? {
+            return Ok(None);
+        }
+        let log = match self.verify_stores() {
+            Ok(log) => log,
+            Err(error @ StorageError::Io { .. }) => return Err(error),
+            Err(damage) => return Ok(Some(damage)),
+        };
+        self.integrity.update(|record| record.withdraw_corruption(&log, clock::unix_ms()))?;
+        tracing::info!(
+            event = "repair_withdrawn",
+            detail = rebuild.detail,
+            "the stores were recorded as corrupt, but are whole"
+        );
+        Ok(None)
+    }
+
+    /// Reads the log and the ledger in full, and changes nothing.
+    fn verify_stores(&self) -> Result<LogState, StorageError> {
+        self.data.require_log()?;
+        let log_path = self.data.log_path();
+        // This checks the closed files. A bad tail is dealt with when the log opens.
+        recovery::find_bad_tail(&log_path)?;
+        let log = recovery::verify_without_tail(&log_path, |it| decode_entry(&it.bytes).map(drop))?;
+        // It may be the new log of an interrupted rebuild, whose folder was deleted.
+        if log == LogState::default() {
+            return Err(corrupt("log", "it is empty"));
+        }
+        check_no_gap(&log, &Generation::verify_current(&self.data.ledger_path())?)?;
+        Ok(log)
+    }
+
+    /// Records `rebuild`, which a leader has permitted, and replaces the stores with empty ones.
+    pub fn set_aside(&self, rebuild: Repair, spare_bytes: u64) -> Result<(), StorageError> {
+        if rebuild.number == 0 {
+            self.integrity.update(|record| record.begin(rebuild))?;
+        }
+        let number = self.record().unfinished().map_or(0, |repair| repair.number);
         let path = self.data.path();
         let mark = mark::read(self.data.path())?.unwrap_or_default();
         let update = |change: &dyn Fn(&mut Repair)| {
@@ -100,16 +211,14 @@ impl SelfRepair {
         update(&|repair| repair.must_set_aside = false)
     }
 
-    /// Opens the stores of a starting node.
-    ///
-    /// # Errors
-    /// [`OpenError::Other`] with [`StorageError::Corrupt`] means that only new stores can help.
-    pub fn open_stores(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), OpenError> {
+    fn open_stores(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), OpenError> {
         if planted::disables_repair() {
             return self.data.open_log_and_ledger(memory);
         }
-        let log = self.open_log(memory)?;
+        self.data.require_log()?;
+        // The log comes last, because opening it moves the mark and may record a repair.
         let ledger = self.data.open_ledger(memory)?;
+        let log = self.open_log(memory)?;
         match check_no_gap(&log.read_state()?, &ledger.meta()) {
             Ok(()) => Ok((log, ledger)),
             Err(gap) => Err(OpenError::Gap(gap)),
@@ -117,7 +226,6 @@ impl SelfRepair {
     }
 
     fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, OpenError> {
-        self.data.require_log()?;
         let path = self.data.path();
         let found = mark::read(self.data.path())?;
         // Releases that wrote no mark did not record their starts either.
@@ -157,9 +265,14 @@ impl SelfRepair {
             .map_err(|obstacle| OpenError::NotRepaired { error, obstacle })
     }
 
-    /// Cuts `tail` from the log after recording a repair, or leaves it for RocksDB to drop.
+    /// Cuts `tail` from the log after recording any loss, or leaves it for RocksDB to drop.
     fn cut(&self, tail: &BadTail, mark: &LogMark) -> Result<(), OpenError> {
         if DiskBug::IgnoreLostTail.is_active() {
+            return Ok(wal::truncate(&tail.file, tail.offset)?);
+        }
+        if self.data.is_unacknowledged(tail)? {
+            // No copy is kept, because a full disk is the likely cause.
+            recovery::warn_of_drop(tail);
             return Ok(wal::truncate(&tail.file, tail.offset)?);
         }
         let lost = match tail.check_is_last_write() {

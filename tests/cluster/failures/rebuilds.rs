@@ -1,6 +1,11 @@
 //! Tests of nodes that discard a corrupt or diverged ledger, and get a new one from the leader.
 
 use std::fs;
+use std::sync::Arc;
+
+use stampede_storage::offline::SelfRepair;
+use stampede_storage::proto::RepairCause;
+use stampede_storage::{DataDir, RepairPolicy};
 
 use super::catch_up::write_and_purge;
 use super::damage::{assert_refuses, by_role, copy, sell, snapshot_disk, until_repaired};
@@ -10,6 +15,14 @@ use crate::harness::{Cluster, until};
 fn corrupt_ledger(cluster: &mut Cluster, node: u64) {
     cluster.kill(node);
     fs::write(cluster.data_dir(node).join("ledger/CURRENT"), "damaged").unwrap();
+}
+
+/// Records a rebuild in the directory of a stopped node.
+fn record_corruption(cluster: &Cluster, node: u64) {
+    let data = Arc::new(DataDir::open(&cluster.data_dir(node), node).unwrap());
+    let policy = RepairPolicy { automatic: true, max_per_day: 1, distrust_restarts: false };
+    let repair = SelfRepair::new(data, policy).unwrap();
+    repair.begin(RepairCause::Corruption, "a read failed".to_owned()).unwrap().unwrap();
 }
 
 fn has_damaged_ledger(cluster: &Cluster, node: u64, dir: &str) -> bool {
@@ -67,9 +80,7 @@ fn rebuild_that_was_interrupted_while_it_moved_the_stores_is_finished() {
     let [_, node, other] = by_role(&cluster);
     cluster.kill(other);
     corrupt_ledger(&mut cluster, node);
-    cluster.start(node);
-    until("it waits", || cluster.log(node).contains("repair_waiting"));
-    cluster.kill(node);
+    record_corruption(&cluster, node);
     let dir = cluster.data_dir(node);
     fs::create_dir_all(dir.join("repairs/1")).unwrap();
     fs::rename(dir.join("log"), dir.join("repairs/1/log")).unwrap();
@@ -79,6 +90,16 @@ fn rebuild_that_was_interrupted_while_it_moved_the_stores_is_finished() {
         has_damaged_ledger(&cluster, node, "repairs/1")
             && dir.join("repairs/1/log/CURRENT").exists()
     );
+}
+
+#[test]
+fn damage_that_only_a_running_node_finds_is_rebuilt() {
+    let mut cluster = Cluster::running();
+    let [_, node, _] = by_role(&cluster);
+    cluster.kill(node);
+    record_corruption(&cluster, node);
+    cluster.start(node);
+    until_repaired(&cluster, node, &["corruption"]);
 }
 
 #[test]
