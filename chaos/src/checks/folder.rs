@@ -13,7 +13,7 @@ use crate::ledger::{payouts, recovery};
 use crate::liveness::alerts::AlertHistory;
 use crate::liveness::fault_times::fault_times;
 use crate::liveness::timeline::{self, Acknowledged};
-use crate::replication::corruption;
+use crate::replication::{corruption, operator_mistakes};
 use crate::verdict::{CheckDurations, Verdict};
 use crate::{Finding, Replay, ShardResults, check_all, documents, portals};
 
@@ -52,7 +52,7 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
     verdict.portals = portals;
     verdict.alerts = alerts.map(|alerts| alerts.spans);
     if let Some(guard) = &evidence.facts.stopped_by {
-        let mut finding = corruption::proved_by_exits(&evidence);
+        let mut finding = proved_without_calls(&evidence);
         finding.mark_inconclusive(format!(
             "nothing else was checked because a guard stopped the run: {guard}"
         ));
@@ -62,7 +62,7 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
     Ok(verdict)
 }
 
-/// Whether the nodes' exits alone prove a violation. An unreadable history proves none.
+/// Whether the faults and exits alone prove a violation. An unreadable history proves none.
 #[must_use]
 pub fn exits_prove_violation(folder: &RunFolder) -> bool {
     let Ok(history) = HistoryReader::open(&folder.history()) else { return false };
@@ -71,10 +71,18 @@ pub fn exits_prove_violation(folder: &RunFolder) -> bool {
         match record {
             Record::Fault(event) => evidence.faults.push(event),
             Record::Process(event) => evidence.processes.push(event),
+            Record::Phase { at_ns, phase } => evidence.phases.push((at_ns, phase)),
             _ => {}
         }
     }
-    corruption::proved_by_exits(&evidence).violations > 0
+    proved_without_calls(&evidence).violations > 0
+}
+
+/// The checks that hold even for a run that a guard stopped.
+fn proved_without_calls(evidence: &Evidence) -> Finding {
+    let mut finding = corruption::proved_by_exits(evidence);
+    finding.merge(operator_mistakes::correction_is_enough(evidence));
+    finding
 }
 
 /// The results of all checks on one body of evidence.

@@ -150,7 +150,8 @@ invariants! {
      vote and its committed entries. A node with a failed disk, or the wrong id or data directory, \
      exits with the matching code. No node reports a fork, lost history, or damage that no fault \
      explains. A node that lost its disk never takes part under its old id, and rejoins as a \
-     learner that becomes a voter.";
+     learner that becomes a voter. So does one that was given up. After an operator's mistake is \
+     corrected, every node rejoins by itself.";
 
     FaultCoverage, "V20", "the required faults took effect, in the required state",
     "Each required fault took effect often enough, on a node in the required role. The evidence has \

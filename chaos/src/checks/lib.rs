@@ -75,6 +75,7 @@ use liveness::steady_state::no_lasting_degradation;
 use liveness::timeline::Acknowledged;
 use replication::corruption::corruption_is_reported;
 use replication::lost_disks::wiped_nodes_rejoin;
+use replication::operator_mistakes::correction_is_enough;
 use replication::raft::raft_invariants;
 use replication::repairs::repairs_match_faults;
 use replication::replicas::replicas_agree;
@@ -130,6 +131,7 @@ fn check_whole_run(
         corruption_is_reported(evidence),
         wiped_nodes_rejoin(evidence),
         repairs_match_faults(evidence),
+        correction_is_enough(evidence),
         faults_took_effect(evidence),
         overload_is_shed_in_order(evidence),
     ];

@@ -30,6 +30,7 @@ mod remote;
 mod restore;
 mod sealers;
 pub mod target;
+mod unprivileged;
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;

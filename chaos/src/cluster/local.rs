@@ -60,13 +60,22 @@ impl LocalProcess {
         self.files.directory.join("stderr.log")
     }
 
+    /// The node's program and its environment, without arguments.
+    pub(crate) fn command(&self) -> Command {
+        if self.has_previous_program.load(Ordering::Relaxed) {
+            self.binaries.previous_command()
+        } else {
+            self.binaries.node_command()
+        }
+    }
+
     pub(crate) fn start(
         &self,
         life: &ProcessState,
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<()> {
-        tokio::spawn(self.launch(life, environment, arguments)?);
+        tokio::spawn(self.launch(self.command(), life, environment, arguments)?);
         Ok(())
     }
 
@@ -77,7 +86,17 @@ impl LocalProcess {
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<()> {
-        let ends = self.launch(life, environment, arguments)?;
+        self.launch_expecting_exit(self.command(), life, environment, arguments)
+    }
+
+    pub(crate) fn launch_expecting_exit(
+        &self,
+        command: Command,
+        life: &ProcessState,
+        environment: &[(&str, &str)],
+        arguments: &[&str],
+    ) -> anyhow::Result<()> {
+        let ends = self.launch(command, life, environment, arguments)?;
         life.expect_exit(true);
         tokio::spawn(ends);
         Ok(())
@@ -86,16 +105,11 @@ impl LocalProcess {
     /// Spawns the process, and returns a future that waits for its exit.
     fn launch(
         &self,
+        mut command: Command,
         life: &ProcessState,
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<impl Future<Output = ()> + use<>> {
-        let is_previous = self.has_previous_program.load(Ordering::Relaxed);
-        let mut command = if is_previous {
-            self.binaries.previous_command()
-        } else {
-            self.binaries.node_command()
-        };
         command
             .envs(environment.iter().copied())
             // The node stops when the tool dies, even before the watchdog knows its process id.

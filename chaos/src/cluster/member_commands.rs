@@ -100,6 +100,24 @@ impl MemberCommands {
         .map(drop)
     }
 
+    /// Runs `member give-up`. When it returns, a leader has removed the member.
+    ///
+    /// # Errors
+    /// As [`Self::add`].
+    pub async fn give_up(&self, member: u64) -> anyhow::Result<()> {
+        let member = member.to_string();
+        self.run(&["give-up", &member, "--confirm", &self.cluster_name]).await.map(drop)
+    }
+
+    /// Runs `member promote`. When it returns, the learner is a voter.
+    ///
+    /// # Errors
+    /// As [`Self::add`].
+    pub async fn promote(&self, learner: u64) -> anyhow::Result<()> {
+        let learner = learner.to_string();
+        self.run(&["promote", &learner]).await.map(drop)
+    }
+
     /// Runs `reconcile --apply` on a statement from Midtrans, whatever its exit code.
     pub async fn reconcile(
         &self,

@@ -213,6 +213,15 @@ impl Node {
         }
     }
 
+    /// Starts a node that may exit at once.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_expecting_exit(&self) -> anyhow::Result<()> {
+        ensure!(!self.is_running(), "node {} is already running", self.id());
+        self.local()?.start_expecting_exit(&self.state, &[], &[])
+    }
+
     /// Starts the node so that it aborts at `point`, as an expected exit.
     ///
     /// # Errors

@@ -255,7 +255,7 @@ mod tests {
         let lengths = scenarios
             .map(|scenario| scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD);
         let minutes = 3 * lengths.sum::<Duration>().as_secs() / 60;
-        assert!(minutes < 130, "{minutes} minutes");
+        assert!(minutes < 140, "{minutes} minutes");
     }
 
     #[test]

@@ -118,7 +118,7 @@ impl Injection<'_> {
             collect::read_all_data(node, self.recorder, self.log).await?;
         }
         let read = Instant::now();
-        // A node closes its ports for a repair, so only a response shows that it goes on as before.
+        // A node without stores gives no status, so only a status shows that it goes on as before.
         while read.elapsed() < limits::REPAIRED_WITHIN {
             if let Some(exit) = node.wait_down(limits::REPAIR_POLL_INTERVAL).await {
                 return Ok(Reaction::Exit(exit));

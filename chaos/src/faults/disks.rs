@@ -24,7 +24,7 @@ fn reacted_to_low_disk(kind: FaultKind, status: &GetStatusResponse) -> bool {
 }
 
 impl Injection<'_> {
-    fn disk_of(&self, target: Target) -> anyhow::Result<(&Node, &Disk)> {
+    pub(crate) fn disk_of(&self, target: Target) -> anyhow::Result<(&Node, &Disk)> {
         let node = self.cluster.node(target.node);
         Ok((node, node.disk().context("this fault needs a disk that the tool created")?))
     }

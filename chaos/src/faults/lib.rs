@@ -17,10 +17,12 @@ mod condition;
 mod corruption;
 mod crashes;
 mod disks;
+mod give_up;
 pub mod limits;
 mod lost_disks;
 mod lost_writes;
 mod margin;
+mod mistakes;
 mod operators;
 mod partitions;
 pub mod plan;
@@ -174,6 +176,10 @@ impl Injection<'_> {
             FaultEffect::FillsDisks => self.fill_disk(single_target(targets)?, problems).await,
             FaultEffect::LowersDisks => self.reduce_free_space(targets, problems).await,
             FaultEffect::Damages => self.corrupt(targets, problems).await,
+            FaultEffect::MakesMistakes => self.make_mistake(targets).await,
+            FaultEffect::LosesDisks if self.fault.kind == FaultKind::GiveUpMember => {
+                self.give_up_member(targets, problems).await
+            }
             FaultEffect::LosesDisks => self.lose_disks(targets, problems).await,
             FaultEffect::LosesWrites if self.fault.kind.is_in_outage() => {
                 self.lose_writes_in_outage(targets).await

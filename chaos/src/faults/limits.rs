@@ -59,8 +59,18 @@ pub const PURGED_WITHIN: Duration = Duration::from_secs(10);
 pub const REFUSAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for a node with a join token to become a learner.
 pub const JOINED_WITHIN: Duration = Duration::from_secs(20);
+/// Lag at which the tool promotes a learner. It is well below the lag that a leader accepts.
+pub(crate) const PROMOTE_LAG_ENTRIES_MAX: u64 = 100;
 /// Time for a promoted member to learn that it is a voter.
 pub const VOTE_KNOWN_WITHIN: Duration = Duration::from_secs(5);
+
+/// Time for a restarted node to exit or to say what it waits for. It may replay its log first.
+pub(crate) const MISTAKE_NOTICED_WITHIN: Duration = Duration::from_secs(15);
+/// Processes that a node gets after a mistake is corrected. The one that met the mistake may still
+/// exit, but the next has no reason to.
+pub(crate) const STARTS_AFTER_MISTAKE_MAX: usize = 2;
+/// Time for a snapshot to reach its first write on a full disk.
+pub(crate) const FULL_DISK_SNAPSHOT_WAIT: Duration = Duration::from_millis(500);
 
 /// Time for an upload to notice that its sealer has been killed.
 pub(crate) const BROKEN_UPLOAD_WAIT: Duration = Duration::from_secs(1);

@@ -111,13 +111,22 @@ impl Injection<'_> {
     async fn replace_member(&self, node: &Node, old: u64) -> anyhow::Result<()> {
         let commands =
             self.cluster.member_commands().context("the tool did not start these nodes")?;
+        let new = self.join_as_learner(node, old).await?;
+        commands.replace(old, new).await?;
+        self.wait_for_vote(node).await
+    }
+
+    /// Starts a wiped node, which was member `old`, with a token. Returns its new member id.
+    pub(crate) async fn join_as_learner(&self, node: &Node, old: u64) -> anyhow::Result<u64> {
+        let commands =
+            self.cluster.member_commands().context("the tool did not start these nodes")?;
         let token = commands.add().await?;
         node.start_joining(&token)?;
         let is_member = |status: &GetStatusResponse| takes_part(status) && status.node_id != old;
-        let new = self
-            .wait_for_status(node, limits::JOINED_WITHIN, is_member, "joined with its token")
-            .await?;
-        commands.replace(old, new).await?;
+        self.wait_for_status(node, limits::JOINED_WITHIN, is_member, "joined with its token").await
+    }
+
+    pub(crate) async fn wait_for_vote(&self, node: &Node) -> anyhow::Result<()> {
         let has_vote = |status: &GetStatusResponse| {
             matches!(
                 wire::node_role(status.role),

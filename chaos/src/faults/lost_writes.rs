@@ -15,6 +15,7 @@ use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
 use stampede_chaos_collect as collect;
 use stampede_chaos_history::cluster::repair::RepairSample;
 use stampede_chaos_history::{FaultStage, NodeRole};
+use stampede_chaos_host::data_folder::simulate_reboot;
 use stampede_chaos_host::journal_tail::{JournalEnd, tear_page};
 use tempfile::TempDir;
 use tokio::process::Command;
@@ -111,7 +112,7 @@ impl Injection<'_> {
             self.record_stage(FaultStage::Injected, *target)?;
             let node = self.cluster.node(target.node);
             torn.push(Damaged::prepare(node, *target, 0).await?);
-            tear_page(&log_of(node)?, self.fault.choice.wrapping_add(target.node.into()))?;
+            self.tear_in_power_cut(*target)?;
             self.record_stage(FaultStage::Effective, *target)?;
         }
         sleep(self.fault.lasts()).await;
@@ -120,6 +121,13 @@ impl Injection<'_> {
         }
         try_join_all(torn.into_iter().map(|damaged| self.rejoin(damaged))).await?;
         Ok(true)
+    }
+
+    /// Without the reboot, the node would know that it never acknowledged the torn write.
+    pub(crate) fn tear_in_power_cut(&self, target: Target) -> anyhow::Result<()> {
+        let node = self.cluster.node(target.node);
+        tear_page(&log_of(node)?, self.fault.choice.wrapping_add(target.node.into()))?;
+        simulate_reboot(node.data()?)
     }
 
     async fn current_state(&self, node: &Node) -> anyhow::Result<Earlier> {
@@ -241,13 +249,13 @@ impl Injection<'_> {
         )))
     }
 
-    async fn kill_together(&self, targets: &[Target]) -> anyhow::Result<()> {
+    pub(crate) async fn kill_together(&self, targets: &[Target]) -> anyhow::Result<()> {
         try_join_all(targets.iter().map(|target| kill(self.cluster.node(target.node))))
             .await
             .map(drop)
     }
 
-    async fn restart(&self, targets: &[Target]) -> anyhow::Result<()> {
+    pub(crate) async fn restart(&self, targets: &[Target]) -> anyhow::Result<()> {
         let nodes = || targets.iter().map(|target| self.cluster.node(target.node));
         try_join_all(nodes().map(Node::start)).await?;
         try_join_all(nodes().map(|node| node.wait_ready(READY_DEADLINE))).await?;

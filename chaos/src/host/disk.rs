@@ -220,6 +220,15 @@ impl Disk {
         }
     }
 
+    /// Remounts the disk. No file may be open for writing when it becomes read-only.
+    ///
+    /// # Errors
+    /// The system refuses.
+    pub fn set_read_only(&self, is_read_only: bool) -> anyhow::Result<()> {
+        let options = if is_read_only { "remount,ro" } else { "remount,rw" };
+        command("mount", &[&"-o", &options, &self.at])
+    }
+
     fn filler(&self) -> PathBuf {
         self.at.join("filler")
     }

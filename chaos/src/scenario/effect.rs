@@ -70,6 +70,8 @@ pub enum FaultEffect {
     LosesWrites,
     /// Kills a sealer, then restarts it.
     EndsSealers,
+    /// Restarts processes with an operator's mistake on their disks, then corrects it.
+    MakesMistakes,
 }
 
 /// The mechanism that a fault uses. Faults of one group cannot overlap, because undoing one would
@@ -107,6 +109,7 @@ impl FaultEffect {
             | Self::EndsStarts
             | Self::Drains
             | Self::StartsWrongly
+            | Self::MakesMistakes
             | Self::ChangesPrograms
             | Self::RaisesLevel
             | Self::ReplacesCertificates

@@ -43,6 +43,7 @@ impl Faults {
                     | FaultEffect::FailsDisks
                     | FaultEffect::FillsDisks
                     | FaultEffect::LowersDisks
+                    | FaultEffect::MakesMistakes
             )
         };
         self.kinds().any(|kind| is_of_disks(kind.effect()))

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::FaultEffect;
+use super::{FaultEffect, Mistake};
 
 /// Takes one row for each kind: its name in scenarios, its [`FaultEffect`], the role of its target,
 /// and the minimum cluster size.
@@ -183,6 +183,33 @@ kinds! {
     TearPageAll "tear-page-all" TearsLogs "" 3;
     /// SIGKILL to one sealer while it has a request.
     KillSealer "kill-sealer" EndsSealers "" 1;
+    /// Restarts nodes without permission for their log or ledger.
+    DeniedFolderLeader "denied-folder-leader" MakesMistakes "leader" 3;
+    DeniedFolderMajority "denied-folder-majority" MakesMistakes "" 3;
+    DeniedFolderAll "denied-folder-all" MakesMistakes "" 1;
+    /// Restarts nodes without the folder of their log or ledger.
+    MissingFolderLeader "missing-folder-leader" MakesMistakes "leader" 3;
+    MissingFolderMajority "missing-folder-majority" MakesMistakes "" 3;
+    MissingFolderAll "missing-folder-all" MakesMistakes "" 1;
+    /// Restarts nodes on an empty directory, which their own then displaces.
+    LateMountLeader "late-mount-leader" MakesMistakes "leader" 3;
+    LateMountMajority "late-mount-majority" MakesMistakes "" 3;
+    LateMountAll "late-mount-all" MakesMistakes "" 1;
+    /// Restarts nodes without their snapshots, or with empty manifests.
+    LostSnapshotsLeader "lost-snapshots-leader" MakesMistakes "leader" 3;
+    LostSnapshotsMajority "lost-snapshots-majority" MakesMistakes "" 3;
+    LostSnapshotsAll "lost-snapshots-all" MakesMistakes "" 1;
+    /// Restarts nodes on a disk that filled up while they ran.
+    NoSpaceLeader "no-space-leader" MakesMistakes "leader" 3;
+    NoSpaceMajority "no-space-majority" MakesMistakes "" 3;
+    NoSpaceAll "no-space-all" MakesMistakes "" 1;
+    /// Restarts nodes on a read-only disk.
+    ReadOnlyLeader "read-only-leader" MakesMistakes "leader" 3;
+    ReadOnlyMajority "read-only-majority" MakesMistakes "" 3;
+    ReadOnlyAll "read-only-all" MakesMistakes "" 1;
+    /// Kills all nodes, tears some logs and wipes the leader's disk. The rest wait until that
+    /// member is given up, and its node then joins as a new one.
+    GiveUpMember "give-up-member" LosesDisks "" 3;
 }
 
 impl FaultKind {
@@ -211,6 +238,35 @@ impl FaultKind {
                 | FaultEffect::StartsWrongly
                 | FaultEffect::ChangesPrograms
         )
+    }
+
+    pub const fn mistake(self) -> Option<Mistake> {
+        match self {
+            Self::DeniedFolderLeader | Self::DeniedFolderMajority | Self::DeniedFolderAll => {
+                Some(Mistake::DeniedFolder)
+            }
+            Self::MissingFolderLeader | Self::MissingFolderMajority | Self::MissingFolderAll => {
+                Some(Mistake::MissingFolder)
+            }
+            Self::LateMountLeader | Self::LateMountMajority | Self::LateMountAll => {
+                Some(Mistake::LateMount)
+            }
+            Self::LostSnapshotsLeader | Self::LostSnapshotsMajority | Self::LostSnapshotsAll => {
+                Some(Mistake::LostSnapshots)
+            }
+            Self::NoSpaceLeader | Self::NoSpaceMajority | Self::NoSpaceAll => {
+                Some(Mistake::NoSpace)
+            }
+            Self::ReadOnlyLeader | Self::ReadOnlyMajority | Self::ReadOnlyAll => {
+                Some(Mistake::ReadOnly)
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether a node may get new stores from a leader before the mistake is corrected.
+    pub const fn allows_rebuild(self) -> bool {
+        matches!(self, Self::MissingFolderLeader)
     }
 
     pub const fn reverts_disk(self) -> bool {
@@ -263,10 +319,11 @@ impl FaultKind {
     }
 
     /// Whether the remaining nodes stay fully connected, so that any majority of them works,
-    /// whichever other nodes fail.
+    /// whichever other nodes fail. A fault whose heal needs all of them does not count.
     #[must_use]
     pub const fn leaves_majority_alone(self) -> bool {
-        !matches!(self, Self::Bridge | Self::MajoritiesRing)
+        !matches!(self, Self::Bridge | Self::MajoritiesRing | Self::GiveUpMember)
+            && self.mistake().is_none()
     }
 
     /// Whether the two kinds can overlap, that is, whether undoing one leaves the other in place.
@@ -282,7 +339,13 @@ impl FaultKind {
         let minority = (nodes - 1) / 2;
         match self {
             Self::KillMinority | Self::IsolateMinority => minority,
-            Self::KillMajority => nodes - minority,
+            Self::KillMajority
+            | Self::DeniedFolderMajority
+            | Self::MissingFolderMajority
+            | Self::LateMountMajority
+            | Self::LostSnapshotsMajority
+            | Self::NoSpaceMajority
+            | Self::ReadOnlyMajority => nodes - minority,
             Self::Bridge | Self::UpgradeNode | Self::RollBackNode => 1,
             _ if self.role().is_empty() => nodes,
             _ => 1,

@@ -22,6 +22,7 @@ mod guards;
 mod kinds;
 mod limit;
 pub mod limits;
+mod mistake;
 mod network;
 mod parameters;
 mod refunds;
@@ -49,6 +50,7 @@ pub use faults::{FaultAt, Faults, RandomFaults, Required};
 pub use guards::{Guards, MoneyAtRisk, RealTraffic};
 pub use kinds::FaultKind;
 pub use limit::Limit;
+pub use mistake::Mistake;
 pub use network::{BackEnd, Network, Packets};
 pub use parameters::Parameters;
 pub use refunds::{Mishap, RefundTimes, Refunds};
@@ -63,7 +65,7 @@ pub use when::{FaultWhen, FaultsWhen, Measure, State, Threshold};
 pub const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 55] = [
+pub const BUILT_IN: [(&str, &str); 56] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-full", include_str!("../../scenarios/casn2024-full.toml")),
@@ -96,6 +98,7 @@ pub const BUILT_IN: [(&str, &str); 55] = [
     ("noisy-portal", include_str!("../../scenarios/noisy-portal.toml")),
     ("old-data", include_str!("../../scenarios/old-data.toml")),
     ("old-disk", include_str!("../../scenarios/old-disk.toml")),
+    ("operator-mistakes", include_str!("../../scenarios/operator-mistakes.toml")),
     ("overload-3x", include_str!("../../scenarios/overload-3x.toml")),
     ("paid-and-paused", include_str!("../../scenarios/paid-and-paused.toml")),
     ("pause-leader", include_str!("../../scenarios/pause-leader.toml")),

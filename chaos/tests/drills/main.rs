@@ -19,6 +19,7 @@ mod full_screen;
 mod installed;
 mod lost_writes;
 mod networks;
+mod operator_mistakes;
 mod real_drill;
 mod refunds;
 mod rest;

@@ -12,10 +12,10 @@
 
 use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{Phase, ProcessEvent, ProcessStep, StatusSample};
-use stampede_chaos_scenario::FaultEffect;
+use stampede_chaos_scenario::{FaultEffect, Mistake};
 use stampede_chaos_util::stats::MS;
 
-use super::periods::{FaultPeriod, fault_periods};
+use super::periods::{FaultPeriod, fault_periods, is_during};
 use super::raft;
 use crate::{Evidence, Finding, Invariant};
 
@@ -24,7 +24,7 @@ use crate::{Evidence, Finding, Invariant};
 pub(super) const CORRUPT: i32 = 21;
 pub(super) const UNUSABLE: i32 = 22;
 /// Reading, writing or syncing the disk failed.
-const STORAGE_IO: i32 = 20;
+pub(super) const STORAGE_IO: i32 = 20;
 /// The time within which work that was in flight when a write failed has finished.
 const IN_FLIGHT_NS: u64 = 3_000 * MS;
 /// The signal of a kill from outside the process.
@@ -46,6 +46,8 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
     let mistaken = fault_periods(evidence, |kind| {
         kind.effect() == FaultEffect::StartsWrongly || kind.reverts_disk()
     });
+    let without_folder =
+        fault_periods(evidence, |kind| kind.mistake() == Some(Mistake::MissingFolder));
     let scan_ns = evidence.phase_start(Phase::Scan).unwrap_or(u64::MAX);
     for event in evidence
         .processes
@@ -92,6 +94,7 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
                     )
                 });
             }
+            (None, Some(CORRUPT), _) if is_during(&without_folder, node, event.at_ns) => {}
             (None, Some(code @ (CORRUPT | UNUSABLE)), _) => {
                 finding.violated(&[], None, || {
                     format!(

@@ -1,6 +1,7 @@
 //! V19 for lost disks: a node that has forgotten its votes and acknowledgements never takes part
 //! under its old id. It rejoins as a new member, first as a learner, and is a voter at the end. V13
-//! checks that it then holds the same data as the others.
+//! checks that it then holds the same data as the others. All that holds for a member that was
+//! given up too.
 
 use std::collections::BTreeSet;
 

@@ -2,6 +2,7 @@
 
 pub mod corruption;
 pub mod lost_disks;
+pub(crate) mod operator_mistakes;
 mod periods;
 pub mod raft;
 pub(crate) mod repairs;

@@ -29,3 +29,7 @@ pub(super) fn fault_periods(
         })
         .collect()
 }
+
+pub(super) fn is_during(periods: &[FaultPeriod], node: u16, at_ns: u64) -> bool {
+    periods.iter().any(|(_, hit, times)| *hit == node && times.contains(&at_ns))
+}

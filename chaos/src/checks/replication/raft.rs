@@ -9,12 +9,12 @@
 
 use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{NodeRole, Outcome, ProcessEvent, ProcessStep, StatusSample};
-use stampede_chaos_scenario::FaultEffect;
+use stampede_chaos_scenario::{FaultEffect, Mistake};
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::stats::MS;
 
 use super::lost_disks::Losses;
-use super::periods::fault_periods;
+use super::periods::{fault_periods, is_during};
 use crate::{Case, Evidence, Finding, Invariant};
 
 fn finding() -> Finding {
@@ -28,10 +28,20 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     let starts_and_exits = starts_and_exits(&evidence.processes);
     let losses = Losses::of(evidence);
     let damaged_starts = starts_after_losses(evidence);
+    let periods_with =
+        |mistake: Mistake| fault_periods(evidence, |kind| kind.mistake() == Some(mistake));
+    let late_mounts = periods_with(Mistake::LateMount);
+    let lost_snapshots = periods_with(Mistake::LostSnapshots);
     let mut before: Map<u16, &StatusSample> = Map::default();
     for sample in &evidence.statuses {
         finding.checked += 1;
         indexes_are_in_order(sample, &mut finding);
+        // The node has not seen its own directory yet. Once it has, all its state must be back.
+        if sample.role == NodeRole::Uninitialized
+            && is_during(&late_mounts, sample.node, sample.at_ns)
+        {
+            continue;
+        }
         // A node's state is lost with its disk, or its cluster. V19 and V24 check what follows.
         let is_old = |sample: &StatusSample| {
             evidence.loss.as_ref().is_some_and(|loss| loss.is_old(sample.at_ns))
@@ -51,7 +61,9 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
             let is_repaired =
                 reports_loss(before, sample) && (restarted || is_of_newer_process(before, sample));
             if !is_repaired && !damaged_starts.iter().any(is_between) {
-                state_is_monotonic(before, sample, restarted, &mut finding);
+                let lost_snapshot =
+                    restarted && is_during(&lost_snapshots, sample.node, sample.at_ns);
+                state_is_monotonic(before, sample, restarted, lost_snapshot, &mut finding);
             }
         }
     }
@@ -89,11 +101,7 @@ fn starts_after_losses(evidence: &Evidence) -> Vec<(u16, u64)> {
     let starts =
         evidence.processes.iter().filter(|event| matches!(event.step, ProcessStep::Started { .. }));
     let starts = starts.map(|event| (event.node, event.at_ns));
-    starts
-        .filter(|(node, at_ns)| {
-            losses.iter().any(|(_, hit, times)| hit == node && times.contains(at_ns))
-        })
-        .collect()
+    starts.filter(|(node, at_ns)| is_during(&losses, *node, *at_ns)).collect()
 }
 
 /// On a live cluster, a supervisor may restart a killed node before the tool has seen it exit.
@@ -160,13 +168,14 @@ fn state_is_monotonic(
     before: &StatusSample,
     after: &StatusSample,
     restarted: bool,
+    lost_snapshot: bool,
     finding: &mut Finding,
 ) {
     let node = after.node;
-    let mut must_not_fall = vec![
-        ("term", before.term, after.term),
-        ("snapshot index", before.snapshot_index, after.snapshot_index),
-    ];
+    let mut must_not_fall = vec![("term", before.term, after.term)];
+    if !lost_snapshot {
+        must_not_fall.push(("snapshot index", before.snapshot_index, after.snapshot_index));
+    }
     if !restarted {
         must_not_fall.push(("committed index", before.committed_index, after.committed_index));
         must_not_fall.push(("applied index", before.applied_index, after.applied_index));
@@ -244,7 +253,7 @@ mod tests {
         ];
         for (before, after, violations) in rows {
             let mut finding = Finding::new("V16", "");
-            state_is_monotonic(&before, &after, true, &mut finding);
+            state_is_monotonic(&before, &after, true, false, &mut finding);
             assert_eq!(finding.violations, violations, "{before:?} {after:?}");
         }
     }
@@ -308,7 +317,7 @@ mod tests {
             (at(5, 4), true, 1),
         ] {
             let mut finding = Finding::new("V16", "");
-            state_is_monotonic(&at(6, 4), &after, restarted, &mut finding);
+            state_is_monotonic(&at(6, 4), &after, restarted, false, &mut finding);
             assert_eq!(finding.violations, violations, "{after:?}");
         }
     }

@@ -85,6 +85,7 @@ fn sightings(evidence: &Evidence) -> Vec<Sighting<'_>> {
 fn is_explained(evidence: &Evidence, Sighting { repair, node, times }: &Sighting) -> bool {
     let explains = |kind: FaultKind| match kind.effect() {
         FaultEffect::Damages => true,
+        FaultEffect::MakesMistakes => kind.allows_rebuild() && repair.cause == "corruption",
         FaultEffect::LosesWrites if kind.reverts_disk() => {
             repair.cause == "old_copy" || repair.is_torn_write()
         }

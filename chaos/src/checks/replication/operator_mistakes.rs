@@ -1,0 +1,176 @@
+//! V19 for operator mistakes: a node exits only with a code that fits the mistake, and rejoins by
+//! itself once that is corrected.
+//!
+//! A mistake destroys nothing that the node needs, so the other checks excuse no loss.
+
+use stampede_chaos_history::{Phase, ProcessStep};
+use stampede_chaos_scenario::{FaultKind, Mistake};
+
+use super::corruption::{CORRUPT, SIGKILL, STORAGE_IO};
+use super::periods::fault_periods;
+use crate::{Evidence, Finding, Invariant};
+
+/// The exit code of a node whose id is neither in its configuration nor in its directory.
+const CONFIGURATION: i32 = 9;
+
+pub(crate) fn correction_is_enough(evidence: &Evidence) -> Finding {
+    check_mistakes(evidence, evidence.phase_start(Phase::Heal).is_some())
+}
+
+/// Unless `faults_ended`, the tool may have been stopped before it corrected a mistake.
+fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
+    let mut finding = Finding::of(Invariant::DiskFaults);
+    for kind in FaultKind::ALL {
+        let Some(mistake) = kind.mistake() else { continue };
+        for (fault, node, times) in fault_periods(evidence, |other| other == kind) {
+            let subject = format!("fault {fault} ({}): node {node}", kind.name());
+            finding.checked += 1;
+            if *times.end() == u64::MAX {
+                if faults_ended {
+                    finding.violated(&[], None, || {
+                        format!("{subject} did not rejoin, although the mistake was corrected")
+                    });
+                }
+                continue;
+            }
+            let own_events = evidence.processes.iter().filter(|event| event.node == node);
+            for event in own_events.filter(|event| times.contains(&event.at_ns)) {
+                let ProcessStep::Exited { code, signal } = event.step else { continue };
+                let how = match code {
+                    Some(code) if explains_exit(mistake, code) => continue,
+                    Some(code) => format!("exit code {code}"),
+                    None if signal == Some(SIGKILL) => continue,
+                    None => format!("signal {}", signal.unwrap_or(0)),
+                };
+                finding.violated(&[], None, || {
+                    format!("{subject} ended with {how}, which does not fit the mistake")
+                });
+            }
+        }
+    }
+    finding
+}
+
+fn explains_exit(mistake: Mistake, code: i32) -> bool {
+    match mistake {
+        Mistake::DeniedFolder | Mistake::NoSpace | Mistake::ReadOnly => code == STORAGE_IO,
+        // A node that may not repair itself does not wait.
+        Mistake::MissingFolder => code == CORRUPT,
+        Mistake::LateMount => matches!(code, STORAGE_IO | CONFIGURATION),
+        Mistake::LostSnapshots => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_chaos_history::cluster::repair::ListedRepair;
+    use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, ProcessEvent, StatusSample};
+
+    use super::*;
+    use crate::replication::raft::raft_invariants;
+    use crate::replication::repairs::repairs_match_faults;
+
+    /// Node 1 has this fault from 100 to 200.
+    fn hit_by(kind: FaultKind) -> Evidence {
+        let event = |at_ns, stage| FaultEvent {
+            at_ns,
+            fault: 1,
+            stage,
+            kind: kind.name().into(),
+            node: 1,
+            role: NodeRole::Follower,
+            term: 5,
+        };
+        Evidence {
+            faults: vec![event(100, FaultStage::Injected), event(200, FaultStage::Healed)],
+            processes: vec![exit(110, None, Some(SIGKILL))],
+            ..Evidence::default()
+        }
+    }
+
+    fn exit(at_ns: u64, code: Option<i32>, signal: Option<i32>) -> ProcessEvent {
+        ProcessEvent { at_ns, node: 1, step: ProcessStep::Exited { code, signal } }
+    }
+
+    fn follower(at_ns: u64, term: u64, snapshot_index: u64) -> StatusSample {
+        StatusSample {
+            at_ns,
+            node: 1,
+            role: NodeRole::Follower,
+            term,
+            snapshot_index,
+            applied_index: 9,
+            committed_index: 9,
+            last_log_index: 9,
+            ..StatusSample::default()
+        }
+    }
+
+    fn raft_violations(kind: FaultKind, later: &[StatusSample]) -> u64 {
+        let mut evidence = hit_by(kind);
+        evidence.statuses.push(follower(50, 5, 0));
+        evidence.statuses.extend_from_slice(later);
+        raft_invariants(&evidence).violations
+    }
+
+    #[test]
+    fn node_that_never_rejoins_is_a_violation_unless_the_tool_was_stopped() {
+        let mut evidence = hit_by(FaultKind::DeniedFolderAll);
+        assert_eq!(check_mistakes(&evidence, true).violations, 0);
+        evidence.faults.pop();
+        assert_eq!(check_mistakes(&evidence, true).violations, 1);
+        assert_eq!(correction_is_enough(&evidence).violations, 0);
+    }
+
+    #[test]
+    fn exit_code_must_fit_the_mistake() {
+        for (kind, code, violations) in [
+            (FaultKind::DeniedFolderAll, STORAGE_IO, 0),
+            (FaultKind::DeniedFolderAll, CORRUPT, 1),
+            (FaultKind::MissingFolderAll, CORRUPT, 0),
+            (FaultKind::LateMountAll, CORRUPT, 1),
+            (FaultKind::LostSnapshotsAll, STORAGE_IO, 1),
+        ] {
+            let mut evidence = hit_by(kind);
+            evidence.processes.push(exit(150, Some(code), None));
+            assert_eq!(correction_is_enough(&evidence).violations, violations, "{kind:?} {code}");
+        }
+    }
+
+    #[test]
+    fn only_a_single_node_without_a_folder_may_be_rebuilt() {
+        for (kind, violations) in [
+            (FaultKind::MissingFolderLeader, 0),
+            (FaultKind::MissingFolderMajority, 1),
+            (FaultKind::DeniedFolderLeader, 1),
+            (FaultKind::LostSnapshotsLeader, 1),
+        ] {
+            let mut rebuilt = follower(150, 5, 0);
+            rebuilt.repair.listed.push(ListedRepair {
+                number: 1,
+                started_at_ms: 1,
+                cause: "corruption".into(),
+                is_finished: true,
+            });
+            let evidence = Evidence { statuses: vec![follower(50, 5, 0), rebuilt], ..hit_by(kind) };
+            assert_eq!(repairs_match_faults(&evidence).violations, violations, "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn node_has_its_old_term_after_a_late_mount() {
+        let empty = StatusSample { role: NodeRole::Uninitialized, ..follower(150, 0, 0) };
+        let back_in = |term| [empty.clone(), follower(190, term, 0)];
+        assert_eq!(raft_violations(FaultKind::LateMountAll, &back_in(5)), 0);
+        assert_eq!(raft_violations(FaultKind::LateMountAll, &back_in(4)), 1);
+        assert_eq!(raft_violations(FaultKind::MissingFolderAll, &back_in(5)), 1);
+    }
+
+    #[test]
+    fn lost_snapshots_excuse_only_the_snapshot_index() {
+        let back_in = |term| [follower(60, 5, 7), follower(190, term, 0)];
+        assert_eq!(raft_violations(FaultKind::LostSnapshotsAll, &back_in(5)), 0);
+        assert_eq!(raft_violations(FaultKind::LostSnapshotsAll, &back_in(4)), 1);
+        assert_eq!(raft_violations(FaultKind::DeniedFolderAll, &back_in(5)), 1);
+    }
+}

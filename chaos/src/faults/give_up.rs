@@ -1,0 +1,89 @@
+//! Loss of the leader's machine in a power cut that also tears other logs.
+//!
+//! The rest must wait for that member until an operator gives it up. The torn writes were never
+//! acknowledged, so the checker excuses no loss. The lost node then joins as a new member.
+
+use anyhow::Context;
+use stampede_chaos_cluster::Node;
+use stampede_chaos_cluster::limits::CAUGHT_UP_WITHIN;
+use stampede_chaos_collect as collect;
+use stampede_chaos_history::{FaultStage, NodeRole};
+use tokio::time::{Instant, sleep};
+
+use super::target::all_statuses;
+use super::{Injection, Target, poll_until};
+use crate::limits;
+
+impl Injection<'_> {
+    /// Takes effect when `member give-up` has removed a member that the cluster waited for. Only
+    /// that node is recorded as hit; the history has the exits of the others.
+    pub(crate) async fn give_up_member(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
+        let commands =
+            self.cluster.member_commands().context("the tool did not start these nodes")?;
+        let leaders = targets.iter().filter(|target| target.role == NodeRole::Leader);
+        let absent = *leaders.max_by_key(|it| it.term).context("this fault needs a leader")?;
+        let node = self.cluster.node(absent.node);
+        let Some(status) = node.status_patiently().await else { return Ok(false) };
+        let member = status.node_id;
+        let rest: Vec<Target> =
+            targets.iter().copied().filter(|target| target.node != absent.node).collect();
+        // The nodes with intact logs are one short of a majority.
+        let torn = &rest[targets.len() / 2..];
+
+        self.kill_together(targets).await?;
+        for target in torn {
+            self.tear_in_power_cut(*target)?;
+        }
+        self.restart(&rest).await?;
+        if !self.waits_for(self.cluster.node(torn[0].node), member).await? {
+            problems.push(format!(
+                "fault {}: node {} has a torn log, but did not wait for member {member}",
+                self.fault.number, torn[0].node
+            ));
+            self.restart(&[absent]).await?;
+            return Ok(false);
+        }
+
+        self.record_stage(FaultStage::Injected, absent)?;
+        node.lose_disk()?;
+        sleep(self.fault.lasts()).await;
+        commands.give_up(member).await?;
+        self.record_stage(FaultStage::Effective, absent)?;
+        for target in &rest {
+            self.wait_repaired(self.cluster.node(target.node)).await?;
+        }
+
+        let learner = self.join_as_learner(node, member).await?;
+        // If the learner stays behind, the command's refusal says so.
+        poll_until(CAUGHT_UP_WITHIN, || self.has_no_lagging_node()).await;
+        commands.promote(learner).await?;
+        self.wait_for_vote(node).await?;
+        self.wait_healed(absent).await?;
+        Ok(true)
+    }
+
+    async fn has_no_lagging_node(&self) -> bool {
+        let Some(statuses) = all_statuses(self.cluster).await else { return false };
+        let applied: Vec<u64> = statuses.iter().map(|(_, status)| status.applied_index).collect();
+        let newest = applied.iter().copied().max().unwrap_or_default();
+        applied.iter().all(|index| newest - index <= limits::PROMOTE_LAG_ENTRIES_MAX)
+    }
+
+    /// Whether the node comes to report that it waits for `member` alone.
+    async fn waits_for(&self, node: &Node, member: u64) -> anyhow::Result<bool> {
+        let end = Instant::now() + limits::MISTAKE_NOTICED_WITHIN;
+        while Instant::now() < end {
+            let status = collect::recorded_status(node, self.recorder).await?;
+            let repair = status.and_then(|status| status.repair);
+            if repair.is_some_and(|repair| repair.waits_for == [member]) {
+                return Ok(true);
+            }
+            sleep(limits::REPAIR_POLL_INTERVAL).await;
+        }
+        Ok(false)
+    }
+}

@@ -1,0 +1,15 @@
+//! Operator mistakes: changes to a data directory that lose nothing, and that can be corrected.
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mistake {
+    /// The node has no permission for the folder of its log or of its ledger.
+    DeniedFolder,
+    /// One of those folders is elsewhere.
+    MissingFolder,
+    /// The node starts on an empty directory, and its own appears there later.
+    LateMount,
+    /// The snapshots, their folder or the contents of their manifests are deleted.
+    LostSnapshots,
+    NoSpace,
+    ReadOnly,
+}
