@@ -11,6 +11,7 @@ use stampede_domain::{Change, Command, Totals};
 use stampede_proto::admin;
 use stampede_proto::admin::scan_ledger_response::Item;
 use stampede_storage::codec::decode_audit_record;
+use stampede_storage::ledger::RebuildRequests;
 use stampede_storage::{CommittedEntry, EntryBody, LedgerScan, StorageError};
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::Handler;
@@ -26,6 +27,7 @@ use crate::streaming::ResponseSender;
 pub(crate) fn send_scan(
     scan: &LedgerScan,
     node_id: u64,
+    rebuilds: &RebuildRequests,
     sender: &ResponseSender<admin::ScanLedgerResponse>,
 ) -> Result<Result<(), Status>, StorageError> {
     let send = |item| sender.send_blocking(admin::ScanLedgerResponse { item: Some(item) });
@@ -33,6 +35,9 @@ pub(crate) fn send_scan(
     let scanned_digest = scan.digest()?;
     // Only intact records say what the indexes should hold. A drill's digest covers too few.
     let index_faults = (scanned_digest == meta.digest).then(|| scan.index_faults()).transpose()?;
+    if index_faults.as_ref().is_some_and(|faults| !faults.is_empty()) {
+        rebuilds.request_rebuild();
+    }
     let totals =
         Totals { ledger_time: scan.of_ledger(None).totals()?.ledger_time, ..scan.totals()? };
     let header = Item::Header(admin::ScanHeader {

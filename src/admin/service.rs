@@ -339,7 +339,8 @@ impl AdminService for Admin {
         let node_id = self.node().status().node_id;
         let handler = self.handler.clone();
         let records = permit.spawn_blocking(limits::STREAMING_RECORDS_AHEAD, move |sender| {
-            send_scan(&scan, node_id, sender)
+            let rebuilds = handler.node().ledger().rebuild_requests();
+            send_scan(&scan, node_id, &rebuilds, sender)
                 .unwrap_or_else(|error| Err(handler.stop_for(error).status()))
         });
         Ok(Response::new(call.until_the_end_of(records)))

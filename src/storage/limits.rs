@@ -170,6 +170,17 @@ pub const SCRUB_STEP_INTERVAL: Duration = Duration::from_secs(1);
 pub const SCRUB_START_DELAY: Duration = Duration::from_secs(5 * 60);
 /// Least time between the starts of two passes, so that a small ledger is not read continuously.
 pub const SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(60 * 60);
+/// Rows in one step of the scrub of the indexes and books, and the pause between steps: up to
+/// 50,000 rows a second, which takes a small part of one core.
+pub(crate) const INDEX_SCRUB_STEP_ROWS: u64 = 1_000;
+pub(crate) const INDEX_SCRUB_STEP_INTERVAL: Duration = Duration::from_millis(20);
+/// Time between the starts of two such scrubs. Each decodes every record, and pins one state.
+pub const INDEX_SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
+/// How long readers' requests for a rebuild wait after one that found no fault. Each holds up the
+/// applies for a scan of the ledger, so a read that always fails must not repeat it at once.
+pub(crate) const REBUILD_FALSE_ALARM_PAUSE: Duration = Duration::from_secs(10 * 60);
+/// Attempts to build a snapshot while its files are being deleted. One deletion rarely hits two.
+pub(crate) const SNAPSHOT_BUILD_ATTEMPTS: u32 = 5;
 /// Files that are open while a snapshot or a closed ledger is verified. This is RocksDB's minimum.
 pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
 /// Files in one snapshot. At 32 to 128 MiB each, that is well over a terabyte, and the manifest

@@ -17,7 +17,6 @@ const ORDERS: u64 = 3 * SNAPSHOT_AFTER;
 
 const TOLERANCE: &str = "stampede_raft_failure_tolerance";
 const PURGED: &str = "stampede_raft_purged_index";
-const TERM: &str = "stampede_raft_term";
 
 /// Orders one after the other at `address`.
 pub(crate) fn place_orders(address: String, orders: u64) {
@@ -100,45 +99,33 @@ fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
 }
 
 #[test]
-fn leader_with_unreadable_snapshot_exits_and_cluster_continues() {
+fn leader_replaces_a_snapshot_that_it_cannot_send() {
     let settings = [
         "raft.snapshot_after_entries=100",
         "raft.entries_kept_after_snapshot=0",
         "repair.automatic=false",
     ];
     let mut cluster = Cluster::running_with(&settings);
-    let ended = loop {
-        let leader = cluster.leader();
-        let follower = cluster.nodes().into_iter().find(|node| Some(*node) != leader).unwrap();
-        cluster.kill(follower);
-        let other = cluster.nodes().into_iter().find(|node| *node != follower).unwrap();
-        place_orders(cluster.client_address(other), ORDERS);
-        let leader = leader_behind_a_snapshot(&cluster);
-        let term = cluster.metric(leader, TERM);
-        // The ledger keeps its own links to the same files.
-        for snapshot in std::fs::read_dir(cluster.data_dir(leader).join("snapshots")).unwrap() {
-            for file in std::fs::read_dir(snapshot.unwrap().path()).unwrap() {
-                let file = file.unwrap().path();
-                if file.extension().is_some_and(|kind| kind == "sst") {
-                    std::fs::remove_file(file).unwrap();
-                }
+    let follower = cluster.until_leader() % 3 + 1;
+    cluster.kill(follower);
+    let others = [follower % 3 + 1, (follower + 1) % 3 + 1];
+    place_orders(cluster.client_address(others[0]), ORDERS);
+    leader_behind_a_snapshot(&cluster);
+    // On a busy machine either of them may lead by the time that the follower is back.
+    for node in others {
+        for snapshot in std::fs::read_dir(cluster.data_dir(node).join("snapshots")).unwrap() {
+            let snapshot = snapshot.unwrap();
+            let name = snapshot.file_name().into_string().unwrap();
+            if name.starts_with(|first: char| first.is_ascii_digit()) {
+                std::fs::remove_file(snapshot.path().join("CURRENT")).unwrap();
             }
         }
-        cluster.start(follower);
-        until("the leader ends, or the follower has all", || {
-            !cluster.is_running(leader) || cluster.same_digest()
-        });
-        if !cluster.is_running(leader) {
-            break leader;
-        }
-        // On a busy machine another node may have become leader and sent its own snapshot.
-        assert_ne!(cluster.metric(leader, TERM), term, "it sent what it cannot read");
-    };
-    assert_eq!(cluster.wait(ended).code(), Some(21), "{}", cluster.log(ended));
-    let placed = || {
-        cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]).status.success()
-    };
-    until("two of three are a majority", placed);
+    }
+    cluster.start(follower);
+    cluster.until_started(follower);
+    until("the follower has all", || cluster.same_digest());
+    assert!(others.into_iter().all(|node| cluster.is_running(node)));
+    assert!(others.into_iter().any(|node| cluster.log(node).contains("derived_data_discarded")));
 }
 
 #[test]

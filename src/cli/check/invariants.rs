@@ -22,8 +22,8 @@ use crate::connection::Call;
 use crate::{Global, output};
 
 const ISOLATE_NODE: &str = "stop sending traffic to the node, preserve its data, and report this";
-const REPAIR_INDEXES: &str =
-    "stop the node, and run `stampede repair indexes --data-dir DIR` on its data directory";
+const REPAIR_INDEXES: &str = "the node rebuilds its indexes, so check it again; if the fault remains, stop the node, and \
+     run `stampede repair indexes --data-dir DIR` on its data directory";
 
 pub(super) async fn run(global: &Global, replay: &ReplayArgs) -> Result<(), Failure> {
     let mut verifier = replay.open()?;

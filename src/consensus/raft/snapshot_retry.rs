@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use stampede_storage::StorageError;
+use stampede_storage::ledger::is_lost_copy;
 
 use crate::limits;
 use crate::peer_link::{LinkError, SnapshotSendError};
@@ -21,13 +22,13 @@ impl SnapshotRetry {
     /// Returns the additional backoff after `error`, if any.
     ///
     /// # Errors
-    /// This node's snapshot is corrupt or stays unreadable, which is fatal.
+    /// This node's ledger is corrupt, or its snapshot stays unreadable, which is fatal.
     pub(super) fn after(
         &mut self,
         error: &SnapshotSendError,
     ) -> Result<Option<Duration>, StorageError> {
-        self.read_failures =
-            if matches!(error, SnapshotSendError::Unread(_)) { self.read_failures + 1 } else { 0 };
+        let is_io = matches!(error, SnapshotSendError::Unread(StorageError::Io { .. }));
+        self.read_failures = if is_io { self.read_failures + 1 } else { 0 };
         match error {
             SnapshotSendError::Link(LinkError::Unreachable(_) | LinkError::NoAnswer(_)) => {
                 return Ok(None);
@@ -35,6 +36,8 @@ impl SnapshotRetry {
             SnapshotSendError::Link(LinkError::Refused(_)) => {}
             SnapshotSendError::Unread(StorageError::Io { .. })
                 if self.read_failures < limits::SNAPSHOT_READ_ATTEMPTS => {}
+            // The ledger is building another, and fails by itself if it cannot.
+            SnapshotSendError::Unread(error) if is_lost_copy(error) => {}
             SnapshotSendError::Unread(error) => return Err(error.clone()),
         }
         self.backoff =

@@ -41,7 +41,7 @@ pub(super) async fn run(
             Ok(commands) => {
                 drop(node.submit(commands, stampede_consensus::limits::CALL_DEADLINE_DEFAULT).await)
             }
-            Err(error) => return on_storage_error(&error),
+            Err(error) => on_storage_error(&error),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Background task that paces the scrub of the newest snapshot.
+//! Background task that paces the scrubs of the newest snapshot and of the indexes.
 
 use std::time::Instant;
 
@@ -6,14 +6,20 @@ use stampede_storage::ledger::snapshot::Scrubber;
 use stampede_storage::{StorageError, limits};
 use stampede_transport::OnStorageError;
 
-/// Runs until `closed` completes. Corruption stops the node. An I/O error may pass, and does not.
+/// Runs until `closed` completes. A corrupt ledger stops the node. An I/O error may pass, and does
+/// not.
 pub(super) async fn run(
     mut scrubber: Scrubber,
     on_storage_error: OnStorageError,
     closed: impl Future<Output = ()>,
 ) {
     let mut closed = std::pin::pin!(closed);
+    let mut next_index_scrub = Instant::now() + limits::SCRUB_START_DELAY;
     while tokio::time::timeout(limits::SCRUB_STEP_INTERVAL, &mut closed).await.is_err() {
+        if Instant::now() >= next_index_scrub {
+            scrubber.rebuild_requests().request_scrub();
+            next_index_scrub = Instant::now() + limits::INDEX_SCRUB_PASS_INTERVAL;
+        }
         let step = move || (scrubber.step(limits::SCRUB_STEP_CHUNKS, Instant::now()), scrubber);
         // A panic was reported where it happened.
         let Ok((result, advanced)) = tokio::task::spawn_blocking(step).await else { return };

@@ -236,6 +236,16 @@ impl BufferView {
         }
     }
 
+    /// Returns a new buffer with the writes that this view shows.
+    pub(super) fn to_buffer(&self) -> WriteBuffer {
+        let copy = WriteBuffer::default();
+        let writes = self.buffer.writes.read();
+        for (number, write) in (0..self.visible).zip(&writes.list) {
+            copy.write(write.kind, writes.key(number), writes.value(number).unwrap_or_default());
+        }
+        copy
+    }
+
     /// Returns `None` if the key was not written here, and `Some(None)` if it was deleted. `read`
     /// must not use the buffer.
     pub(super) fn find<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Option<Option<T>> {

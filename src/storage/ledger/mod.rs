@@ -23,11 +23,13 @@
 
 mod books;
 mod buffer;
+pub(crate) mod derived;
 mod empty_ranges;
 mod entry_writer;
 mod flush;
 mod generation;
 mod history;
+mod index_scrub;
 mod indexes;
 mod list;
 #[cfg(feature = "planted-bugs")]
@@ -52,6 +54,7 @@ use std::thread::JoinHandle;
 
 use arc_swap::ArcSwap;
 pub use books::{MovementPage, MovementQuery};
+pub use derived::{RebuildRequests, is_lost_copy};
 pub(super) use generation::{Generation, reject_leftover_files};
 pub(crate) use indexes::check::IndexFault;
 pub(super) use indexes::check::index_faults_of_checkpoint;
@@ -115,14 +118,14 @@ impl RocksLedger {
     /// at start-up. The ledger uses its share of `memory`.
     ///
     /// # Errors
-    /// The ledger or a snapshot is corrupt.
+    /// The ledger is corrupt, or a file cannot be read.
     pub fn open_with_memory(
         dir: &Path,
         snapshots_dir: &Path,
         memory: MemoryBudget,
     ) -> Result<Self, StorageError> {
         let generation = Generation::open_current(dir, memory)?;
-        let snapshots = Arc::new(Snapshots::open(snapshots_dir)?);
+        let snapshots = Arc::new(Snapshots::open(snapshots_dir, dir)?);
         let recent = RecentDigests::default();
         let worker = Worker::new(dir, generation, &recent, &snapshots)?;
         let published = Arc::clone(&worker.published);
@@ -157,6 +160,12 @@ impl RocksLedger {
     pub fn access(&self) -> (Arc<AccessState>, FeatureLevel) {
         let cluster = &self.shared.published.load().meta.cluster;
         (cluster.access.clone(), cluster.level)
+    }
+
+    /// Returns the handle with which readers report faulty indexes and books.
+    #[must_use]
+    pub fn rebuild_requests(&self) -> RebuildRequests {
+        self.shared.snapshots.rebuild_requests()
     }
 
     /// Starts a scan over every record of the current state, in key order.
@@ -206,6 +215,22 @@ impl RocksLedger {
         manifest: SnapshotManifest,
     ) -> Result<SnapshotReceiver, StorageError> {
         self.shared.snapshots.receive(manifest)
+    }
+
+    /// Captures the state at the time of the call.
+    fn try_build_snapshot(
+        &self,
+    ) -> impl Future<Output = Result<(LedgerMeta, RocksSnapshot), StorageError>> + Send {
+        let building = self.shared.snapshots.building_path();
+        let checkpoint = self.enqueue(|reply| Job::Checkpoint(building.clone(), reply));
+        let snapshots = Arc::clone(&self.shared.snapshots);
+        async move {
+            let meta = job_result(checkpoint).await?;
+            let finish = move || snapshots.finish_build(&building, meta);
+            let snapshot =
+                tokio::task::spawn_blocking(finish).await.map_err(io("build a snapshot"))??;
+            Ok((snapshot.meta().clone(), snapshot))
+        }
     }
 
     /// Queues a job and returns the receiver of its result.
@@ -305,15 +330,16 @@ impl LedgerStore for RocksLedger {
     fn build_snapshot(
         &self,
     ) -> impl Future<Output = Result<(LedgerMeta, RocksSnapshot), StorageError>> + Send {
-        let building = self.shared.snapshots.building_path();
-        let checkpoint = self.enqueue(|reply| Job::Checkpoint(building.clone(), reply));
-        let snapshots = Arc::clone(&self.shared.snapshots);
+        let first = self.try_build_snapshot();
         async move {
-            let meta = job_result(checkpoint).await?;
-            let finish = move || snapshots.finish_build(&building, meta);
-            let snapshot =
-                tokio::task::spawn_blocking(finish).await.map_err(io("build a snapshot"))??;
-            Ok((snapshot.meta().clone(), snapshot))
+            let mut built = first.await;
+            let mut failures = 0;
+            while let Err(error) = &built {
+                failures += 1;
+                Snapshots::check_retry(error.clone(), failures)?;
+                built = self.try_build_snapshot().await;
+            }
+            built
         }
     }
 

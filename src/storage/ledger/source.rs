@@ -27,6 +27,11 @@ pub(super) trait ReadSource {
     /// Returns a cursor over the database alone.
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_>;
 
+    /// A check calls this before each row, so that a source can slow it down or end it.
+    fn throttle(&self) -> Result<(), StorageError> {
+        Ok(())
+    }
+
     /// Passes the value at `key` to `read`, which must not use the source.
     fn find<T>(
         &self,

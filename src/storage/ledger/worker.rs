@@ -4,6 +4,8 @@
 //! An apply writes the records and their indexes to the write buffer, and then publishes the new
 //! state to readers. A flush starts only between two applies.
 
+mod rebuild;
+
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,9 +20,11 @@ use stampede_base::planted::Bug;
 use stampede_domain::{Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
 use tokio::sync::oneshot;
 
-use super::books::{BookKeeper, backfill};
+use self::rebuild::{Faults, Upkeep, load_or_rebuild};
+use super::books::{self, BookKeeper, backfill};
+use super::derived::{RebuildRequests, is_faulty_row};
 use super::entry_writer::write_entry;
-use super::indexes::{read_for_sale, rebuild};
+use super::indexes::{self, read_for_sale};
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
 use super::prefetch::prefetch;
@@ -103,7 +107,9 @@ impl SharedWorker {
         }
         self.worker
             .try_lock()
-            .filter(|worker| worker.failed.is_none() && !worker.store.is_full())?
+            .filter(|worker| {
+                worker.failed.is_none() && !worker.store.is_full() && !worker.is_rebuild_due()
+            })?
             .apply_in_memory(entry)
     }
 }
@@ -117,6 +123,8 @@ pub(super) struct Worker {
     pub(super) published: Arc<ArcSwap<PublishedState>>,
     recent_digests: RecentDigests,
     snapshots: Arc<Snapshots>,
+    requests: RebuildRequests,
+    upkeep: Upkeep,
     /// Set after a failure, which leaves the contents of the store unknown.
     failed: Option<StorageError>,
 }
@@ -126,18 +134,23 @@ fn is_joint(entry: &CommittedEntry) -> bool {
     matches!(&entry.body, EntryBody::Membership(membership) if membership.voter_sets.len() > 1)
 }
 
+struct Loaded {
+    store: WriteBehind,
+    books: BookKeeper,
+    state: PublishedState,
+}
+
 /// Migrates a generation that was just opened, and loads its state.
-fn load(generation: Generation) -> Result<(WriteBehind, BookKeeper, PublishedState), StorageError> {
-    let meta = view::stored_meta(&generation)?;
-    rebuild::complete(&generation, &meta)?;
-    let generation = Arc::new(generation);
-    backfill::complete(&generation, &meta)?;
-    let store = WriteBehind::new(&generation);
+fn load(generation: &Arc<Generation>) -> Result<Loaded, StorageError> {
+    let meta = view::stored_meta(generation)?;
+    indexes::rebuild::complete(generation, &meta)?;
+    backfill::complete(generation, &meta)?;
+    let store = WriteBehind::new(generation);
     let books = BookKeeper::load(&store)?;
     let passed = Watermarks::default();
     let refunds_due = RefundsDue::count(&Records::real(&store), &passed)?;
     let state = PublishedState::new(store.pinned(), meta, refunds_due, passed)?;
-    Ok((store, books, state))
+    Ok(Loaded { store, books, state })
 }
 
 impl Worker {
@@ -149,9 +162,9 @@ impl Worker {
     ) -> Result<Self, StorageError> {
         #[cfg(feature = "planted-bugs")]
         planted_losses::on_restart(&generation)?;
-        let (store, books, state) = load(generation)?;
+        let Loaded { store, books, state } = load_or_rebuild(generation, ledger_dir, snapshots)?;
         reset_digests(recent_digests, &state.meta);
-        Ok(Self {
+        let worker = Self {
             ledger_dir: ledger_dir.to_owned(),
             store,
             meta: state.meta.clone(),
@@ -160,8 +173,12 @@ impl Worker {
             published: Arc::new(ArcSwap::from_pointee(state)),
             recent_digests: Arc::clone(recent_digests),
             snapshots: Arc::clone(snapshots),
+            requests: snapshots.rebuild_requests(),
+            upkeep: Upkeep::default(),
             failed: None,
-        })
+        };
+        worker.check_refunds_due();
+        Ok(worker)
     }
 
     pub(super) fn run(shared: &SharedWorker, jobs: &Receiver<Job>) {
@@ -171,6 +188,10 @@ impl Worker {
             let mut worker = shared.worker.lock();
             if worker.store.is_flush_done() {
                 let _reported_to_the_next_job = worker.unless_failed(Self::finish_flush);
+            }
+            let is_closing = matches!(job, Err(RecvTimeoutError::Disconnected));
+            if !is_closing && worker.is_rebuild_due() {
+                let _reported_to_the_next_job = worker.unless_failed(Self::rebuild);
             }
             if checked_at.elapsed() >= limits::LEDGER_POLL_INTERVAL {
                 let _reported_to_the_next_job = worker.unless_failed(Self::tick);
@@ -192,6 +213,8 @@ impl Worker {
 
     fn tick(&mut self) -> Result<(), StorageError> {
         self.store.generation().check_compactions()?;
+        self.start_requested_scrub()?;
+        self.replace_lost_snapshot()?;
         if self.store.is_overdue() {
             self.store.start_flush(&self.meta, |_, flushed| flushed)
         } else {
@@ -203,7 +226,7 @@ impl Worker {
     fn handle(&mut self, job: Job) {
         match job {
             Job::Apply(entries, reply) => {
-                let replies = self.unless_failed(|worker| worker.apply(&entries));
+                let replies = self.unless_failed(|worker| worker.apply_or_rebuild(&entries));
                 crash_point::reach("ledger.apply.before_answer");
                 if entries.iter().any(is_joint) {
                     crash_point::reach("ledger.apply.joint");
@@ -211,10 +234,12 @@ impl Worker {
                 let _ = reply.send(replies);
             }
             Job::HasExpired(now, reply) => {
-                drop(reply.send(self.unless_failed(|worker| worker.has_expired(now))))
+                let read = |worker: &mut Self| worker.has_expired(now);
+                drop(reply.send(self.unless_failed(|worker| worker.run_or_rebuild(read))));
             }
             Job::DrillsWithExpired(now, reply) => {
-                drop(reply.send(self.unless_failed(|worker| worker.drills_with_expired(now))))
+                let read = |worker: &mut Self| worker.drills_with_expired(now);
+                drop(reply.send(self.unless_failed(|worker| worker.run_or_rebuild(read))));
             }
             Job::Flush(reply) => drop(reply.send(self.unless_failed(Self::flush))),
             Job::Checkpoint(dir, reply) => match self.unless_failed(Self::finish_flush) {
@@ -324,6 +349,10 @@ impl Worker {
             &mut self.meta.digest,
             &mut self.refunds_due,
         );
+        if written.as_ref().is_err_and(is_faulty_row) {
+            self.failed = self.roll_back().err();
+            return None;
+        }
         self.books.write(self.store.buffer(), &decided.movements);
         self.failed = written.and_then(|()| self.publish(self.published.load().watermarks())).err();
         if let Some(error) = &self.failed {
@@ -363,17 +392,19 @@ impl Worker {
         reply: ResultSender<LedgerMeta>,
     ) -> Result<(), StorageError> {
         let meta = self.meta.clone();
+        let snapshots = Arc::clone(&self.snapshots);
         #[cfg(feature = "planted-bugs")]
-        rebuild::mark_complete(self.store.buffer(), &meta);
+        indexes::rebuild::mark_complete(self.store.buffer(), &meta);
         self.store.start_flush(&self.meta, move |db, flushed| {
             let link = |()| {
                 Checkpoint::new(db)
                     .and_then(|it| it.create_checkpoint(dir))
                     .map_err(rocks("checkpoint the ledger"))
             };
-            let linked = flushed.and_then(link);
-            let _ = reply.send(linked.clone().map(|()| meta));
-            linked
+            let linked = flushed.clone().and_then(|()| snapshots.ensure_dir()).and_then(link);
+            let _ = reply.send(linked.map(|()| meta));
+            // A failed checkpoint concerns its caller, and leaves the ledger as it is.
+            flushed
         })
     }
 
@@ -382,30 +413,51 @@ impl Worker {
     fn install(&mut self, snapshot: &RocksSnapshot) -> Result<LedgerMeta, StorageError> {
         self.unless_failed(Self::finish_flush)?;
         let number = self.store.generation().number + 1;
-        let (store, books, next) =
-            self.build_generation(number, snapshot).and_then(load).inspect_err(|_| {
-                let _left_for_the_next_start =
-                    remove_dir(&Generation::path(&self.ledger_dir, number));
-            })?;
+        let (loaded, faults) = self.load_snapshot(number, snapshot).inspect_err(|_| {
+            let _left_for_the_next_start = remove_dir(&Generation::path(&self.ledger_dir, number));
+        })?;
         crash_point::reach("snapshot.install.after_verify");
         let before_rename = || crash_point::reach("snapshot.install.before_switch");
         // After a failure it is unknown which generation the next start will use.
         self.unless_failed(|worker| {
-            store.generation().make_current(&worker.ledger_dir, before_rename)
+            loaded.store.generation().make_current(&worker.ledger_dir, before_rename)
         })?;
         crash_point::reach("snapshot.install.after_switch");
-        std::mem::replace(&mut self.store, store).generation().retire();
-        self.meta = next.meta.clone();
-        self.refunds_due = next.refunds_due;
-        self.books = books;
-        self.published.store(Arc::new(next));
+        self.store.generation().retire();
+        self.switch_to(loaded);
         reset_digests(&self.recent_digests, &self.meta);
         self.snapshots.adopt(snapshot)?;
+        if !faults.is_empty() {
+            self.snapshots.discard_newest("it arrived with faulty rows");
+        }
         crash_point::reach("snapshot.install.after_adopt");
         Ok(self.meta.clone())
     }
 
-    /// Builds a generation from the snapshot, which verifies its files and its digest.
+    /// Goes on with the generation that has become the current one.
+    fn switch_to(&mut self, loaded: Loaded) {
+        self.upkeep.scrub = None;
+        self.store = loaded.store;
+        self.books = loaded.books;
+        self.meta = loaded.state.meta.clone();
+        self.refunds_due = loaded.state.refunds_due;
+        self.published.store(Arc::new(loaded.state));
+    }
+
+    /// Verifies a snapshot and loads it as a new generation. Also returns what it had to rebuild.
+    fn load_snapshot(
+        &self,
+        number: u64,
+        snapshot: &RocksSnapshot,
+    ) -> Result<(Loaded, Faults), StorageError> {
+        let indexes = snapshot.examine()?;
+        let generation = Arc::new(self.build_generation(number, snapshot)?);
+        let faults = Faults { indexes, in_books: books::check::are_faulty_in(&generation)? };
+        let loaded = faults.correct(&generation)?;
+        Ok((loaded, faults))
+    }
+
+    /// Builds a generation from a verified snapshot.
     fn build_generation(
         &self,
         number: u64,

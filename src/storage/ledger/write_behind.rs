@@ -44,7 +44,7 @@ fn new_buffer(generation: &Generation) -> BufferView {
     BufferView::live(WriteBuffer::with_capacity(generation.memory.ledger_buffer_bytes()))
 }
 
-fn spawn<T: Send + 'static>(
+pub(super) fn spawn<T: Send + 'static>(
     name: &str,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<JoinHandle<T>, StorageError> {
@@ -119,6 +119,16 @@ impl WriteBehind {
     /// The current state, which later writes do not change.
     pub(super) fn pinned(&self) -> Layers {
         self.layers.pinned()
+    }
+
+    /// Undoes the writes since `state` was pinned. None of them may be part of a flush.
+    pub(super) fn roll_back_to(&mut self, state: &Layers) {
+        let pinned = &state.buffers[0];
+        let is_active = Arc::ptr_eq(&pinned.buffer, &self.layers.buffers[0].buffer);
+        // Otherwise a flush has taken all that `state` shows.
+        let kept = if is_active { pinned.to_buffer() } else { WriteBuffer::default() };
+        self.layers.buffers[0] = BufferView::live(kept);
+        self.drop_cache();
     }
 
     /// Starts to flush the active buffer, whose last entry `meta` describes. `then` gets the result

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use crate::StorageError;
 use crate::data_dir::{self, DataDir, NodeIdentity};
-use crate::ledger::snapshot::Snapshots;
+use crate::ledger::snapshot::{Snapshots, is_missing_file};
 use crate::ledger::{IndexFault, examine_indexes, index_faults_of_checkpoint, rebuild_indexes};
 
 /// The examined indexes of a stopped node. The data directory stays locked until this is dropped.
@@ -46,6 +46,7 @@ impl IndexRepair {
             match index_faults_of_checkpoint(&snapshots_dir.join(&name)) {
                 Ok(faults) if faults.is_empty() => {}
                 Ok(_) | Err(StorageError::Corrupt { .. }) => faulty_snapshots.push(name),
+                Err(error) if is_missing_file(&error) => faulty_snapshots.push(name),
                 Err(error) => return Err(error),
             }
         }
@@ -59,7 +60,7 @@ impl IndexRepair {
     /// Rebuilds the faulty indexes, and removes all snapshots if one is faulty. An older one must
     /// not stay as the newest, because the log may be purged beyond it.
     pub fn rebuild(&self) -> Result<(), StorageError> {
-        let snapshots = Snapshots::open(&self.snapshots_dir)?;
+        let snapshots = Snapshots::open(&self.snapshots_dir, &self.ledger_dir)?;
         if !self.faults.is_empty() {
             rebuild_indexes(&self.ledger_dir, &snapshots.building_path(), &self.faults)?;
         }

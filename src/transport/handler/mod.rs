@@ -28,10 +28,11 @@ use crate::metrics::CallMetrics;
 use crate::security::Rights;
 use crate::{limits, wire};
 
-/// Callback for every storage error that a call meets. The node cannot continue, and reports why.
+/// Callback for every storage error that a call meets. The node stops and reports why, unless the
+/// error concerns only derived data, which it rebuilds.
 pub type OnStorageError = Arc<dyn Fn(&StorageError) + Send + Sync>;
 
-/// Reports a storage error, which stops the node. This is the only way to a `STORAGE_FAILED`, so
+/// Reports a storage error to the node. This is the only way to a `STORAGE_FAILED`, so
 /// what that error tells a client is true.
 pub fn stop_for(on_storage_error: &OnStorageError, error: &StorageError) -> Failure {
     on_storage_error(error);

@@ -1,5 +1,4 @@
-//! A node that has lost index entries: `check invariants` finds them, and `repair indexes` restores
-//! them.
+//! Nodes that have lost index entries, and rebuild them.
 
 use serde_json::{Value, json};
 use stampede_storage::keys::Table;
@@ -17,13 +16,13 @@ fn start(cluster: &mut Cluster, node: u64) {
     until("it has caught up", || cluster.is_serving(node) && cluster.same_digest());
 }
 
-fn delete_first_keys(cluster: &Cluster, node: u64, tables: [Table; 2]) {
+fn delete_first_keys(cluster: &Cluster, node: u64, tables: &[Table]) {
     let ledger = cluster.data_dir(node).join("ledger");
     let generation = std::fs::read_to_string(ledger.join("CURRENT")).unwrap();
     let mut options = rocksdb::Options::default();
     options.set_compression_type(rocksdb::DBCompressionType::None);
     let db = rocksdb::DB::open(&options, ledger.join(generation.trim())).unwrap();
-    for table in tables {
+    for &table in tables {
         let (key, _) = db.prefix_iterator(table.start()).next().unwrap().unwrap();
         assert_eq!(key[0], table as u8);
         db.delete(key).unwrap();
@@ -51,7 +50,7 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
     until("all hold the stamp", || cluster.same_digest());
 
     stop(&mut cluster, node);
-    delete_first_keys(&cluster, node, [Table::Holders, Table::AccountDocuments]);
+    delete_first_keys(&cluster, node, &[Table::Holders, Table::AccountDocuments]);
     start(&mut cluster, node);
     until("the log is purged behind a snapshot of the faulty indexes", || {
         run(&cluster, "order place --series CPN");
@@ -76,17 +75,7 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
     );
     assert!(check(&cluster, leader).status.success());
 
-    stop(&mut cluster, node);
-    let dir = cluster.data_dir(node).display().to_string();
-    let repaired =
-        cluster.json(None, &["repair", "indexes", "--data-dir", &dir, "--confirm", "test"]);
-    assert_eq!((&repaired["outcome"], &repaired["faults"]), (&json!("rebuilt"), &faults));
-    assert_ne!(repaired["faulty_snapshots"], json!([]));
-    start(&mut cluster, node);
-    until("it has a snapshot for its purged log again", || {
-        cluster.metric(node, "stampede_raft_snapshot_index")
-            >= cluster.metric(node, "stampede_raft_purged_index")
-    });
+    until("it has rebuilt them", || check(&cluster, node).status.success());
     until("it leads, and so decides the replies", || {
         cluster.stampede(&["leader", "transfer", "--to", &node.to_string()]);
         cluster.leader() == Some(node)
@@ -96,4 +85,26 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
     assert_eq!((&again["code"], &again["replayed"]), (&stamped["code"], &json!(true)));
     until("all hold the same", || cluster.same_digest());
     assert!(check(&cluster, node).status.success());
+}
+
+#[test]
+fn all_nodes_rebuild_an_index_that_an_entry_finds_faulty() {
+    let mut cluster = Cluster::running_with(&["repair.automatic=false"]);
+    let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
+    let order = placed["order_id"].as_str().unwrap();
+    cluster.json(None, &["order", "pay", order, "--gateway", "manual"]);
+    until("all hold the order", || cluster.same_digest());
+    for node in cluster.nodes() {
+        stop(&mut cluster, node);
+        delete_first_keys(&cluster, node, &[Table::UnusedOrders]);
+        start(&mut cluster, node);
+    }
+    let document = "ab".repeat(32);
+    let stamp = ["stamp", "apply", order, "--sha256", &document, "--timeout", "60s"];
+    assert!(cluster.json(None, &stamp)["code"].is_string());
+    let rebuilds = "stampede_storage_derived_data_discarded_total{data=\"indexes\"}";
+    for node in cluster.nodes() {
+        until("it has rebuilt the index", || cluster.metric(node, rebuilds) == Some(1));
+    }
+    until("all hold the same", || cluster.same_digest());
 }

@@ -11,29 +11,27 @@ use stampede_domain::{
     Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Rupiah, StampNumber,
 };
 use stampede_storage::keys::{DRILL_PREFIX_BYTES, Table};
-use stampede_storage::{
-    DataDir, LedgerStore, RocksLedger, RocksSnapshot, StorageError, crash_point,
-};
+use stampede_storage::{DataDir, LedgerStore, RocksLedger, RocksSnapshot, crash_point};
 use tempfile::TempDir;
 use tokio_stream::StreamExt;
 
 use crate::audit::raise_level;
 use crate::log_repair::contents;
-use crate::snapshot::{ledger_with, names};
+use crate::snapshot::names;
 use crate::support::{
     Twin, assert_sound, entries, entry, index_faults, open_ledger, order_id, payment_name,
     place_order, quantity_of, record_payment, series_code, stamp_document,
 };
 
-const INDEXES: [u8; 10] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x13, 0x1a, 0x1b];
+pub(super) const INDEXES: [u8; 10] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x13, 0x1a, 0x1b];
 const REFUSED: Option<i32> = Some(5);
 
-type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
-type Damage = fn(&rocksdb::DB, &[u8], &[u8]);
+pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
+pub(super) type Damage = fn(&rocksdb::DB, &[u8], &[u8]);
 
-const LOSE: Damage = |db, key, _| db.delete(key).unwrap();
+pub(super) const LOSE: Damage = |db, key, _| db.delete(key).unwrap();
 const ADD: Damage = |db, key, value| db.put([key, &[0]].concat(), value).unwrap();
-const CHANGE: Damage = |db, key, value| {
+pub(super) const CHANGE: Damage = |db, key, value| {
     let changed = value.split_last().map_or(vec![0], |(last, rest)| [rest, &[last ^ 1]].concat());
     db.put(key, changed).unwrap();
 };
@@ -73,7 +71,7 @@ fn trade() -> Vec<Command> {
 }
 
 /// The data directory of a stopped node.
-struct Stopped(TempDir);
+pub(super) struct Stopped(TempDir);
 
 impl Stopped {
     fn empty() -> Self {
@@ -83,7 +81,7 @@ impl Stopped {
     }
 
     /// The real ledger and one drill have traded.
-    async fn new() -> Self {
+    pub(super) async fn new() -> Self {
         let node = Self::empty();
         let mut all = entries(0, 2);
         let in_drill =
@@ -97,22 +95,22 @@ impl Stopped {
         node
     }
 
-    fn path(&self) -> &Path {
+    pub(super) fn path(&self) -> &Path {
         self.0.path()
     }
 
-    fn open(&self) -> RocksLedger {
+    pub(super) fn open(&self) -> RocksLedger {
         open_ledger(self.path()).unwrap()
     }
 
-    fn database(&self) -> rocksdb::DB {
+    pub(super) fn database(&self) -> rocksdb::DB {
         let generation = fs::read_to_string(self.path().join("ledger/CURRENT")).unwrap();
         let mut options = rocksdb::Options::default();
         options.set_compression_type(rocksdb::DBCompressionType::None);
         rocksdb::DB::open(&options, self.path().join("ledger").join(generation.trim())).unwrap()
     }
 
-    fn rows(&self) -> Rows {
+    pub(super) fn rows(&self) -> Rows {
         let db = self.database();
         db.iterator(rocksdb::IteratorMode::Start)
             .map(Result::unwrap)
@@ -121,7 +119,7 @@ impl Stopped {
     }
 
     /// Damages the last entry of a table, in the drill or in the real ledger.
-    fn damage(&self, tag: u8, is_of_drill: bool, damage: Damage) {
+    pub(super) fn damage(&self, tag: u8, is_of_drill: bool, damage: Damage) {
         let is_wanted = |key: &[u8]| match is_of_drill {
             true => key[0] == Table::Drills as u8 && key[DRILL_PREFIX_BYTES] == tag,
             false => key[0] == tag,
@@ -161,7 +159,7 @@ impl Stopped {
 }
 
 /// Receives a snapshot as a node does, from a sender that does not check the records.
-async fn receive(snapshot: &RocksSnapshot, target: &RocksLedger) -> RocksSnapshot {
+pub(super) async fn receive(snapshot: &RocksSnapshot, target: &RocksLedger) -> RocksSnapshot {
     let mut receiver = target.resume_snapshot(snapshot.manifest().clone()).await.unwrap();
     let missing: Vec<_> = receiver.missing_files().map(|file| file.name.clone()).collect();
     let mut chunks = snapshot.chunks_of(&missing);
@@ -232,41 +230,6 @@ async fn wrong_link_or_missing_head_of_a_group_is_found() {
         .delete(intact.keys().find(|key| key[0] == Table::UnappliedPayments as u8).unwrap())
         .unwrap();
     assert_found("(table 12) has wrong entries");
-}
-
-#[tokio::test]
-async fn snapshot_with_a_faulty_index_is_refused_until_its_sender_is_repaired() {
-    for (tag, is_of_drill) in [(0x09, false), (0x1b, true)] {
-        let node = Stopped::new().await;
-        node.open().build_snapshot().await.unwrap();
-        node.damage(tag, is_of_drill, LOSE);
-        let source = node.open();
-        let (_dir, target) = ledger_with(3).await;
-        source.apply(vec![entry(5, 1, Vec::new())]).await.unwrap();
-        let snapshot = source.build_snapshot().await.unwrap().1;
-        let before = target.meta();
-        let received = receive(&snapshot, &target).await;
-        let error = target
-            .verify_received(received.clone())
-            .await
-            .expect_err("the receiver checks the indexes");
-        assert!(
-            matches!(&error, StorageError::Corrupt { cause, .. } if cause.contains(&format!("table {tag:02x}"))),
-            "{error}"
-        );
-        assert_eq!(target.install_snapshot(received).await, Err(error.clone()));
-        assert_eq!(target.meta(), before);
-        assert_eq!(snapshot.verify(), Err(error.clone()), "the sender finds its own copy faulty");
-        let to_first_release: Vec<_> = snapshot.chunks().collect().await;
-        assert_eq!(to_first_release.last(), Some(&Err(error)));
-        drop((source, snapshot));
-
-        assert_eq!(node.rebuild()["faulty_snapshots"], json!(["5-1"]));
-        assert_eq!(names(&node.path().join("snapshots")), [""; 0]);
-        let (_, snapshot) = node.open().build_snapshot().await.unwrap();
-        target.install_snapshot(receive(&snapshot, &target).await).await.unwrap();
-        assert_sound(&target);
-    }
 }
 
 #[tokio::test]

@@ -6,7 +6,9 @@ mod endpoints;
 mod events;
 mod index_repair;
 mod indexes;
+mod lost_snapshots;
 mod quotas;
+mod rebuilds;
 mod recovery;
 mod refunds;
 

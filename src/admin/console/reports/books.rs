@@ -48,7 +48,12 @@ impl Reports {
         let period = days::period(&request.first_day, &request.last_day)?;
         let end = period.end().end();
         let (mark, view) = self.view_for_closing(end, deadline).await?;
+        let rebuilds = self.pacer.handler.node().ledger().rebuild_requests();
         let read = move || {
+            let matches_totals = view.books_match_totals()?;
+            if !matches_totals {
+                rebuilds.request_rebuild_of_books();
+            }
             let books = view.books(days::numbers(&period))?;
             let gateways = books.gateways.iter().map(|(name, it)| book(name.as_str(), it));
             let series = books.series.iter().map(|(code, it)| book(code.as_str(), it));
@@ -58,7 +63,7 @@ impl Reports {
                 last_day: period.end().to_string(),
                 zone: days::ZONE.to_owned(),
                 ended: has_reached(mark, end),
-                matches_totals: view.books_match_totals()?,
+                matches_totals,
                 gateways: gateways.collect(),
                 all_gateways: Some(book("", &books.all_gateways)),
                 series: series.collect(),

@@ -61,7 +61,7 @@ pub(crate) async fn run(global: &Global, args: BooksArgs) -> Result<(), Failure>
         return Err(Failure::new(
             Code::VerificationFailed,
             "the books of this node differ from the ledger's totals",
-            "ask another node with --admin, and have an operator replace this one",
+            "the node rebuilds them: try again later, or ask another node with --admin",
         ));
     }
     if global.output == Format::Table {

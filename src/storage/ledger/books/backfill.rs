@@ -26,15 +26,11 @@ pub(in crate::ledger) fn complete(
     meta: &LedgerMeta,
 ) -> Result<(), StorageError> {
     let Some(applied) = meta.applied.map(|position| position.index) else { return Ok(()) };
-    let marker = applied.to_be_bytes();
-    let layers = Layers::new(BufferView::live(WriteBuffer::default()), generation);
-    if layers.find(keys::BOOKED_THROUGH, |marked| marked == marker)? == Some(true) {
+    let view = flushed_view(generation, meta)?;
+    if is_complete(&view)? {
         return Ok(());
     }
     tracing::info!(event = "indexes_building", applied, "building the books from the audit trail");
-    let state =
-        PublishedState::new(layers, meta.clone(), RefundsDue::default(), Watermarks::default())?;
-    let view = RocksView::new(Arc::new(state));
     let mut backfill = Backfill::new(&view);
     let mut keeper = BookKeeper::default();
     let mut buffer = WriteBuffer::default();
@@ -54,6 +50,23 @@ pub(in crate::ledger) fn complete(
             flush(generation, &std::mem::take(&mut buffer))?;
         }
     }
-    buffer.put(keys::BOOKED_THROUGH, &marker);
+    buffer.put(keys::BOOKED_THROUGH, &applied.to_be_bytes());
     flush(generation, &buffer)
+}
+
+/// Returns a view of what is on disk, whose metadata is `meta`.
+pub(super) fn flushed_view(
+    generation: &Arc<Generation>,
+    meta: &LedgerMeta,
+) -> Result<RocksView, StorageError> {
+    let layers = Layers::new(BufferView::live(WriteBuffer::default()), generation);
+    let state =
+        PublishedState::new(layers, meta.clone(), RefundsDue::default(), Watermarks::default())?;
+    Ok(RocksView::new(Arc::new(state)))
+}
+
+pub(super) fn is_complete(flushed: &RocksView) -> Result<bool, StorageError> {
+    let Some(applied) = flushed.index() else { return Ok(true) };
+    let marker = applied.to_be_bytes();
+    Ok(flushed.state().find(keys::BOOKED_THROUGH, |marked| marked == marker)? == Some(true))
 }

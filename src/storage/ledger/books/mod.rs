@@ -12,6 +12,7 @@
 //! level, and travel in snapshots and backups.
 
 pub(super) mod backfill;
+pub(super) mod check;
 mod reads;
 
 pub use reads::{MovementPage, MovementQuery};

@@ -98,7 +98,7 @@ pub(super) fn faults_of_database(db: &DB) -> Result<Vec<IndexFault>, StorageErro
         .collect())
 }
 
-fn faults(source: &impl ReadSource) -> Result<Vec<IndexFault>, StorageError> {
+pub(in crate::ledger) fn faults(source: &impl ReadSource) -> Result<Vec<IndexFault>, StorageError> {
     if DiskBug::SkipIndexCheck.is_active() || planted::disables_repair() {
         return Ok(Vec::new());
     }
@@ -156,7 +156,7 @@ mod tests {
             Table::Seals,
             Table::Quotas,
             Table::Endpoints,
-            // Every report compares the books with the totals.
+            // The books have a check of their own.
             Table::RunningSums,
             Table::Movements,
         ]

@@ -95,7 +95,7 @@ fn of_order(
 }
 
 /// Visits a table in key order. The keys are those within its ledger.
-pub(super) fn for_each_row(
+pub(in crate::ledger) fn for_each_row(
     records: &Records<'_, impl ReadSource>,
     table: Table,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>,
@@ -103,6 +103,7 @@ pub(super) fn for_each_row(
     let mut cursor = records.scan(table.start(), table.end());
     cursor.seek_to_first();
     while let Some((key, value)) = cursor.item() {
+        records.source.throttle()?;
         visit(key, value)?;
         cursor.next();
     }

@@ -7,7 +7,7 @@
 //! `check` and `repair` cover these and the indexes that `entry_writer` maintains.
 
 pub(super) mod check;
-mod derive;
+pub(super) mod derive;
 mod groups;
 mod reads;
 pub(super) mod rebuild;

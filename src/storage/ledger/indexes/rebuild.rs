@@ -106,13 +106,13 @@ pub(super) fn rebuild(
 }
 
 /// A write buffer that flushes itself when it is full.
-pub(super) struct Writer<'a> {
+pub(in crate::ledger) struct Writer<'a> {
     generation: &'a Generation,
     buffer: WriteBuffer,
 }
 
 impl<'a> Writer<'a> {
-    fn new(generation: &'a Generation) -> Self {
+    pub(in crate::ledger) fn new(generation: &'a Generation) -> Self {
         Self { generation, buffer: WriteBuffer::default() }
     }
 
@@ -121,7 +121,7 @@ impl<'a> Writer<'a> {
         self.flush_if_full()
     }
 
-    pub(super) fn delete(&mut self, key: &[u8]) -> Result<(), StorageError> {
+    pub(in crate::ledger) fn delete(&mut self, key: &[u8]) -> Result<(), StorageError> {
         self.buffer.delete(key);
         self.flush_if_full()
     }
@@ -134,7 +134,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    fn flush(&mut self) -> Result<(), StorageError> {
+    pub(in crate::ledger) fn flush(&mut self) -> Result<(), StorageError> {
         flush(self.generation, &std::mem::take(&mut self.buffer))
     }
 }

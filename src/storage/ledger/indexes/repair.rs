@@ -1,4 +1,4 @@
-//! Offline rebuild of the faulty indexes of a closed ledger.
+//! Rebuild of the faulty indexes of a ledger.
 //!
 //! Like the install of a snapshot, it builds and verifies the next generation, and then switches
 //! `CURRENT`. So a crash leaves the old indexes or the new ones. The generations share their table
@@ -24,7 +24,7 @@ pub(crate) fn examine_indexes(ledger_dir: &Path) -> Result<Vec<IndexFault>, Stor
     examine(&open_checkpoint(&Generation::current_path(ledger_dir)?)?)
 }
 
-fn examine(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
+pub(in crate::ledger) fn examine(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
     let kept = view::stored_meta(db)?.digest;
     let scanned = digest_of_database(db)?;
     if scanned != kept {
@@ -45,18 +45,38 @@ pub(crate) fn rebuild_indexes(
 ) -> Result<(), StorageError> {
     let old = Generation::open_current(ledger_dir, MemoryBudget::default())?;
     let number = old.number;
-    let memory = old.memory;
-    Checkpoint::new(&old)
-        .and_then(|it| it.create_checkpoint(scratch))
-        .map_err(rocks("checkpoint the ledger"))?;
+    let new = copy_generation(&old, ledger_dir, scratch)?;
     drop(old);
-    fs::rename(scratch, Generation::path(ledger_dir, number + 1))
-        .map_err(io("rename a checkpoint"))?;
-    let new = Generation::open(ledger_dir, number + 1, memory)?;
-    rebuild(&new, |index| faults.iter().any(|fault| fault.index == index))?;
-    if let Some(fault) = examine(&new)?.first() {
-        return Err(corrupt("the ledger", format_args!("even after a rebuild, {fault}")));
-    }
+    correct(&new, faults)?;
     new.make_current(ledger_dir, || ())?;
     remove_dir(&Generation::path(ledger_dir, number))
+}
+
+/// Opens the next generation as a copy of `old`.
+pub(in crate::ledger) fn copy_generation(
+    old: &Generation,
+    ledger_dir: &Path,
+    scratch: &Path,
+) -> Result<Generation, StorageError> {
+    let number = old.number + 1;
+    let dir = Generation::path(ledger_dir, number);
+    // A failed install may have left it.
+    remove_dir(&dir)?;
+    Checkpoint::new(old)
+        .and_then(|it| it.create_checkpoint(scratch))
+        .map_err(rocks("checkpoint the ledger"))?;
+    fs::rename(scratch, dir).map_err(io("rename a checkpoint"))?;
+    Generation::open(ledger_dir, number, old.memory)
+}
+
+/// Rebuilds the faulty indexes of a generation that is not in use yet, and verifies it.
+pub(in crate::ledger) fn correct(
+    generation: &Generation,
+    faults: &[IndexFault],
+) -> Result<(), StorageError> {
+    rebuild(generation, |index| faults.iter().any(|fault| fault.index == index))?;
+    if let Some(fault) = examine(generation)?.first() {
+        return Err(corrupt("the ledger", format_args!("even after a rebuild, {fault}")));
+    }
+    Ok(())
 }

@@ -13,10 +13,11 @@ use parking_lot::Mutex;
 use rocksdb::DB;
 use stampede_domain::{KeyCheck, LedgerTime, serial_keys};
 
+use super::super::derived::LOST_COPY;
 use super::super::source::{ReadSource as _, Records};
 use super::super::worker::Job;
 use super::super::{RocksLedger, generation, history, scan, view};
-use super::{hash_file, validate_manifest};
+use super::{hash_file, is_missing_file, validate_manifest};
 use crate::codec::{corrupt, decode_meta};
 use crate::files::{io, list_dir, remove_dir, rocks, spawn_blocking_or_run};
 use crate::format::format_of;
@@ -60,6 +61,15 @@ impl TableHashes {
     }
 }
 
+/// A checkpoint that was deleted fails its backup, but must not stop the node.
+fn lost_if_deleted(error: StorageError) -> StorageError {
+    if is_missing_file(&error) {
+        corrupt(LOST_COPY, format_args!("it was deleted, so take the backup again: {error}"))
+    } else {
+        error
+    }
+}
+
 /// A directory that is removed on drop.
 struct TemporaryDir(PathBuf);
 
@@ -97,8 +107,10 @@ impl RocksLedger {
             // Hashing takes long, and must not keep the ledger of a stopping node open.
             drop(ledger);
             checkpoint.blocking_recv().map_err(io("call the ledger"))??;
-            let files = hashes.hash_files(&dir.0)?;
-            let summary = OfflineLedger::open(&dir.0)?.summary()?;
+            let files = hashes.hash_files(&dir.0).map_err(lost_if_deleted)?;
+            let summary = OfflineLedger::open(&dir.0)
+                .and_then(|copy| copy.summary())
+                .map_err(lost_if_deleted)?;
             Ok(PinnedLedger {
                 dir,
                 data_format: format_of(summary.meta.cluster.level),
@@ -131,7 +143,7 @@ impl PinnedLedger {
         let mut content = vec![0; length];
         let read = File::open(self.dir.0.join(name))
             .and_then(|file| file.read_exact_at(&mut content, offset));
-        read.map_err(io("read a checkpoint's file"))?;
+        read.map_err(io("read a checkpoint's file")).map_err(lost_if_deleted)?;
         Ok(Some(content))
     }
 }

@@ -21,33 +21,39 @@
 //! snapshot is never ahead of the ledger. A crash between the two steps loses the snapshot, and
 //! consensus builds a new one before it starts.
 //!
+//! A snapshot that is deleted or damaged is dropped, and the ledger builds another (`loss`).
+//!
 //! BLAKE3 detects corruption on disk or in transit. It does not authenticate the peer, which would
 //! take mTLS.
 
 pub mod backup;
+mod loss;
+mod manifest;
 mod receive;
 mod resume;
 mod scrub;
 mod send;
 mod verify;
 
-use std::fs::{self, File};
-use std::os::unix::fs::MetadataExt as _;
+use std::fs::{self, DirBuilder, File};
+use std::io::ErrorKind;
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+pub(crate) use loss::is_missing_file;
 use parking_lot::{Mutex, MutexGuard};
-use prost::Message;
 pub use receive::SnapshotReceiver;
 pub use scrub::Scrubber;
-use stampede_base::planted::Bug;
+use stampede_base::planted;
 
+use self::loss::{Condition, LiveLedger, find_file};
 use self::resume::{RECEIVED_TABLES, ReceivedTables};
+use super::IndexFault;
+use super::derived::{DerivedData, RebuildRequests};
 use crate::codec::{corrupt, meta_from_proto, meta_to_proto};
-use crate::files::{
-    create_dir, io, list_dir, read_file, remove_dir, replace_file, spawn_blocking_or_run, sync_dir,
-};
+use crate::files::{create_dir, io, list_dir, remove_dir, spawn_blocking_or_run, sync_dir};
 use crate::format::{check_format, format_of};
 use crate::proto::{SnapshotFile, SnapshotManifest};
 use crate::{LedgerMeta, StorageError, crash_point, limits};
@@ -65,7 +71,7 @@ pub struct RocksSnapshot {
 }
 
 struct Shared {
-    /// Changes once, when a received snapshot gets its final name.
+    /// Changes when a received snapshot gets its final name, or a lost one gives up its name.
     dir: Mutex<PathBuf>,
     manifest: SnapshotManifest,
     meta: LedgerMeta,
@@ -73,8 +79,9 @@ struct Shared {
     retired: AtomicBool,
     /// Its files were compared with the manifest.
     files_verified: AtomicBool,
-    /// Its records were compared with its digest and indexes. Locked during the verification.
-    records_verified: Mutex<bool>,
+    /// Set once its records were compared with its digest and indexes. Locked meanwhile.
+    index_faults: Mutex<Option<Vec<IndexFault>>>,
+    condition: Arc<Condition>,
 }
 
 impl Drop for Shared {
@@ -91,6 +98,9 @@ fn remove(dir: &Path) {
     let aside =
         dir.with_file_name(format!("{REMOVING}{}", REMOVED.fetch_add(1, Ordering::Relaxed)));
     if let Err(error) = fs::rename(dir, &aside) {
+        if error.kind() == ErrorKind::NotFound {
+            return;
+        }
         // The snapshot is still complete, so the next start keeps it or retires it again.
         tracing::warn!(event = "files_left", dir = %dir.display(), %error, "failed to remove a retired snapshot");
         return;
@@ -107,7 +117,12 @@ fn remove(dir: &Path) {
 }
 
 impl RocksSnapshot {
-    fn new(dir: PathBuf, manifest: SnapshotManifest, retired: bool) -> Result<Self, StorageError> {
+    fn new(
+        dir: PathBuf,
+        manifest: SnapshotManifest,
+        retired: bool,
+        ledger: &LiveLedger,
+    ) -> Result<Self, StorageError> {
         let meta =
             manifest.meta.clone().ok_or_else(|| corrupt("snapshot manifest", "meta is missing"))?;
         let meta = meta_from_proto(meta)?;
@@ -117,9 +132,31 @@ impl RocksSnapshot {
             meta,
             retired: AtomicBool::new(retired),
             files_verified: AtomicBool::new(false),
-            records_verified: Mutex::new(false),
+            index_faults: Mutex::new(None),
+            condition: Arc::new(Condition::intact(ledger.clone())),
         };
         Ok(Self { shared: Arc::new(shared) })
+    }
+
+    /// Loads the snapshot `name` in `dir`. Of its files, it checks only the sizes.
+    fn load(dir: &Path, name: &str, ledger: &LiveLedger) -> Result<Self, StorageError> {
+        let what = format!("snapshot {name}");
+        let path = dir.join(name);
+        let manifest = manifest::read(&path)?;
+        validate_manifest(&manifest)?;
+        for file in &manifest.files {
+            let found = find_file(&path.join(&file.name))?;
+            if found.is_none_or(|found| found.len() != file.size_bytes) {
+                let cause = format!("{} is missing, or has the wrong size", file.name);
+                return Err(corrupt(&what, cause));
+            }
+        }
+        let snapshot = Self::new(path, manifest, false, ledger)?;
+        if snapshot.name() != name {
+            let cause = format!("its manifest describes snapshot {}", snapshot.name());
+            return Err(corrupt(&what, cause));
+        }
+        Ok(snapshot)
     }
 
     /// The metadata of the state that the snapshot contains.
@@ -144,6 +181,14 @@ impl RocksSnapshot {
         lock(&self.shared.dir).clone()
     }
 
+    fn lose(&self, cause: &str) -> StorageError {
+        self.shared.condition.lose(format!("snapshot {}: {cause}", self.name()))
+    }
+
+    fn is_lost(&self) -> bool {
+        self.shared.condition.is_lost()
+    }
+
     fn retire(&self) {
         self.shared.retired.store(true, Ordering::Relaxed);
     }
@@ -162,10 +207,9 @@ impl RocksSnapshot {
         ((ours.dev(), ours.ino()) == (theirs.dev(), theirs.ino())).then(|| table.clone())
     }
 
-    /// Builds a separate database directory at `target`, after [`Self::verify`]. Tables are
+    /// Builds a separate database directory at `target`, after [`Self::examine`]. Tables are
     /// hard-linked, and the other files are copied.
-    pub(crate) fn copy_to(&self, target: &Path) -> Result<(), StorageError> {
-        self.verify()?;
+    pub(super) fn copy_to(&self, target: &Path) -> Result<(), StorageError> {
         let dir = self.dir();
         create_dir(target)?;
         for file in &self.manifest().files {
@@ -198,6 +242,12 @@ fn is_temporary(name: &str) -> bool {
     [BUILDING, INCOMING, REMOVING].iter().any(|prefix| name.starts_with(prefix))
 }
 
+/// Returns whether `name` has the form `<index>-<term>`. Foreign files are left alone.
+fn is_snapshot_name(name: &str) -> bool {
+    let is_number = |text: &str| text.parse::<u64>().is_ok();
+    name.split_once('-').is_some_and(|(index, term)| is_number(index) && is_number(term))
+}
+
 fn name_of(meta: &LedgerMeta) -> String {
     let applied = meta.applied.unwrap_or_default();
     format!("{}-{}", applied.index, applied.term)
@@ -205,8 +255,8 @@ fn name_of(meta: &LedgerMeta) -> String {
 
 /// Computes the size and hash of a file on disk.
 fn hash_file(path: &Path, name: &str) -> Result<SnapshotFile, StorageError> {
-    let file =
-        File::open(path).map_err(|error| corrupt("snapshot", format_args!("{name}: {error}")))?;
+    let file = File::open(path)
+        .map_err(|error| io("open a snapshot's file")(format!("{name}: {error}")))?;
     let mut hasher = blake3::Hasher::new();
     hasher.update_reader(&file).map_err(io("read a snapshot's file"))?;
     let hash = bytes::Bytes::copy_from_slice(hasher.finalize().as_bytes());
@@ -223,33 +273,31 @@ pub(crate) struct Snapshots {
     /// Serialises builds, because two builds at the same position would need the same name.
     finishing: Mutex<()>,
     received: Arc<ReceivedTables>,
+    ledger: LiveLedger,
 }
 
 impl Snapshots {
-    /// Loads the complete snapshots and removes the temporary directories that a crash left.
-    pub(crate) fn open(dir: &Path) -> Result<Self, StorageError> {
+    /// Loads the snapshots of the ledger in `ledger_dir`. Removes damaged ones, and the temporary
+    /// directories that a crash left.
+    pub(crate) fn open(dir: &Path, ledger_dir: &Path) -> Result<Self, StorageError> {
         create_dir(dir)?;
+        for name in list_dir(dir)? {
+            if is_temporary(&name) && name != RECEIVED_TABLES {
+                remove_dir(&dir.join(name))?;
+            }
+        }
+        let ledger =
+            LiveLedger { dir: ledger_dir.to_owned(), requests: RebuildRequests::default() };
         let mut kept = Vec::new();
-        for name in list_dir(dir)?.into_iter().filter(|name| name != RECEIVED_TABLES) {
-            let path = dir.join(&name);
-            if is_temporary(&name) {
-                remove_dir(&path)?;
-                continue;
+        for name in Self::names_in(dir)? {
+            match RocksSnapshot::load(dir, &name, &ledger) {
+                Ok(snapshot) => kept.push(snapshot),
+                Err(error @ StorageError::Corrupt { .. }) if !planted::disables_repair() => {
+                    DerivedData::Snapshot.report_discarded(&error.to_string());
+                    remove_dir(&dir.join(name))?;
+                }
+                Err(error) => return Err(error),
             }
-            let what = format!("snapshot {name}");
-            let bytes = read_file(&path.join(MANIFEST))?
-                .ok_or_else(|| corrupt(&what, "its manifest is missing"))?;
-            let manifest = SnapshotManifest::decode(bytes.as_slice())
-                .map_err(|error| corrupt(&what, error))?;
-            validate_manifest(&manifest)?;
-            let snapshot = RocksSnapshot::new(path, manifest, false)?;
-            if snapshot.name() != name {
-                return Err(corrupt(
-                    &what,
-                    format_args!("its manifest describes snapshot {}", snapshot.name()),
-                ));
-            }
-            kept.push(snapshot);
         }
         let snapshots = Self {
             dir: dir.to_owned(),
@@ -257,6 +305,7 @@ impl Snapshots {
             next: AtomicU64::new(0),
             finishing: Mutex::new(()),
             received: Arc::new(ReceivedTables::new(dir)),
+            ledger,
         };
         snapshots.retain_newest(kept);
         Ok(snapshots)
@@ -264,8 +313,8 @@ impl Snapshots {
 
     /// Returns the names of the complete snapshots in `dir`, and changes nothing.
     pub(crate) fn names_in(dir: &Path) -> Result<Vec<String>, StorageError> {
-        let names = if dir.exists() { list_dir(dir)? } else { Vec::new() };
-        Ok(names.into_iter().filter(|name| !is_temporary(name)).collect())
+        let names = if find_file(dir)?.is_some() { list_dir(dir)? } else { Vec::new() };
+        Ok(names.into_iter().filter(|name| is_snapshot_name(name)).collect())
     }
 
     /// Removes the snapshots of a stopped node, oldest first, so that a crash leaves the newest.
@@ -284,6 +333,39 @@ impl Snapshots {
         lock(&self.kept).last().cloned()
     }
 
+    pub(super) fn rebuild_requests(&self) -> RebuildRequests {
+        self.ledger.requests.clone()
+    }
+
+    pub(super) fn is_newest_lost(&self) -> bool {
+        lock(&self.kept).last().is_some_and(RocksSnapshot::is_lost)
+    }
+
+    /// Has the newest snapshot replaced. No transfer begins with an older one.
+    pub(super) fn discard_newest(&self, cause: &str) {
+        if let Some(newest) = self.newest() {
+            newest.lose(cause);
+        }
+    }
+
+    /// Creates the folder again if it was deleted, but never a missing data directory.
+    pub(super) fn ensure_dir(&self) -> Result<(), StorageError> {
+        match DirBuilder::new().mode(0o700).create(&self.dir) {
+            Ok(()) => sync_dir(&self.dir.join("..")),
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
+            Err(error) => Err(io("create the folder of the snapshots")(error)),
+        }
+    }
+
+    /// Allows another attempt after a build whose files were deleted under it.
+    pub(super) fn check_retry(error: StorageError, failures: u32) -> Result<(), StorageError> {
+        if !is_missing_file(&error) || failures >= limits::SNAPSHOT_BUILD_ATTEMPTS {
+            return Err(error);
+        }
+        DerivedData::Snapshot.report_discarded(&error.to_string());
+        Ok(())
+    }
+
     fn temporary_path(&self, prefix: &str) -> PathBuf {
         self.dir.join(format!("{prefix}{}", self.next.fetch_add(1, Ordering::Relaxed)))
     }
@@ -300,7 +382,7 @@ impl Snapshots {
         meta: LedgerMeta,
     ) -> Result<RocksSnapshot, StorageError> {
         let _one_at_a_time = lock(&self.finishing);
-        if let Some(same) = self.find(&name_of(&meta)) {
+        if let Some(same) = self.find(&name_of(&meta)).filter(|same| !same.is_lost()) {
             remove_dir(building)?;
             return Ok(same);
         }
@@ -323,13 +405,19 @@ impl Snapshots {
         crash_point::reach("snapshot.build.before_manifest");
         let format_version = format_of(meta.cluster.level);
         let manifest = SnapshotManifest { format_version, meta: Some(meta_to_proto(&meta)), files };
-        write_manifest(building, &manifest)?;
+        manifest::write(building, &manifest)?;
         crash_point::reach("snapshot.build.before_rename");
+        if let Some(lost) = self.find(&name_of(&meta)) {
+            // Its handles get an unused path, so that the last one does not delete the new files.
+            let mut dir = lock(&lost.shared.dir);
+            remove(&dir);
+            *dir = self.building_path();
+        }
         let dir = self.dir.join(name_of(&meta));
         fs::rename(building, &dir).map_err(io("rename a snapshot"))?;
         sync_dir(&self.dir)?;
         crash_point::reach("snapshot.build.after_rename");
-        let snapshot = RocksSnapshot::new(dir, manifest, false)?;
+        let snapshot = RocksSnapshot::new(dir, manifest, false, &self.ledger)?;
         self.retain_newest([snapshot.clone()]);
         Ok(snapshot)
     }
@@ -363,21 +451,16 @@ impl Snapshots {
         kept.sort_by_key(|snapshot| {
             snapshot.meta().applied.map(|applied| (applied.index, applied.term))
         });
+        // A lost snapshot goes once another follows it, as its replacement does in a stable sort.
+        let newest = kept.len().saturating_sub(1);
+        let mut old: Vec<_> = kept.extract_if(..newest, |snapshot| snapshot.is_lost()).collect();
         let surplus = kept.len().saturating_sub(limits::SNAPSHOTS_KEPT);
-        let old: Vec<_> = kept.drain(..surplus).collect();
+        old.extend(kept.drain(..surplus));
         // Release the lock, so that a reader of the newest snapshot never waits for a removal.
         drop(kept);
         // Each is removed when its last handle is dropped: here, or when its last transfer ends.
         old.iter().for_each(RocksSnapshot::retire);
     }
-}
-
-fn write_manifest(dir: &Path, manifest: &SnapshotManifest) -> Result<(), StorageError> {
-    // Planted bug 14. The manifest is the only file of a snapshot that RocksDB does not sync.
-    if Bug::PurgeBeforeSnapshotDurable.is_active() {
-        return fs::write(dir.join(MANIFEST), manifest.encode_to_vec()).map_err(io("write a file"));
-    }
-    replace_file(dir, MANIFEST, &manifest.encode_to_vec(), || ())
 }
 
 /// Validates a manifest. It may come from a peer, and its file names become paths.

@@ -34,15 +34,15 @@ impl RocksLedger {
             .map_err(io("receive a snapshot"))?
     }
 
-    /// Runs [`RocksSnapshot::verify`] on a received snapshot. If it is corrupt, the next attempt
-    /// reuses nothing of it.
+    /// Verifies the records of a received snapshot. If it is corrupt, the next attempt reuses
+    /// nothing of it. A faulty index passes, because the install rebuilds it.
     ///
     /// # Errors
     /// The snapshot differs from its manifest, or cannot be read.
     pub async fn verify_received(&self, snapshot: RocksSnapshot) -> Result<(), StorageError> {
         let received = Arc::clone(&self.shared.snapshots.received);
         let verify = move || {
-            let verified = snapshot.verify();
+            let verified = snapshot.examine().map(drop);
             if matches!(verified, Err(StorageError::Corrupt { .. })) {
                 received.clear();
             }
@@ -76,7 +76,9 @@ impl Snapshots {
     fn create_incoming(&self, manifest: SnapshotManifest) -> Result<RocksSnapshot, StorageError> {
         validate_manifest(&manifest)?;
         // It starts out retired: the last handle deletes the directory unless an install adopts it.
-        let snapshot = RocksSnapshot::new(self.temporary_path(INCOMING), manifest, true)?;
+        let snapshot =
+            RocksSnapshot::new(self.temporary_path(INCOMING), manifest, true, &self.ledger)?;
+        self.ensure_dir()?;
         create_dir(&snapshot.dir())?;
         Ok(snapshot)
     }
@@ -215,7 +217,7 @@ impl Transfer {
             ));
         }
         crash_point::reach("snapshot.receive.before_finish");
-        super::write_manifest(&self.snapshot.dir(), self.snapshot.manifest())?;
+        super::manifest::write(&self.snapshot.dir(), self.snapshot.manifest())?;
         sync_dir(&self.snapshot.dir())?;
         self.snapshot.shared.files_verified.store(true, Ordering::Relaxed);
         Ok(self.snapshot)

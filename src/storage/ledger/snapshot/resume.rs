@@ -12,6 +12,7 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 
+use super::loss::find_file;
 use super::{RocksSnapshot, hash_file, is_table, remove};
 use crate::files::{create_dir, io, list_dir};
 use crate::proto::SnapshotFile;
@@ -118,7 +119,7 @@ impl ReceivedTables {
     pub(super) fn clear(&self) {
         let mut state = self.state.lock();
         state.verified.clear();
-        if self.dir.exists() {
+        if !matches!(find_file(&self.dir), Ok(None)) {
             remove(&self.dir);
         }
     }

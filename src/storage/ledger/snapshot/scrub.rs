@@ -6,8 +6,10 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::Snapshots;
+use super::loss::find_file;
 use super::verify::VerifyingReader;
+use super::{MANIFEST, RocksSnapshot, Snapshots};
+use crate::ledger::derived::{RebuildRequests, is_lost_copy};
 use crate::{RocksLedger, StorageError, limits};
 
 /// The position of a scrub. It keeps neither the ledger open nor an old snapshot on disk.
@@ -33,14 +35,37 @@ impl RocksLedger {
 }
 
 impl Scrubber {
+    #[must_use]
+    pub fn rebuild_requests(&self) -> RebuildRequests {
+        self.snapshots.rebuild_requests()
+    }
+
     /// Verifies up to `chunks_max` chunks, unless the scrub is between two passes. It also removes
     /// the tables of an abandoned transfer. Blocks.
     ///
     /// # Errors
-    /// A file is corrupt or cannot be read. The next step continues with the next file.
+    /// A file of the live ledger is corrupt, or a file cannot be read. The next step continues with
+    /// the next file. Other damage is no error, because the ledger replaces the snapshot.
     pub fn step(&mut self, chunks_max: usize, now: Instant) -> Result<(), StorageError> {
         self.snapshots.received.clear_if_abandoned(now);
         let Some(snapshot) = self.snapshots.newest() else { return Ok(()) };
+        match self.verify_chunks(&snapshot, chunks_max, now) {
+            Err(error) if is_lost_copy(&error) => Ok(()),
+            verified => verified,
+        }
+    }
+
+    fn verify_chunks(
+        &mut self,
+        snapshot: &RocksSnapshot,
+        chunks_max: usize,
+        now: Instant,
+    ) -> Result<(), StorageError> {
+        snapshot.shared.condition.check()?;
+        // Every step looks, so that a deleted snapshot is back before a follower needs it.
+        if find_file(&snapshot.dir().join(MANIFEST))?.is_none_or(|found| found.len() == 0) {
+            return Err(snapshot.lose("its manifest is missing or empty"));
+        }
         if self.reader.is_none() && self.pending.as_slice().is_empty() && now >= self.next_pass {
             self.pending = snapshot
                 .manifest()
@@ -55,7 +80,7 @@ impl Scrubber {
             let mut reader = match self.reader.take() {
                 Some(reader) => reader,
                 None => match self.pending.find_map(|name| snapshot.file(&name)) {
-                    Some(file) => VerifyingReader::open(&snapshot, file)?,
+                    Some(file) => VerifyingReader::open(snapshot, file)?,
                     None => break,
                 },
             };

@@ -1,15 +1,20 @@
 //! Verification of a snapshot: the hash of each file, the state digest, and the indexes.
+//!
+//! A bad file that the live ledger shares, or a wrong record, is corruption of the ledger. Any
+//! other fault costs only the snapshot (`loss`).
 
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::{ErrorKind, Read as _};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 
-use super::{RocksSnapshot, lock};
+use super::loss::Condition;
+use super::{RocksSnapshot, is_table, lock};
 use crate::codec::corrupt;
 use crate::files::io;
-use crate::ledger::{digest_of_checkpoint, index_faults_of_checkpoint};
+use crate::ledger::{IndexFault, digest_of_checkpoint, index_faults_of_checkpoint};
 use crate::proto::SnapshotFile;
 use crate::{StorageError, limits};
 
@@ -21,46 +26,71 @@ impl RocksSnapshot {
     /// # Errors
     /// The snapshot differs from its manifest, or cannot be read.
     pub fn verify(&self) -> Result<(), StorageError> {
+        self.examine()?;
+        self.verify_records()
+    }
+
+    /// Like [`Self::verify`], but returns the faulty indexes, which an install rebuilds.
+    pub(in crate::ledger) fn examine(&self) -> Result<Vec<IndexFault>, StorageError> {
         if !self.shared.files_verified.load(Ordering::Relaxed) {
-            for file in &self.manifest().files {
-                let mut reader = VerifyingReader::open(self, file)?;
-                while reader.next_chunk()?.is_some() {}
-            }
+            self.verify_files()?;
             self.shared.files_verified.store(true, Ordering::Relaxed);
         }
-        self.verify_records()
+        self.examine_records()
+    }
+
+    fn verify_files(&self) -> Result<(), StorageError> {
+        for file in &self.manifest().files {
+            let mut reader = VerifyingReader::open(self, file)?;
+            while reader.next_chunk()?.is_some() {}
+        }
+        Ok(())
     }
 
     /// Finds a record or an index entry that was corrupted before the build, which passes every
     /// file's hash.
     pub(super) fn verify_records(&self) -> Result<(), StorageError> {
-        let mut is_verified = lock(&self.shared.records_verified);
-        if !*is_verified {
-            let promised = self.meta().digest;
-            let scanned = digest_of_checkpoint(&self.dir())?;
-            if scanned != promised {
-                let cause = format_args!(
-                    "the manifest has digest {promised}, but the records hash to {scanned}"
-                );
-                return Err(corrupt(&format!("snapshot {}", self.name()), cause));
-            }
-            if let Some(fault) = index_faults_of_checkpoint(&self.dir())?.first() {
-                let cause = format_args!(
-                    "{fault}; run `stampede repair indexes` on the node that built the snapshot"
-                );
-                return Err(corrupt(&format!("snapshot {}", self.name()), cause));
-            }
-            *is_verified = true;
+        let faults = self.examine_records()?;
+        let Some(fault) = faults.first() else { return Ok(()) };
+        let condition = &self.shared.condition;
+        condition.check()?;
+        // The snapshot has its indexes from the ledger, so the next one would be faulty too.
+        condition.ledger.requests.request_rebuild();
+        Err(self.lose(&fault.to_string()))
+    }
+
+    fn examine_records(&self) -> Result<Vec<IndexFault>, StorageError> {
+        let mut known = lock(&self.shared.index_faults);
+        if let Some(faults) = known.as_ref() {
+            return Ok(faults.clone());
         }
-        Ok(())
+        let scanned = self.scan_records();
+        if scanned.is_err() {
+            // RocksDB also calls it corruption if the files were deleted meanwhile.
+            self.verify_files()?;
+        }
+        Ok(known.insert(scanned?).clone())
+    }
+
+    fn scan_records(&self) -> Result<Vec<IndexFault>, StorageError> {
+        let promised = self.meta().digest;
+        let scanned = digest_of_checkpoint(&self.dir())?;
+        if scanned != promised {
+            let cause =
+                format!("the manifest has digest {promised}, but the records hash to {scanned}");
+            return Err(corrupt(&format!("snapshot {}", self.name()), cause));
+        }
+        index_faults_of_checkpoint(&self.dir())
     }
 }
 
 /// Reads one file of a snapshot. If the file is corrupt, an error replaces its last chunk.
 pub(super) struct VerifyingReader {
     file: File,
+    metadata: Metadata,
     hasher: blake3::Hasher,
     expected: SnapshotFile,
+    condition: Arc<Condition>,
     /// Names the file in errors.
     what: String,
 }
@@ -71,16 +101,24 @@ impl VerifyingReader {
         expected: &SnapshotFile,
     ) -> Result<Self, StorageError> {
         let what = format!("{} of snapshot {}", expected.name, snapshot.name());
-        let file = File::open(snapshot.dir().join(&expected.name))
-            .map_err(|error| read_error(&what, &error))?;
-        let size = file.metadata().map_err(|error| read_error(&what, &error))?.len();
+        let condition = Arc::clone(&snapshot.shared.condition);
+        let opened = File::open(snapshot.dir().join(&expected.name));
+        // After the open, because the replacement of a lost snapshot may have taken its path.
+        condition.check()?;
+        let file = opened.map_err(|error| match error.kind() {
+            ErrorKind::NotFound => condition.lose(format!("{what} is missing")),
+            _ => read_error(&what, &error),
+        })?;
+        let metadata = file.metadata().map_err(|error| read_error(&what, &error))?;
+        let size = metadata.len();
+        let hasher = blake3::Hasher::new();
+        let reader = Self { file, metadata, hasher, expected: expected.clone(), condition, what };
         if size != expected.size_bytes {
-            return Err(corrupt(
-                &what,
-                format_args!("it has {size} bytes, but the manifest lists {}", expected.size_bytes),
-            ));
+            let cause =
+                format!("it has {size} bytes, but the manifest lists {}", expected.size_bytes);
+            return Err(reader.damaged(&cause));
         }
-        Ok(Self { file, hasher: blake3::Hasher::new(), expected: expected.clone(), what })
+        Ok(reader)
     }
 
     pub(super) fn next_chunk(&mut self) -> Result<Option<Bytes>, StorageError> {
@@ -90,20 +128,33 @@ impl VerifyingReader {
             return Ok(None);
         }
         let mut chunk = vec![0; left.min(limits::SNAPSHOT_CHUNK_BYTES)];
-        self.file.read_exact(&mut chunk).map_err(|error| read_error(&self.what, &error))?;
+        self.file.read_exact(&mut chunk).map_err(|error| match error.kind() {
+            ErrorKind::UnexpectedEof => self.damaged("it is cut short"),
+            _ => read_error(&self.what, &error),
+        })?;
         self.hasher.update(&chunk);
         if chunk.len() == left && self.hasher.finalize().as_bytes() != self.expected.blake3.as_ref()
         {
-            return Err(corrupt(&self.what, "it differs from the manifest"));
+            return Err(self.damaged("it differs from the manifest"));
         }
         Ok(Some(chunk.into()))
+    }
+
+    fn damaged(&self, cause: &str) -> StorageError {
+        // RocksDB may link its options file too, but never reads it.
+        let is_live = if is_table(&self.expected) {
+            self.condition.ledger.links_to(&self.expected.name, &self.metadata)
+        } else {
+            Ok(false)
+        };
+        match is_live {
+            Ok(true) => corrupt(&self.what, cause),
+            Ok(false) => self.condition.lose(format!("{}: {cause}", self.what)),
+            Err(error) => error,
+        }
     }
 }
 
 fn read_error(what: &str, error: &std::io::Error) -> StorageError {
-    match error.kind() {
-        // The manifest was written after the file, so a missing or short file is corruption.
-        ErrorKind::NotFound | ErrorKind::UnexpectedEof => corrupt(what, error),
-        _ => io("read a snapshot's file")(format!("{what}: {error}")),
-    }
+    io("read a snapshot's file")(format!("{what}: {error}"))
 }

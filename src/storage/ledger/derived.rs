@@ -1,0 +1,169 @@
+//! Faults of derived data, and requests to rebuild it.
+//!
+//! Indexes, books and snapshots derive from the ledger's records and its audit trail. So a fault in
+//! them is no loss: the ledger's thread builds them again (`worker/rebuild.rs`), and needs no peer.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use stampede_base::planted;
+
+use crate::StorageError;
+
+/// The `what` of a [`StorageError::Corrupt`] about a snapshot or a checkpoint, whose ledger is not
+/// affected.
+pub(super) const LOST_COPY: &str = "a copy of the ledger";
+
+/// The `what` of each [`StorageError::Corrupt`] about a row of an index or of the books.
+const DERIVED_ROWS: [&str; 12] = [
+    "account index",
+    "alias index",
+    "documents index",
+    "expiry index",
+    "holder index",
+    "index",
+    "index of payments by order",
+    "index of refunds due",
+    "index of stampings by account",
+    "index of unused stamps",
+    "movement",
+    "running sum",
+];
+
+pub(super) fn is_faulty_row(error: &StorageError) -> bool {
+    matches!(error, StorageError::Corrupt { what, .. } if DERIVED_ROWS.contains(&what.as_str()))
+        && !planted::disables_repair()
+}
+
+/// Returns whether the error concerns only a snapshot or a backup's checkpoint. A later attempt
+/// gets a new one.
+pub fn is_lost_copy(error: &StorageError) -> bool {
+    matches!(error, StorageError::Corrupt { what, .. } if what == LOST_COPY)
+        && !planted::disables_repair()
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum DerivedData {
+    Books,
+    Indexes,
+    Snapshot,
+}
+
+/// The counts belong to the process, because a ledger also discards data while it opens.
+static DISCARDED: [AtomicU64; DerivedData::ALL.len()] =
+    [const { AtomicU64::new(0) }; DerivedData::ALL.len()];
+
+impl DerivedData {
+    pub(crate) const ALL: [Self; 3] = [Self::Books, Self::Indexes, Self::Snapshot];
+
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Books => "books",
+            Self::Indexes => "indexes",
+            Self::Snapshot => "snapshot",
+        }
+    }
+
+    pub(crate) fn times_discarded(self) -> u64 {
+        DISCARDED[self as usize].load(Ordering::Relaxed)
+    }
+
+    pub(super) fn report_discarded(self, cause: &str) {
+        DISCARDED[self as usize].fetch_add(1, Ordering::Relaxed);
+        tracing::warn!(
+            event = "derived_data_discarded",
+            data = self.name(),
+            cause,
+            "derived data is faulty or missing, and is built again from the ledger"
+        );
+    }
+}
+
+/// Requests to the ledger's thread. Clones share them, and do not keep the ledger open.
+#[derive(Clone, Default)]
+pub struct RebuildRequests(Arc<Flags>);
+
+#[derive(Default)]
+struct Flags {
+    rebuild: AtomicBool,
+    scrub: AtomicBool,
+    /// New books were faulty too, so another rebuild would only hold up sales.
+    books_given_up: AtomicBool,
+}
+
+impl RebuildRequests {
+    /// Takes on the error of a read if it concerns only derived data. Returns false for any other
+    /// error, which must stop the node.
+    pub fn absorb(&self, error: &StorageError) -> bool {
+        if is_faulty_row(error) {
+            self.request_rebuild();
+            return true;
+        }
+        is_lost_copy(error)
+    }
+
+    /// Has the ledger check its indexes and books before its next apply, and rebuild faulty ones.
+    pub fn request_rebuild(&self) {
+        self.0.rebuild.store(!planted::disables_repair(), Ordering::SeqCst);
+    }
+
+    /// Like [`Self::request_rebuild`], after a fault that concerns only the books.
+    pub fn request_rebuild_of_books(&self) {
+        if !self.are_books_given_up() {
+            self.request_rebuild();
+        }
+    }
+
+    /// Has the ledger check its indexes and books slowly, while applies go on.
+    pub fn request_scrub(&self) {
+        self.0.scrub.store(true, Ordering::SeqCst);
+    }
+
+    pub(super) fn take_scrub(&self) -> bool {
+        self.0.scrub.swap(false, Ordering::SeqCst)
+    }
+
+    pub(super) fn is_rebuild_requested(&self) -> bool {
+        self.0.rebuild.load(Ordering::SeqCst)
+    }
+
+    pub(super) fn clear_rebuild(&self) {
+        self.0.rebuild.store(false, Ordering::SeqCst);
+    }
+
+    pub(super) fn are_books_given_up(&self) -> bool {
+        self.0.books_given_up.load(Ordering::SeqCst)
+    }
+
+    pub(super) fn give_up_books(&self) {
+        self.0.books_given_up.store(true, Ordering::SeqCst);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{codec, keys};
+
+    #[test]
+    fn only_errors_of_derived_rows_request_a_rebuild() {
+        let derived = [
+            keys::decode_place(&[]).err(),
+            keys::decode_alias_value(&[]).err(),
+            keys::decode_document_value(&[]).err(),
+            keys::decode_expiry(&[]).err(),
+            keys::decode_holder_value(&[]).err(),
+            codec::decode_running_sum(&[]).err(),
+            codec::decode_movement(keys::FIRST_PLACE, &[]).err(),
+        ];
+        for error in derived {
+            let requests = RebuildRequests::default();
+            assert!(requests.absorb(error.as_ref().unwrap()), "{error:?}");
+            assert!(requests.is_rebuild_requested());
+        }
+        let requests = RebuildRequests::default();
+        assert!(!requests.absorb(&codec::decode_order(&[]).unwrap_err()));
+        assert!(requests.absorb(&codec::corrupt(LOST_COPY, "it was deleted")));
+        assert!(!requests.is_rebuild_requested());
+    }
+}

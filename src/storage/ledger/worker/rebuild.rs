@@ -1,0 +1,241 @@
+//! Rebuild of faulty indexes and books, and replacement of a lost snapshot, in an open ledger.
+//!
+//! A rebuild first verifies the records against their digest. It then corrects a copy of the
+//! ledger, and switches generations as an install does. Applies wait meanwhile, and readers keep
+//! the old state. Nothing is tried forever: a fault that a rebuild does not remove is corruption.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Instant;
+
+use stampede_domain::Reply;
+use tokio::sync::oneshot;
+
+use super::{Loaded, Worker, load};
+use crate::codec::corrupt;
+use crate::files::io;
+use crate::ledger::books::{self, BookKeeper};
+use crate::ledger::derived::{DerivedData, is_faulty_row};
+use crate::ledger::generation::Generation;
+use crate::ledger::index_scrub::IndexScrub;
+use crate::ledger::indexes::check::IndexFault;
+use crate::ledger::indexes::repair;
+use crate::ledger::snapshot::Snapshots;
+use crate::ledger::view::RocksView;
+use crate::ledger::write_behind::spawn;
+use crate::{CommittedEntry, StorageError, limits};
+
+/// The worker's state for its derived data.
+#[derive(Default)]
+pub(super) struct Upkeep {
+    pub(super) scrub: Option<IndexScrub>,
+    /// When a check last held up the applies and found nothing.
+    false_alarm_at: Option<Instant>,
+    /// The thread that builds a snapshot in place of a lost one.
+    replacing: Option<JoinHandle<Result<(), StorageError>>>,
+    /// Consecutive failures of that thread.
+    failed_replacements: u32,
+}
+
+impl Drop for Upkeep {
+    fn drop(&mut self) {
+        // A closed ledger must write nothing. If the build fails, the next start makes up for it.
+        let _ = self.replacing.take().map(JoinHandle::join);
+    }
+}
+
+/// The faulty rows of a generation whose records are intact.
+pub(super) struct Faults {
+    pub(super) indexes: Vec<IndexFault>,
+    pub(super) in_books: bool,
+}
+
+impl Faults {
+    fn find(generation: &Arc<Generation>) -> Result<Self, StorageError> {
+        let indexes = repair::examine(generation)?;
+        let in_books = books::check::are_faulty_in(generation)?;
+        Ok(Self { indexes, in_books })
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.indexes.is_empty() && !self.in_books
+    }
+
+    /// Corrects and loads a generation that is not in use yet.
+    pub(super) fn correct(&self, generation: &Arc<Generation>) -> Result<Loaded, StorageError> {
+        if !self.indexes.is_empty() {
+            let causes: Vec<_> = self.indexes.iter().map(ToString::to_string).collect();
+            DerivedData::Indexes.report_discarded(&causes.join("; "));
+            repair::correct(generation, &self.indexes)?;
+        }
+        if self.in_books {
+            DerivedData::Books.report_discarded("the books do not add up");
+            books::check::clear(generation)?;
+        }
+        load(generation).map_err(beyond_repair)
+    }
+
+    /// Makes a corrected copy of `old` the current generation.
+    fn replace(
+        &self,
+        old: &Generation,
+        ledger_dir: &Path,
+        snapshots: &Snapshots,
+    ) -> Result<Loaded, StorageError> {
+        snapshots.ensure_dir()?;
+        let new = Arc::new(repair::copy_generation(old, ledger_dir, &snapshots.building_path())?);
+        let loaded = self.correct(&new)?;
+        new.make_current(ledger_dir, || ())?;
+        old.retire();
+        snapshots.discard_newest("it may have the faulty rows of the ledger");
+        Ok(loaded)
+    }
+}
+
+/// Loads the current generation, after a rebuild if a faulty row prevents that.
+pub(super) fn load_or_rebuild(
+    generation: Generation,
+    ledger_dir: &Path,
+    snapshots: &Snapshots,
+) -> Result<Loaded, StorageError> {
+    let memory = generation.memory;
+    let loaded = load(&Arc::new(generation));
+    if !loaded.as_ref().is_err_and(is_faulty_row) {
+        return loaded;
+    }
+    // The failed load has closed the database.
+    let old = Arc::new(Generation::open_current(ledger_dir, memory)?);
+    Faults::find(&old)?.replace(&old, ledger_dir, snapshots)
+}
+
+/// Turns a fault that has outlived a rebuild into one that stops the node.
+fn beyond_repair(error: StorageError) -> StorageError {
+    if is_faulty_row(&error) {
+        corrupt("the ledger", format_args!("a rebuild does not help: {error}"))
+    } else {
+        error
+    }
+}
+
+impl Worker {
+    pub(super) fn apply_or_rebuild(
+        &mut self,
+        entries: &[CommittedEntry],
+    ) -> Result<Vec<Vec<Reply>>, StorageError> {
+        let applied = self.apply(entries);
+        if !applied.as_ref().is_err_and(is_faulty_row) {
+            return applied;
+        }
+        self.roll_back()?;
+        // One at a time, because an earlier one of these entries may have written the faulty row.
+        let mut replies = Vec::with_capacity(entries.len());
+        for entry in entries.chunks(1) {
+            replies.extend(self.run_or_rebuild(|worker| worker.apply(entry))?);
+        }
+        Ok(replies)
+    }
+
+    /// Runs `job`. If it meets a faulty row, it is undone, and runs once more after a rebuild.
+    pub(super) fn run_or_rebuild<T>(
+        &mut self,
+        job: impl Fn(&mut Self) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        let result = job(self);
+        if !result.as_ref().is_err_and(is_faulty_row) {
+            return result;
+        }
+        self.roll_back()?;
+        self.rebuild()?;
+        job(self).map_err(beyond_repair)
+    }
+
+    /// Returns to the published state, after an apply that has failed halfway.
+    pub(super) fn roll_back(&mut self) -> Result<(), StorageError> {
+        let published = self.published.load_full();
+        self.store.roll_back_to(&published.layers);
+        self.meta = published.meta.clone();
+        self.refunds_due = published.refunds_due;
+        self.books = BookKeeper::load(&self.store)?;
+        self.publish(published.watermarks())
+    }
+
+    pub(super) fn is_rebuild_due(&self) -> bool {
+        let has_paused = |since: Instant| since.elapsed() >= limits::REBUILD_FALSE_ALARM_PAUSE;
+        self.requests.is_rebuild_requested() && self.upkeep.false_alarm_at.is_none_or(has_paused)
+    }
+
+    pub(super) fn rebuild(&mut self) -> Result<(), StorageError> {
+        self.upkeep.scrub = None;
+        self.flush()?;
+        let mut faults = Faults::find(self.store.generation())?;
+        faults.in_books &= !self.requests.are_books_given_up();
+        if faults.is_empty() {
+            self.upkeep.false_alarm_at = Some(Instant::now());
+        } else {
+            let loaded =
+                faults.replace(self.store.generation(), &self.ledger_dir, &self.snapshots)?;
+            self.switch_to(loaded);
+        }
+        // No decision depends on the books, so the node goes on, and its reports show the fault.
+        if faults.in_books && books::check::are_faulty_in(self.store.generation())? {
+            self.requests.give_up_books();
+        }
+        // Readers of the old state have repeated the request meanwhile.
+        self.requests.clear_rebuild();
+        Ok(())
+    }
+
+    /// Requests a rebuild if the index of refunds due has lost or gained entries, because the
+    /// running totals were counted from it.
+    pub(super) fn check_refunds_due(&self) {
+        let counted: u64 = self.refunds_due.by_reason().map(|(_, due)| due.refunds).sum();
+        if counted != self.published.load().totals.refunds_due() {
+            self.requests.request_rebuild();
+        }
+    }
+
+    pub(super) fn start_requested_scrub(&mut self) -> Result<(), StorageError> {
+        let is_idle = self.upkeep.scrub.as_ref().is_none_or(IndexScrub::is_finished);
+        if is_idle && self.requests.take_scrub() {
+            let view = RocksView::new(self.published.load_full());
+            self.upkeep.scrub = Some(IndexScrub::start(view, self.requests.clone())?);
+        }
+        Ok(())
+    }
+
+    /// Builds a snapshot in the background if the newest one is lost. Consensus need not know: it
+    /// asks for the newest snapshot before each transfer, and the new one ends no earlier.
+    pub(super) fn replace_lost_snapshot(&mut self) -> Result<(), StorageError> {
+        self.collect_replacement()?;
+        let is_busy = self.upkeep.replacing.is_some() || self.store.is_flushing();
+        if is_busy || !self.snapshots.is_newest_lost() {
+            return Ok(());
+        }
+        let snapshots = Arc::clone(&self.snapshots);
+        let building = snapshots.building_path();
+        let (reply, checkpoint) = oneshot::channel();
+        self.start_checkpoint(building.clone(), reply)?;
+        let finish = move || -> Result<(), StorageError> {
+            let meta = checkpoint.blocking_recv().map_err(io("checkpoint the ledger"))??;
+            snapshots.finish_build(&building, meta).map(drop)
+        };
+        self.upkeep.replacing = Some(spawn("ledger-snapshot", finish)?);
+        Ok(())
+    }
+
+    fn collect_replacement(&mut self) -> Result<(), StorageError> {
+        let Some(thread) = self.upkeep.replacing.take_if(|thread| thread.is_finished()) else {
+            return Ok(());
+        };
+        let built = thread.join().map_err(|_| io("build a snapshot")("its thread panicked"))?;
+        match built {
+            Ok(()) => self.upkeep.failed_replacements = 0,
+            Err(error) => {
+                self.upkeep.failed_replacements += 1;
+                Snapshots::check_retry(error, self.upkeep.failed_replacements)?;
+            }
+        }
+        Ok(())
+    }
+}
