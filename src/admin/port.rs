@@ -23,6 +23,7 @@ use stampede_proto::admin::payment_service_server::PaymentServiceServer;
 use stampede_proto::admin::quota_service_server::QuotaServiceServer;
 use stampede_proto::admin::recovery_service_server::RecoveryServiceServer;
 use stampede_proto::admin::refund_service_server::RefundServiceServer;
+use stampede_proto::admin::repair_service_server::RepairServiceServer;
 use stampede_proto::admin::report_service_server::ReportServiceServer;
 use stampede_proto::admin::support_service_server::SupportServiceServer;
 use stampede_transport::accepting;
@@ -131,6 +132,7 @@ fn services(
             limits::ENDPOINT_REQUEST_BYTES_MAX
         ))
         .add_service(accepting!(RecoveryServiceServer::new(admin.clone()), CALL_BYTES_MAX))
+        .add_service(accepting!(RepairServiceServer::new(admin.members()), CALL_BYTES_MAX))
         .add_service(secrets_of(admin.clone()))
         .add_service(support)
         .add_service(accepting!(BookServiceServer::new(reports.clone()), CALL_BYTES_MAX))

@@ -96,6 +96,16 @@ pub(crate) const EARLY_PAYMENT_POLL_INTERVAL: Duration = Duration::from_millis(1
 pub(crate) const REBUILD_PERMIT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between those requests.
 pub(crate) const REBUILD_RETRY_DELAY: Duration = Duration::from_millis(250);
+/// Time for which a node asks for that permit before it examines unchanged stores again. It
+/// covers an election, is scaled with the heartbeat, and doubles each time, because all data may be
+/// read.
+pub(crate) const STORES_RECHECK_DELAY: Duration = Duration::from_secs(10);
+/// Time without a change after which files that are being put back count as complete.
+pub(crate) const STORES_SETTLE_DELAY: Duration = Duration::from_secs(2);
+/// The longest time from recording a rebuild until the restarted process reads that record.
+pub(crate) const REBUILD_RESTART_MAX: Duration = Duration::from_secs(60);
+/// Interval between checks that no volume was mounted over the data directory.
+pub(crate) const DATA_DIR_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Characters of the error that a node without stores shows. It travels twice in the headers of a
 /// refusal, and gRPC clients commonly limit those to 8 KiB.
 pub(crate) const WAIT_DETAIL_CHARS_MAX: usize = 600;

@@ -157,6 +157,11 @@ pub async fn run_once(
         Err(failure) if running.first_storage_error().is_some() => Err(failure),
         Err(failure) => return Err(failure.into()),
     };
+    // Closing the stores would delete files of a volume that was mounted over them.
+    let served = match served {
+        Ok(()) => running.repairer.check_in_place().await,
+        failed => failed,
+    };
     let Err(failure) = served else { return Ok(()) };
     let repairer = running.repairer.clone();
     let error = running.first_storage_error();
@@ -301,7 +306,11 @@ async fn start(
     );
     let address_change = match checked {
         Some(address_change) => address_change,
-        None => check_disk(ledger.meta()).await?,
+        None => {
+            // A rebuild that began while the stores were opened has left an empty ledger.
+            let known = repairer.members_during_rebuild().unwrap_or_else(|| ledger.meta());
+            check_disk(known).await?
+        }
     };
     // A node that joined with a token was checked against the token, and the configured members do
     // not know it.
@@ -356,6 +365,7 @@ async fn serve_until_stop(
     let mut ticks = interval(STATUS_POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     running.fail_if_removed(&before)?;
+    let mut displaced = std::pin::pin!(running.repairer.displaced());
     loop {
         let is_alive = tokio::select! {
             // A storage error is fatal, whichever request hit it.
@@ -363,6 +373,7 @@ async fn serve_until_stop(
             reason = requests.next() => return Ok((reason, ports)),
             ban = running.identity.banned() => return Err(join::banned_at(ban, running.node.restored_members().is_some())),
             failure = ports.failed() => return Err(failure),
+            failure = &mut displaced => return Err(failure),
             changed = changes.next() => changed.is_some(),
             _ = ticks.tick() => true,
         };
@@ -441,7 +452,11 @@ impl RunningNode {
 
     fn on_storage_error(&self) -> OnStorageError {
         let seen = self.storage_error.clone();
+        let rebuilds = self.node.ledger().rebuild_requests();
         Arc::new(move |error: &StorageError| {
+            if rebuilds.absorb(error) {
+                return;
+            }
             seen.send_if_modified(|first| {
                 let is_first = first.is_none();
                 first.get_or_insert_with(|| error.clone());

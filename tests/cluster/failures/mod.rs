@@ -1,5 +1,6 @@
 //! Tests of catch-up by snapshot, corruption, divergence, repairs, faulty disks and wrong clocks.
 
+mod absent_member;
 mod catch_up;
 #[cfg(all(target_os = "linux", feature = "drill-controls"))]
 mod clock;
@@ -9,6 +10,7 @@ mod damage;
 mod disk_floor;
 mod divergence;
 mod lost_data;
+mod mistakes;
 mod rebuilds;
 mod torn_log;
 mod wrong_disks;
