@@ -302,7 +302,7 @@ fn is_no_folder(path: &std::path::Path) -> bool {
     match fs::metadata(path) {
         Ok(found) => !found.is_dir(),
         Err(error) => {
-            matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
+            matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)
         }
     }
 }
