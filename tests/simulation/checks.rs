@@ -181,9 +181,12 @@ impl Checks {
 
     /// Notes that a node's disk has lost data, so that its vote and its snapshot may go back.
     pub fn forget(&self, node_id: u64) {
-        let mut state = self.lock();
-        state.votes.remove(&node_id);
-        state.snapshots.remove(&node_id);
+        self.lock().votes.remove(&node_id);
+        self.forget_snapshot(node_id);
+    }
+
+    pub fn forget_snapshot(&self, node_id: u64) {
+        self.lock().snapshots.remove(&node_id);
     }
 
     pub fn reverted(&self, node_id: u64) {

@@ -12,9 +12,11 @@ use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use stampede_admin::limits;
 use stampede_consensus::node::repair::testing::Repairs as _;
-use stampede_consensus::{Node, NodeSettings, NodeStatus};
+use stampede_consensus::{Node, NodeSettings, NodeStatus, StartError};
+use stampede_storage::StorageError;
 use stampede_storage::proto::MemberNode;
 
+use crate::availability::Hold;
 use crate::checks::Checks;
 use crate::disk::SimLog;
 use crate::ledger::SimLedger;
@@ -59,6 +61,7 @@ pub struct Cluster {
     pub swarm: Swarm,
     pub network: Network,
     pub checks: Checks,
+    pub hold: Hold,
     machines: Arc<Mutex<BTreeMap<u64, Machine>>>,
     /// The nodes that may be started.
     members: Arc<Mutex<BTreeSet<u64>>>,
@@ -84,7 +87,15 @@ impl Cluster {
         let machines =
             (1..=swarm.voters.max(SPARE)).map(|node_id| (node_id, machine(node_id))).collect();
         let members = Arc::new(Mutex::new((1..=swarm.voters).collect()));
-        Self { world, swarm, network, checks, machines: Arc::new(Mutex::new(machines)), members }
+        Self {
+            world,
+            swarm,
+            network,
+            checks,
+            hold: Hold::default(),
+            machines: Arc::new(Mutex::new(machines)),
+            members,
+        }
     }
 
     /// The nodes that are, or are about to be, members.
@@ -126,7 +137,7 @@ impl Cluster {
         }
     }
 
-    /// Starts a node. It is running when this returns, unless it must wait to discard its stores.
+    /// Starts a node. It is running when this returns, unless it cannot use its stores.
     pub async fn start(&self, node_id: u64) {
         {
             let is_member = self.members().contains(&node_id);
@@ -137,13 +148,13 @@ impl Cluster {
             }
             machine.power = Power::Starting;
         }
-        if !self.log(node_id).must_set_aside() {
+        if self.log(node_id).has_stores() {
             return self.start_consensus(node_id).await;
         }
         let cluster = self.clone();
         let life = self.network.life(node_id);
         SimRuntime::spawn(async move {
-            if cluster.network.life(node_id) == life && cluster.set_aside(node_id).await {
+            if cluster.network.life(node_id) == life && cluster.wait_for_stores(node_id).await {
                 cluster.start_consensus(node_id).await;
             }
         });
@@ -152,6 +163,7 @@ impl Cluster {
     async fn start_consensus(&self, node_id: u64) {
         let log = self.log(node_id);
         let ledger = self.ledger(node_id);
+        ledger.drop_deleted_snapshot();
         let clock_offset_ms = self.lock()[&node_id].clock_offset_ms.clone();
         let life = self.network.life(node_id);
         let clock = Arc::new(move || {
@@ -185,6 +197,10 @@ impl Cluster {
                 node.set_disk_low(machine.disk_low);
                 machine.power = Power::On { node, life };
             }
+            // The supervisor starts it again.
+            Err(StartError::Storage(StorageError::Io { .. })) if self.log(node_id).has_failed() => {
+                self.world.count("starts failed by a mistake");
+            }
             Err(error) => self.world.violate("StartFailed", format!("n{node_id}: {error}")),
         }
     }
@@ -217,10 +233,15 @@ impl Cluster {
     /// Cuts a node's power, even while it is starting.
     pub fn crash(&self, node_id: u64) {
         let sees_tears = self.swarm.sees_torn_writes && self.repairs_itself(node_id);
+        self.stop(node_id, sees_tears);
+    }
+
+    fn stop(&self, node_id: u64, sees_tears: bool) {
         let mut machines = self.lock();
         let machine = machines.get_mut(&node_id).expect("a machine of this cluster");
         let running = match std::mem::replace(&mut machine.power, Power::Off) {
             Power::Off => return,
+            Power::Starting if machine.log.has_failed() => None,
             Power::Starting => {
                 self.world.count("crashes while starting");
                 None
@@ -241,9 +262,10 @@ impl Cluster {
         }
     }
 
-    /// Like [`Self::crash`], but the machine stays up, and so closes the node's connections.
+    /// Like [`Self::crash`], but the machine stays up, and so closes the node's connections. The
+    /// log's mark stays exact, so a torn write needs no repair.
     pub fn kill(&self, node_id: u64) {
-        self.crash(node_id);
+        self.stop(node_id, false);
         self.running().iter().for_each(|(_, node, _)| node.append_broke());
     }
 
@@ -310,14 +332,15 @@ impl Cluster {
         self.network.heal(directions);
     }
 
-    /// Ends all faults: links work, messages and syncs are fast, disks have space and all nodes
-    /// run.
+    /// Ends all faults: links work, messages and syncs are fast, disks have space, mistakes are
+    /// undone and all nodes run.
     pub async fn heal_all(&self) {
         trace!(self.world, "heal all");
         self.network.heal_all();
         self.network.set_faults(self.swarm.network.calm());
         let calm = self.swarm.disk.calm();
         for machine in self.lock().values() {
+            machine.log.undo_mistake();
             machine.log.set_faults(calm.clone());
             machine.ledger.set_faults(calm.clone());
         }
@@ -331,7 +354,10 @@ impl Cluster {
     pub async fn sample(self) {
         while !self.world.is_violated() {
             for (node_id, node, life) in self.running() {
-                self.checks.status(life, &node.status());
+                // A node must stop once its disk has failed.
+                if !self.log(node_id).has_failed() {
+                    self.checks.status(life, &node.status());
+                }
                 if !self.swarm.disk.lies {
                     self.checks.repairs(node_id, &node.repairs());
                 }

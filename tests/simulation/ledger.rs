@@ -17,6 +17,7 @@ use stampede_domain::{
     PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use stampede_storage::audit::{Chain, Replay};
+use stampede_storage::codec::corrupt;
 use stampede_storage::digest::EncodedRecord;
 use stampede_storage::{
     AuditHash, CommittedEntry, LedgerMeta, LedgerState, LedgerStore, StateDigest, StorageError,
@@ -53,6 +54,8 @@ struct State {
     /// Applies after the durable state, oldest first.
     unflushed: Vec<Applied>,
     snapshot: Option<SimSnapshot>,
+    /// The snapshot's files are gone, and the node has not noticed yet.
+    is_snapshot_deleted: bool,
     recent: VecDeque<(u64, StateDigest)>,
     /// A test changed this ledger on purpose, so its divergence is not a violation.
     is_changed: bool,
@@ -121,6 +124,7 @@ impl SimLedger {
             flushed: SimSnapshot::default(),
             unflushed: Vec::new(),
             snapshot: None,
+            is_snapshot_deleted: false,
             recent: VecDeque::new(),
             is_changed: false,
             supported,
@@ -193,6 +197,34 @@ impl SimLedger {
         state.flushed = ledger.clone();
         state.now = ledger;
         state.snapshot = snapshot;
+        state.is_snapshot_deleted = false;
+    }
+
+    pub fn delete_snapshot(&self) {
+        self.lock().is_snapshot_deleted = true;
+    }
+
+    /// Drops a deleted snapshot, as a start does. Consensus builds another if it needs one.
+    pub fn drop_deleted_snapshot(&self) {
+        let mut state = self.lock();
+        if std::mem::take(&mut state.is_snapshot_deleted) {
+            state.snapshot = None;
+            self.checks.forget_snapshot(self.node_id);
+        }
+    }
+
+    /// Opens the snapshot's files to send them. If they are gone, the ledger takes a new snapshot
+    /// without Raft's knowledge, and this attempt fails.
+    pub fn open_snapshot(&self) -> Result<(), StorageError> {
+        let mut state = self.lock();
+        if !std::mem::take(&mut state.is_snapshot_deleted) {
+            return Ok(());
+        }
+        self.world.count("deleted snapshots found by a send");
+        state.flushed = state.now.clone();
+        state.unflushed.clear();
+        state.snapshot = Some(state.now.clone());
+        Err(corrupt("a copy of the ledger", "its files were deleted"))
     }
 
     /// Allows this replica to differ from the others.
@@ -416,6 +448,7 @@ impl LedgerStore for SimLedger {
                 state.unflushed.retain(|applied| index(&applied.meta) > at);
             }
             state.snapshot = Some(captured.clone());
+            state.is_snapshot_deleted = false;
             Ok((captured.meta.clone(), captured))
         }
     }
@@ -444,6 +477,7 @@ impl LedgerStore for SimLedger {
         state.unflushed.clear();
         state.recent.clear();
         state.snapshot = Some(snapshot.clone());
+        state.is_snapshot_deleted = false;
         Ok(snapshot.meta)
     }
 }

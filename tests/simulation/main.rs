@@ -2,7 +2,7 @@
 //!
 //! The production consensus layer and domain run on a virtual clock, over a simulated network and
 //! simulated disks that lose unsynced writes, and synced ones. `run.rs` defines a run, `swarm.rs`
-//! its faults, and `checks.rs` and `oracle.rs` the invariants.
+//! its faults, and `checks.rs`, `oracle.rs` and `availability.rs` the invariants.
 //!
 //! To replay one seed, run the command below. Add `STAMPEDE_SIM_TRACE=file` for the whole trace.
 //!
@@ -19,6 +19,7 @@
     unreachable_pub
 )]
 
+mod availability;
 mod checks;
 mod cluster;
 mod compaction;

@@ -50,6 +50,9 @@ pub enum Cut {
     BlackHole,
 }
 
+/// A change to an append in transit.
+pub type Damage = fn(&mut AppendRequest);
+
 struct State {
     cuts: BTreeMap<Direction, Cut>,
     nodes: BTreeMap<u64, Arc<SimNode>>,
@@ -58,6 +61,8 @@ struct State {
     faults: NetworkFaults,
     /// Transfer time of a snapshot's files.
     snapshot_time: Option<Duration>,
+    /// The damage to the next append with entries, by receiver.
+    damages: BTreeMap<u64, Damage>,
 }
 
 /// Cheap to clone: clones share the network.
@@ -75,6 +80,7 @@ impl Network {
             lives: BTreeMap::new(),
             faults,
             snapshot_time: None,
+            damages: BTreeMap::new(),
         };
         Self { world, state: Arc::new(Mutex::new(state)) }
     }
@@ -89,6 +95,23 @@ impl Network {
 
     pub fn set_snapshot_time(&self, time: Duration) {
         self.lock().snapshot_time = Some(time);
+    }
+
+    pub fn damage_next_append(&self, to: u64, damage: Damage) {
+        self.lock().damages.insert(to, damage);
+    }
+
+    fn apply_damage(&self, to: u64, request: &mut AppendRequest) {
+        if !request.entries.is_empty()
+            && let Some(damage) = self.lock().damages.remove(&to)
+        {
+            damage(request);
+        }
+    }
+
+    /// Whether no link between any two of these nodes is cut.
+    pub fn connects(&self, nodes: &[u64]) -> bool {
+        !self.lock().cuts.keys().any(|(from, to)| nodes.contains(from) && nodes.contains(to))
     }
 
     pub fn attach(&self, node_id: u64, node: Arc<SimNode>) {
@@ -284,7 +307,10 @@ impl SimLink {
                 Either::Right(((), _)) => return,
             };
             // A lost message breaks the stream.
-            let (Some(request), Some(delay)) = (next, self.network.draw_delay()) else { return };
+            let (Some(mut request), Some(delay)) = (next, self.network.draw_delay()) else {
+                return;
+            };
+            self.network.apply_damage(self.to, &mut request);
             unanswered.lock().expect("one thread").push_back(SimInstant::now());
             arrival = arrival.max(SimInstant::now() + delay);
             if to_peer.send((arrival, over_the_wire(&request))).await.is_err() {
@@ -437,6 +463,11 @@ impl PeerLink for SimLink {
         snapshot: SimSnapshot,
         within: Duration,
     ) -> Result<SnapshotResponse, SnapshotSendError> {
+        if self.connect().is_ok()
+            && let Some(sender) = self.network.node(self.from)
+        {
+            sender.ledger().open_snapshot().map_err(SnapshotSendError::Unread)?;
+        }
         self.network.world.count("snapshots sent");
         let time = self.network.lock().snapshot_time;
         if let Some(time) = time {

@@ -104,7 +104,7 @@ async fn simulate(cluster: Cluster) -> (usize, Duration) {
         SimRuntime::spawn(workload.clone().serve(until));
     }
     let replacing = members::replacing(&cluster);
-    schedule::inject_faults(cluster.clone(), until).await;
+    schedule::inject_faults(cluster.clone(), &workload, until).await;
     while elapsed() < until && !cluster.world.is_violated() {
         sleep(POLL_INTERVAL).await;
     }
@@ -119,7 +119,7 @@ async fn simulate(cluster: Cluster) -> (usize, Duration) {
 
 /// Checks after the heal that the cluster serves, every unknown outcome is resolved, and all
 /// replicas agree with each other and with the oracle.
-async fn settle(cluster: &Cluster, workload: &Workload) {
+pub async fn settle(cluster: &Cluster, workload: &Workload) {
     let deadline = elapsed() + CONVERGES_WITHIN;
     for node_id in cluster.members() {
         let fresh = Command::CancelOrder { order: OrderId::from_bytes([0; 16]) };

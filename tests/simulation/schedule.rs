@@ -9,10 +9,13 @@ use openraft_rt_sim::SimRuntime;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
+use crate::availability;
 use crate::cluster::Cluster;
 use crate::disk::losses::{DiskCopy, Evidence};
+use crate::disk::mistakes::Mistake;
 use crate::net::{Cut, Direction};
 use crate::swarm::FaultKind;
+use crate::workload::Workload;
 use crate::world::{RngStream, elapsed, sleep};
 
 /// Downtime of a node, in microseconds: almost none, or longer than a lease.
@@ -22,6 +25,11 @@ const DOWN_FOR_A_WHILE: (u64, u64) = (5_000, 1_500_000);
 const CUT_LASTS: (u64, u64) = (20_000, 1_500_000);
 /// Duration of low disk space, in microseconds.
 const LOW_LASTS: (u64, u64) = (20_000, 1_500_000);
+/// Time until a mistake is undone, in microseconds.
+const MISTAKE_LASTS: (u64, u64) = (20_000, 1_000_000);
+/// Share of faults after which availability is checked. A check waits out the election, so the
+/// other faults are left to strike during one.
+const CHECKED_PPM: u32 = 250_000;
 /// Share of cuts that the sender notices at once.
 const REFUSED_PPM: u32 = 300_000;
 /// Maximum clock jump in either direction, in milliseconds: an hour, which exceeds every payment
@@ -33,7 +41,7 @@ const LOST_WRITES_MAX: [usize; 3] = [3, 30, 1_000];
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Injects faults until `until`.
-pub async fn inject_faults(cluster: Cluster, until: Duration) {
+pub async fn inject_faults(cluster: Cluster, workload: &Workload, until: Duration) {
     let schedule = cluster.swarm.schedule.clone();
     let mut copies = BTreeMap::new();
     while elapsed() < until && !cluster.world.is_violated() {
@@ -45,6 +53,9 @@ pub async fn inject_faults(cluster: Cluster, until: Duration) {
         if schedule.kinds.contains(&FaultKind::RevertDisk) {
             let node_id = pick(&cluster, &cluster.members());
             copies.insert(node_id, cluster.copy_disk(node_id));
+        }
+        if schedule.checks_availability && cluster.world.chance(RngStream::Schedule, CHECKED_PPM) {
+            availability::check(&cluster, workload).await;
         }
     }
 }
@@ -113,6 +124,12 @@ fn inject(cluster: &Cluster, kind: FaultKind, copies: &BTreeMap<u64, DiskCopy>) 
                 cluster.corrupt(anyone);
             }
         }
+        FaultKind::Mistake => {
+            let scopes = [vec![anyone], vec![leader, follower], members];
+            let nodes =
+                cluster.world.draw(RngStream::Schedule, |rng| scopes.choose(rng).cloned().unwrap());
+            make_mistake(cluster, nodes);
+        }
         FaultKind::JumpClock => {
             let offset_ms = cluster
                 .world
@@ -140,13 +157,26 @@ fn lose_data(cluster: &Cluster, node_id: u64, copy: Option<&DiskCopy>) {
     }
 }
 
+fn make_mistake(cluster: &Cluster, nodes: Vec<u64>) {
+    let mistake = cluster.world.draw(RngStream::Schedule, |rng| *Mistake::ALL.choose(rng).unwrap());
+    for node_id in nodes {
+        cluster.make_mistake(node_id, mistake);
+        let lasts = cluster.world.micros(RngStream::Schedule, MISTAKE_LASTS);
+        let cluster = cluster.clone();
+        SimRuntime::spawn(async move {
+            cluster.hold.outlast(lasts).await;
+            cluster.log(node_id).undo_mistake();
+        });
+    }
+}
+
 fn make_disks_low(cluster: &Cluster, nodes: Vec<u64>) {
     cluster.world.count("times that disks were low");
     nodes.iter().for_each(|node_id| cluster.set_disk_low(*node_id, true));
     let lasts = cluster.world.micros(RngStream::Schedule, LOW_LASTS);
     let cluster = cluster.clone();
     SimRuntime::spawn(async move {
-        sleep(lasts).await;
+        cluster.hold.outlast(lasts).await;
         nodes.iter().for_each(|node_id| cluster.set_disk_low(*node_id, false));
     });
 }
@@ -178,7 +208,7 @@ fn crash(cluster: &Cluster, nodes: &[u64]) {
             .micros(RngStream::Schedule, if at_once { DOWN_AT_ONCE } else { DOWN_FOR_A_WHILE });
         let cluster = cluster.clone();
         SimRuntime::spawn(async move {
-            sleep(down).await;
+            cluster.hold.outlast(down).await;
             cluster.start(node_id).await;
         });
     }
@@ -191,7 +221,7 @@ fn cut(cluster: &Cluster, directions: BTreeSet<Direction>) {
     let lasts = cluster.world.micros(RngStream::Schedule, CUT_LASTS);
     let cluster = cluster.clone();
     SimRuntime::spawn(async move {
-        sleep(lasts).await;
+        cluster.hold.outlast(lasts).await;
         cluster.heal(&directions);
     });
 }

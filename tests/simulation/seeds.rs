@@ -137,7 +137,15 @@ fn the_planted_bug_is_found_by_name() {
 }
 
 /// Events that must occur at least once over all seeds, or the test fails.
-const COVERED: [&str; 35] = [
+const COVERED: [&str; 43] = [
+    "unreadable folders",
+    "missing folders",
+    "deleted snapshots",
+    "full disks",
+    "read-only disks",
+    "starts failed by a mistake",
+    "promised sales with a node down",
+    "promised sales with a link cut",
     "tails lost",
     "torn writes",
     "disks reverted",

@@ -72,6 +72,8 @@ pub struct Schedule {
     /// The only node whose clock may jump. No cluster can keep time if half of its clocks are
     /// wrong.
     pub wrong_clock: u64,
+    /// Some faults are followed by a check of availability.
+    pub checks_availability: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -100,6 +102,8 @@ pub enum FaultKind {
     RevertDisk,
     /// A node crashes, and finds its ledger corrupt.
     CorruptLedger,
+    /// An operator makes the same mistake on one node, two or all, and undoes it later.
+    Mistake,
 }
 
 /// The product's default, but for the limit, which only the operations layer enforces.
@@ -151,6 +155,7 @@ impl Swarm {
         }
         let on = |chance| world.draw(RngStream::Swarm, |rng| rng.random_bool(chance));
         swarm.repair = REPAIRS;
+        swarm.schedule.checks_availability = true;
         if swarm.replaces.is_none() && on(0.5) {
             swarm.voters = 5;
         }
@@ -164,6 +169,9 @@ impl Swarm {
         if on(0.4) {
             swarm.repair.distrust_restarts = true;
             swarm.schedule.kinds.push(FaultKind::RevertDisk);
+        }
+        if on(0.5) {
+            swarm.schedule.kinds.push(FaultKind::Mistake);
         }
         swarm
     }
@@ -242,6 +250,7 @@ impl Swarm {
                     pause: (20_000, calm),
                     restart_at_once_chance: rng.random_range(0..1_000_000),
                     wrong_clock: NODES[0],
+                    checks_availability: false,
                 },
                 clients: rng.random_range(2..=8),
                 duration: DURATION,

@@ -12,7 +12,7 @@ use crate::swarm::Swarm;
 use crate::world::sleep;
 
 /// Submits past the oracle, which would report the fork.
-async fn write(cluster: &Cluster, node_id: u64, count: u8) -> bool {
+pub async fn write(cluster: &Cluster, node_id: u64, count: u8) -> bool {
     let (node, _) = cluster.node(node_id).expect("it runs");
     for id in 0..count {
         if node

@@ -2,10 +2,15 @@
 //!
 //! The disk outlives the node; a [`SimLog`] is one incarnation's handle to it. The handle of a dead
 //! incarnation is inert: its writes vanish and its callbacks are dropped uncalled, as in a killed
-//! process. `losses` takes synced data from it.
+//! process. `losses` takes synced data from it, and `mistakes` makes it unusable for a while.
 
+mod bit_flips;
+mod corrections;
 mod forks;
+mod give_up;
 pub mod losses;
+pub mod mistakes;
+mod operations;
 mod repairs;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -23,6 +28,7 @@ use stampede_storage::{
     LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, Vote, WriteCallback,
 };
 
+use self::mistakes::Mistake;
 use crate::swarm::DiskFaults;
 use crate::world::{RngStream, World, sleep, trace};
 
@@ -72,6 +78,15 @@ impl Durable {
         }
     }
 
+    fn state(&self) -> LogState {
+        LogState {
+            vote: self.vote,
+            committed: self.committed,
+            purged: self.purged,
+            last: self.last(),
+        }
+    }
+
     fn last(&self) -> Option<LogPosition> {
         match self.records.values().next_back() {
             Some(record) => position_of(record),
@@ -92,6 +107,8 @@ struct Stored {
     journal: Vec<Arc<LogWrite>>,
     integrity: Integrity,
     marks: Vec<MemberMark>,
+    /// Reading the stores in full would find damage.
+    is_damaged: bool,
 }
 
 impl Stored {
@@ -108,6 +125,15 @@ struct Disk {
     is_syncing: bool,
     /// The current incarnation. Handles of earlier ones are inert.
     incarnation: u64,
+    mistake: Option<Mistake>,
+    /// A mistake has failed an operation of this incarnation, so all its later writes fail too.
+    has_failed: bool,
+}
+
+impl Disk {
+    fn refuses_writes(&self) -> bool {
+        self.has_failed || self.mistake.is_some()
+    }
 }
 
 /// Cheap to clone: clones share the disk and the incarnation.
@@ -129,6 +155,8 @@ impl SimLog {
             queued: VecDeque::new(),
             is_syncing: false,
             incarnation: 0,
+            mistake: None,
+            has_failed: false,
         };
         Self {
             world,
@@ -156,12 +184,14 @@ impl SimLog {
     /// Simulates a power cut. Invalidates all handles, and returns the next incarnation's. With
     /// `sees_tears`, a torn write leaves a bad tail, which makes the node repair itself.
     pub fn crash(&self, sees_tears: bool) -> Self {
-        let survives = self.world.chance(RngStream::Disk, self.faults().torn_chance);
+        let is_writable = !self.lock().refuses_writes();
+        let survives = is_writable && self.world.chance(RngStream::Disk, self.faults().torn_chance);
         let incarnation;
         let lost = {
             let mut disk = self.lock();
             let lost = std::mem::take(&mut disk.queued);
             disk.is_syncing = false;
+            disk.has_failed = false;
             disk.incarnation += 1;
             incarnation = disk.incarnation;
             lost
@@ -187,10 +217,7 @@ impl SimLog {
         writes.into_iter().for_each(|write| disk.stored.write(write));
         if sees_tears && survives && queued > 0 {
             self.world.count("torn writes");
-            losses::begin_repair(
-                &mut disk.stored.integrity,
-                losses::repair_for(RepairCause::TornWrite),
-            );
+            disk.stored.integrity.begin(losses::repair_for(RepairCause::TornWrite));
         }
         // The vote was only in memory.
         if Bug::SkipVoteFsync.is_active() {
@@ -244,16 +271,21 @@ impl SimLog {
             if self.is_dead(&disk) {
                 return;
             }
-            let (writes, callbacks): (Vec<_>, Vec<_>) = disk.queued.drain(..covered).unzip();
-            if !faults.fails {
-                writes.into_iter().for_each(|write| disk.stored.write(write));
+            let (mut writes, callbacks): (Vec<_>, Vec<_>) = disk.queued.drain(..covered).unzip();
+            let fails = faults.fails || disk.refuses_writes();
+            if disk.mistake == Some(Mistake::FullDisk) && !disk.has_failed {
+                // The last free bytes take a part of the group, which is never acknowledged.
+                writes.truncate(1);
+                self.keep_torn(&mut writes);
+            } else if fails {
+                writes.clear();
             }
+            disk.has_failed = disk.refuses_writes();
+            writes.into_iter().for_each(|write| disk.stored.write(write));
             let is_drained = disk.queued.is_empty();
             disk.is_syncing = !is_drained;
             drop(disk);
-            callbacks
-                .into_iter()
-                .for_each(|done| done(if faults.fails { Err(broken()) } else { Ok(()) }));
+            callbacks.into_iter().for_each(|done| done(if fails { Err(broken()) } else { Ok(()) }));
             if is_drained {
                 return;
             }
@@ -285,17 +317,18 @@ impl LogStore for SimLog {
     }
 
     async fn state(&self) -> Result<LogState, StorageError> {
-        let disk = self.lock();
+        let mut disk = self.lock();
         if self.is_dead(&disk) {
             return Err(dead());
         }
-        let durable = &disk.stored.durable;
-        Ok(LogState {
-            vote: durable.vote,
-            committed: durable.committed,
-            purged: durable.purged,
-            last: durable.last(),
-        })
+        if disk.mistake == Some(Mistake::UnreadableFolder) {
+            disk.has_failed = true;
+            return Err(StorageError::Io {
+                operation: "open the log",
+                cause: "permission denied".into(),
+            });
+        }
+        Ok(disk.stored.durable.state())
     }
 
     async fn read(&self, range: Range<u64>) -> Result<Vec<LogRecord>, StorageError> {
@@ -323,6 +356,10 @@ impl LogStore for SimLog {
         let mut disk = self.lock();
         if self.is_dead(&disk) {
             return Err(dead());
+        }
+        if disk.refuses_writes() {
+            disk.has_failed = true;
+            return Err(broken());
         }
         change(&mut disk.stored.integrity);
         Ok(())
@@ -364,7 +401,11 @@ mod tests {
     }
 
     fn append(log: &SimLog, index: u64, synced: &Arc<AtomicUsize>) {
-        let entry = LogEntry { position: Some(LogPosition { term: 1, index }), payload: None };
+        let entry = LogEntry {
+            position: Some(LogPosition { term: 1, index }),
+            payload: None,
+            checksum: None,
+        };
         let record = LogRecord { index, bytes: entry.encode_to_vec().into() };
         let synced = synced.clone();
         log.write(

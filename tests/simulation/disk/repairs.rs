@@ -10,9 +10,11 @@ use stampede_storage::proto::RepairCause;
 use stampede_storage::{LedgerStore as _, Vote};
 
 use super::losses::Evidence;
+use crate::availability::assert_sells;
 use crate::cluster::Cluster;
 use crate::directed::{A_WHILE, is_served, leader_and_term, run_scenario};
 use crate::net::Cut;
+use crate::run::settle;
 use crate::swarm::{NetworkFaults, REPAIRS, Swarm};
 use crate::workload::Workload;
 use crate::world::{elapsed, sleep};
@@ -31,6 +33,38 @@ pub async fn settled(cluster: &Cluster) -> Vec<u64> {
     std::iter::once(leader)
         .chain(cluster.members().into_iter().filter(|node_id| *node_id != leader))
         .collect()
+}
+
+/// Like [`settled`], with a sale that all nodes have applied.
+pub async fn settled_with_a_sale(cluster: &Cluster, workload: &Workload) -> Vec<u64> {
+    workload.open().await;
+    assert_sells(cluster, workload).await;
+    settled(cluster).await
+}
+
+/// Checks that the cluster sells, and that every member has all that was acknowledged.
+pub async fn assert_sells_with_nothing_lost(cluster: &Cluster, workload: &Workload) {
+    assert_sells(cluster, workload).await;
+    settle(cluster, workload).await;
+    assert!(!cluster.world.is_violated(), "{:?}", cluster.world.violations());
+    for node_id in cluster.members() {
+        assert_eq!(report(cluster, node_id).fork, None, "node {node_id}");
+    }
+}
+
+pub fn assert_never_repaired(cluster: &Cluster, nodes: &[u64]) {
+    for node_id in nodes {
+        let causes = causes(cluster, *node_id);
+        assert!(causes.is_empty(), "node {node_id}: {causes:?}");
+    }
+}
+
+pub async fn wait_until(what: &str, holds: impl Fn() -> bool) {
+    let deadline = elapsed() + 20 * A_WHILE;
+    while !holds() {
+        assert!(elapsed() < deadline, "timed out waiting until {what}");
+        sleep(A_WHILE / 100).await;
+    }
 }
 
 pub async fn write_three(workload: &Workload, node_id: u64) {
@@ -63,15 +97,15 @@ pub fn report(cluster: &Cluster, node_id: u64) -> RepairReport {
     cluster.node(node_id).expect("it runs").0.repairs()
 }
 
-fn current(cluster: &Cluster, node_id: u64) -> CurrentRepair {
+pub fn current(cluster: &Cluster, node_id: u64) -> CurrentRepair {
     report(cluster, node_id).current.expect("it is in repair")
 }
 
-fn causes(cluster: &Cluster, node_id: u64) -> Vec<RepairCause> {
+pub fn causes(cluster: &Cluster, node_id: u64) -> Vec<RepairCause> {
     report(cluster, node_id).history.iter().map(|repair| repair.cause()).collect()
 }
 
-async fn assert_no_leader(cluster: &Cluster) {
+pub async fn assert_no_leader(cluster: &Cluster) {
     for _ in 0..20 {
         sleep(A_WHILE / 10).await;
         assert_eq!(cluster.leader(), None, "a leader was elected without the acknowledged entries");
@@ -79,10 +113,10 @@ async fn assert_no_leader(cluster: &Cluster) {
 }
 
 /// Checks that every node serves and is out of repair. The run's checks compare their entries.
-async fn assert_recovers(cluster: &Cluster, workload: &Workload) {
+pub async fn assert_recovers(cluster: &Cluster, workload: &Workload) {
     sleep(2 * A_WHILE).await;
     for node_id in cluster.members() {
-        let RepairReport { current, fork, history } = report(cluster, node_id);
+        let RepairReport { current, fork, history, .. } = report(cluster, node_id);
         assert_eq!((current, fork), (None, None), "node {node_id}");
         assert!(history.iter().all(|repair| repair.finished_at_ms.is_some()), "{history:?}");
         assert!(is_served(workload, node_id, A_WHILE).await, "node {node_id}");
@@ -111,8 +145,13 @@ pub async fn write_on_a_bare_majority<T>(
 /// Bugs 19, 20, 22 and 24.
 #[test]
 fn node_that_lost_its_tail_waits_for_the_only_copy() {
-    let cases =
-        [(3, Evidence::Mark), (3, Evidence::BadTail), (5, Evidence::Mark), (5, Evidence::BadTail)];
+    let cases = [
+        (3, Evidence::Mark),
+        (3, Evidence::BadTail),
+        (5, Evidence::Mark),
+        (5, Evidence::BadTail),
+        (3, Evidence::ExactMark),
+    ];
     for (seed, (voters, evidence)) in (0..).zip(cases) {
         run_scenario(seed, with_voters(voters), |cluster, workload| async move {
             let (kept, victim, holders, stale) =
@@ -133,6 +172,29 @@ fn node_that_lost_its_tail_waits_for_the_only_copy() {
             assert_recovers(&cluster, &workload).await;
         });
     }
+}
+
+#[test]
+fn torn_write_needs_the_absent_voter_only_if_the_mark_is_not_exact() {
+    run_scenario(0, with_voters(3), |cluster, workload| async move {
+        let [absent, torn, intact] = settled_with_a_sale(&cluster, &workload).await[..] else {
+            unreachable!("three nodes")
+        };
+        cluster.crash(absent);
+        cluster.kill(torn);
+        cluster.lose_tail(torn, cluster.log(torn).writes(), Evidence::ExactMark);
+        cluster.start(torn).await;
+        assert_sells(&cluster, &workload).await;
+        assert_never_repaired(&cluster, &[torn, intact]);
+
+        crash(&cluster, &[torn, intact]);
+        cluster.lose_tail(torn, cluster.log(torn).writes(), Evidence::BadTail);
+        start(&cluster, &[torn, intact]).await;
+        assert_no_leader(&cluster).await;
+        assert_eq!(current(&cluster, torn).waits_for, [absent]);
+        cluster.start(absent).await;
+        assert_sells_with_nothing_lost(&cluster, &workload).await;
+    });
 }
 
 /// Bug 21.

@@ -134,6 +134,30 @@ impl Workload {
         }
     }
 
+    /// Orders one stamp at this node and pays for it, without retries. Returns whether it was
+    /// issued.
+    pub async fn sells(&self, node_id: u64, within: Duration) -> bool {
+        let order = OrderId::from_bytes(self.world.draw(RngStream::Workload, |rng| rng.random()));
+        let place = Command::PlaceOrder {
+            order,
+            account: AccountId::new("portal-1").expect("plain"),
+            series: self.series[0].code(),
+            quantity: Quantity::new(1).expect("in range"),
+        };
+        let placed = self.call(node_id, vec![place], within).await;
+        if !matches!(placed.as_slice(), [Answer::Replied(_)]) {
+            return false;
+        }
+        let pay = Command::RecordPayment {
+            payment: payment_of(order, "p"),
+            order,
+            amount: Rupiah::from_idr(FACE_VALUE_IDR),
+        };
+        let paid = self.call(node_id, vec![pay], within).await;
+        let [Answer::Replied(reply)] = paid.as_slice() else { return false };
+        matches!(reply.outcome, Outcome::PaymentRecorded(PaymentOutcome::Applied(_)))
+    }
+
     async fn buy(&self) {
         let order = OrderId::from_bytes(self.world.draw(RngStream::Workload, |rng| rng.random()));
         let series = self.series[usize::from(self.one_in(5))].code();

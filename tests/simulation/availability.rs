@@ -1,0 +1,153 @@
+//! The availability check: the cluster sells whenever the manual promises that it does.
+//!
+//! The promises are G9 in `docs/concepts/guarantees.md`, and "When the cluster waits" in
+//! `docs/operate/disks.md`. No fault ends during a check, so a cluster cannot pass by waiting.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use stampede_consensus::node::repair::testing::Repairs as _;
+
+use crate::cluster::Cluster;
+use crate::workload::Workload;
+use crate::world::{elapsed, sleep};
+
+/// Virtual time within which a sale must succeed. It is long, because messages are still lost and
+/// disks still stall, and each lost snapshot costs two seconds.
+const SELLS_WITHIN: Duration = Duration::from_secs(20);
+const CALL_TIMEOUT: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// A flag that keeps the schedule's faults from ending. Clones share it.
+#[derive(Clone, Default)]
+pub struct Hold(Arc<AtomicBool>);
+
+impl Hold {
+    /// Waits for `duration`, and then until no check is running.
+    pub async fn outlast(&self, duration: Duration) {
+        sleep(duration).await;
+        while self.0.load(Ordering::Relaxed) {
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    fn set(&self, is_held: bool) {
+        self.0.store(is_held, Ordering::Relaxed);
+    }
+}
+
+/// Holds the present faults until the cluster sells, for as long as that is promised.
+pub async fn check(cluster: &Cluster, workload: &Workload) {
+    let deadline = elapsed() + SELLS_WITHIN;
+    cluster.hold.set(true);
+    while is_promised(cluster) && !cluster.world.is_violated() {
+        if leader_sells(cluster, workload).await {
+            count_sale(cluster);
+            break;
+        }
+        if elapsed() > deadline {
+            cluster.world.violate("Unavailable", format!("{:#?}", cluster.statuses()));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    cluster.hold.set(false);
+}
+
+/// Waits for a sale, in a directed test.
+pub async fn assert_sells(cluster: &Cluster, workload: &Workload) {
+    let deadline = elapsed() + SELLS_WITHIN;
+    while !leader_sells(cluster, workload).await {
+        assert!(elapsed() < deadline, "nothing is sold: {:#?}", cluster.statuses());
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn leader_sells(cluster: &Cluster, workload: &Workload) -> bool {
+    let Some(leader) = cluster.leader() else { return false };
+    workload.sells(leader, CALL_TIMEOUT).await
+}
+
+fn count_sale(cluster: &Cluster) {
+    let members = cluster.members();
+    if cluster.running().len() < members.len() {
+        cluster.world.count("promised sales with a node down");
+    }
+    if !cluster.network.connects(&members) {
+        cluster.world.count("promised sales with a link cut");
+    }
+}
+
+fn is_promised(cluster: &Cluster) -> bool {
+    let is_connected = cluster.network.connects(&cluster.members());
+    // A leader counts the disk space only of the voters that it reaches.
+    if !is_connected && cluster.statuses().iter().any(|status| status.disk_low) {
+        return false;
+    }
+    let voters = cluster.voters();
+    let mut usable = Vec::new();
+    let mut trusted = Vec::new();
+    for (node_id, node, _) in cluster.running() {
+        // A majority of these is one at every step of a replacement.
+        let always_votes = voters.contains(&node_id) && cluster.swarm.replaces != Some(node_id);
+        if always_votes && !node.status().disk_low && cluster.log(node_id).mistake().is_none() {
+            usable.push(node_id);
+            if node.repairs().current.is_none() {
+                trusted.push(node_id);
+            }
+        }
+    }
+    let all_respond = is_connected && usable == voters;
+    let is_quorum =
+        |nodes: &Vec<u64>| 2 * nodes.len() > voters.len() && cluster.network.connects(nodes);
+    all_respond || subsets(&trusted).iter().any(is_quorum)
+}
+
+fn subsets(nodes: &[u64]) -> Vec<Vec<u64>> {
+    let mut subsets = vec![Vec::new()];
+    for node_id in nodes {
+        let mut extended: Vec<Vec<u64>> = subsets.clone();
+        extended.iter_mut().for_each(|subset| subset.push(*node_id));
+        subsets.append(&mut extended);
+    }
+    subsets
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::directed::{leader_and_term, run_scenario};
+    use crate::net::Cut;
+    use crate::swarm::{NetworkFaults, Swarm};
+
+    fn nothing(_: &mut Swarm) {}
+
+    #[test]
+    fn promise_needs_a_connected_majority_with_disk_space() {
+        run_scenario(0, nothing, |cluster, _workload| async move {
+            cluster.crash(3);
+            assert!(is_promised(&cluster));
+            cluster.set_disk_low(2, true);
+            assert!(!is_promised(&cluster));
+            cluster.set_disk_low(2, false);
+            cluster.cut(&BTreeSet::from([(1, 2)]), Cut::BlackHole);
+            assert!(!is_promised(&cluster));
+            cluster.start(3).await;
+            assert!(is_promised(&cluster));
+        });
+    }
+
+    #[test]
+    #[should_panic(expected = "Unavailable")]
+    fn majority_that_elects_no_leader_is_detected() {
+        run_scenario(0, nothing, |cluster, workload| async move {
+            workload.open().await;
+            let faults = NetworkFaults { loses: Some("vote"), ..cluster.swarm.network.clone() };
+            cluster.network.set_faults(faults);
+            cluster.crash(leader_and_term(&cluster).0);
+            check(&cluster, &workload).await;
+        });
+    }
+}
