@@ -5,12 +5,12 @@
 //! numbers to other orders. Raft's election rule tells the two apart: a log that is as up to date
 //! as those of a majority of the voters has every committed entry, so none of it was replaced.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stampede_base::exit::Failure;
 use stampede_storage::audit::AuditBody;
-use stampede_storage::offline::Committed;
-use stampede_storage::proto::{Integrity, RepairCause};
+use stampede_storage::offline::{Committed, LogCondition};
+use stampede_storage::proto::{Integrity, MemberMark, RepairCause};
 use stampede_storage::{LogPosition, Membership};
 
 use super::survivors::{Survivor, Survivors};
@@ -83,9 +83,10 @@ fn most_up_to_date(survivors: &Survivors) -> Result<&Survivor, Failure> {
 }
 
 /// Returns the index after the last entry of `holder` that is committed, or that a majority of the
-/// voters at that entry supports.
+/// voters at that entry holds or could elect.
 fn supported_end(survivors: &Survivors, holder: &Survivor) -> Result<u64, Failure> {
-    let support = support_by_node(survivors, holder)?;
+    let electors = electors(survivors, holder)?;
+    let shared = shared_by_node(survivors, holder)?;
     let committed = &survivors.best().node.committed;
     let mut membership = committed.meta.membership.clone().and_then(|applied| applied.membership);
     let tail = committed.position().index + 1..holder.end();
@@ -96,32 +97,65 @@ fn supported_end(survivors: &Survivors, holder: &Survivor) -> Result<u64, Failur
         if let AuditBody::Membership(changed) = record.body {
             membership = Some(changed);
         }
-        let supports = |node_id: u64| support.get(&node_id).is_some_and(|until| index < *until);
-        if membership.as_ref().is_some_and(|membership| is_majority(membership, supports)) {
+        let Some(voters) = &membership else { continue };
+        let elects = |node_id: u64| electors.contains(&node_id);
+        let holds = |node_id: u64| shared.get(&node_id).is_some_and(|until| index < *until);
+        // The two do not add up: an old copy may hold an entry that its node replaced later.
+        if is_majority(voters, elects) || is_majority(voters, holds) {
             end = index + 1;
         }
     }
     Ok(end)
 }
 
-/// Returns the index before which each node supports the log of `holder`. A node that could vote
-/// for that log supports all of it, and any other only the entries that it holds too.
-fn support_by_node(
-    survivors: &Survivors,
-    holder: &Survivor,
-) -> Result<BTreeMap<u64, u64>, Failure> {
-    let term = last_term(holder)?;
-    let mut support = BTreeMap::new();
+/// Returns the index before which each node has the entries of `holder`.
+fn shared_by_node(survivors: &Survivors, holder: &Survivor) -> Result<BTreeMap<u64, u64>, Failure> {
+    let mut shared = BTreeMap::new();
     for survivor in survivors.all() {
-        let integrity = survivors.directories().integrity_in(&survivor.dir);
-        let could_vote = survivor.node.log_error.is_none()
-            && integrity.is_some_and(|integrity| !may_have_lost_later_term(integrity, term));
-        let until = if could_vote { holder.end() } else { holder.overlap(survivor)?.shared };
+        let until = holder.overlap(survivor)?.shared;
         // Several directories may be copies of one node's.
-        let known = support.entry(survivor.node.identity.node_id).or_insert(until);
+        let known = shared.entry(survivor.node.identity.node_id).or_insert(until);
         *known = until.max(*known);
     }
-    Ok(support)
+    Ok(shared)
+}
+
+/// Returns the nodes that could vote for `holder`, by all the evidence that a start would find.
+fn electors(survivors: &Survivors, holder: &Survivor) -> Result<BTreeSet<u64>, Failure> {
+    let term = last_term(holder)?;
+    let directories = survivors.directories();
+    let mut electors = BTreeSet::new();
+    for survivor in survivors.all() {
+        let node_id = survivor.node.identity.node_id;
+        let Some(integrity) = directories.integrity_in(&survivor.dir) else { continue };
+        let is_log_trusted = match survivor.node.log_condition() {
+            LogCondition::Whole => true,
+            // Releases that wrote no mark did not record their starts either.
+            LogCondition::Unmarked => integrity.starts.is_empty(),
+            LogCondition::Torn { term: reached } => reached <= term,
+            LogCondition::LostWrites | LogCondition::Unreadable => false,
+        };
+        let is_old_copy = directories
+            .all
+            .iter()
+            .flat_map(|other| other.node.member_marks())
+            .filter(|mark| mark.node_id == node_id)
+            .any(|mark| reveals_old_copy(mark, survivor.end(), &integrity.starts));
+        if is_log_trusted
+            && !is_old_copy
+            && !may_have_lost_later_term(integrity, term)
+            && !integrity.given_up.contains(&holder.node.identity.node_id)
+        {
+            electors.insert(node_id);
+        }
+    }
+    Ok(electors)
+}
+
+/// Whether `mark` knows of an entry or a start that its member's directory lacks.
+fn reveals_old_copy(mark: &MemberMark, entries: u64, starts: &[u64]) -> bool {
+    let would_be_listed = starts.first().is_some_and(|oldest| mark.start > *oldest);
+    mark.entries > entries || (would_be_listed && !starts.contains(&mark.start))
 }
 
 /// Whether the node may lack an entry that it acknowledged in a term after `term`.
@@ -160,6 +194,16 @@ mod tests {
         let joint = Membership { voter_sets, nodes: Vec::new() };
         assert!(is_majority(&joint, |node_id| node_id <= 3));
         assert!(!is_majority(&joint, |node_id| node_id <= 2));
+    }
+
+    #[test]
+    fn later_entry_or_unlisted_start_reveals_an_old_copy() {
+        for (entries, start, expected) in
+            [(9, 30, false), (8, 5, false), (10, 30, true), (9, 40, true), (9, 20, true)]
+        {
+            let mark = MemberMark { node_id: 1, entries, start };
+            assert_eq!(reveals_old_copy(&mark, 9, &[10, 30]), expected, "{mark:?}");
+        }
     }
 
     #[test]

@@ -470,6 +470,10 @@ impl Survivors {
             "These directories are a majority of the voters, so the log in {dir} is kept through \
              index {last}, beyond the commit position {committed}."
         ));
+        inquiry.observer.note(
+            "warning: if the cluster ran on after these directories were copied, it may have given \
+             the serials of those entries to other orders; then pass only the newest copy",
+        );
         Ok(log)
     }
 

@@ -48,7 +48,7 @@ impl Source {
         let Some(dir) = data_dir else { return Ok(Self::Cluster) };
         let node = StoppedNode::open(dir).await.map_err(|error| source_failure(&error))?;
         if let Some(error) = &node.log_error {
-            note!("warning: only the applied entries are exported, because {error}");
+            note!("warning: the newest entries may be missing, because {error}");
         }
         Ok(Self::Stopped(Box::new(node)))
     }

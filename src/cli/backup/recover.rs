@@ -9,6 +9,7 @@ use stampede_backup::location::Location;
 use stampede_base::exit::{Code, Failure};
 use stampede_restore::NewNode;
 use stampede_restore::survivors::{Directories, Survivor, Survivors};
+use stampede_storage::offline::LogCondition;
 
 use super::Steps;
 use super::compare::{self, CompareArgs};
@@ -142,12 +143,12 @@ async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
 
 pub(super) fn warn_of_damage(directories: &Directories) {
     for Survivor { dir, node } in &directories.all {
-        if let Some(error) = &node.log_error {
-            note!(
-                "warning: only the ledger in {} is used, because {error}; `stampede repair log` \
-                 may save more",
-                dir.display()
-            );
+        let Some(error) = &node.log_error else { continue };
+        let dir = dir.display();
+        if node.log_condition() == LogCondition::Unreadable {
+            note!("warning: only the ledger in {dir} is used, because {error}");
+        } else {
+            note!("warning: the log in {dir} is used without its last write, which is damaged");
         }
     }
     for error in directories.integrity.iter().filter_map(|(_, read)| read.as_ref().err()) {

@@ -128,7 +128,7 @@ pub(crate) fn state_without_tail(dir: &Path) -> Result<LogState, StorageError> {
 /// Like [`state_without_tail`], and also passes every record to `check`.
 pub(crate) fn verify_without_tail(
     dir: &Path,
-    check: impl Fn(&LogRecord) -> Result<(), StorageError>,
+    mut check: impl FnMut(&LogRecord) -> Result<(), StorageError>,
 ) -> Result<LogState, StorageError> {
     let db = open_read_only(dir)?;
     let state = read_state(&db)?;
@@ -140,7 +140,7 @@ pub(crate) fn verify_without_tail(
         if records.len() as u64 != range.end - range.start {
             return Err(corrupt("log", format_args!("some of the records {range:?} are missing")));
         }
-        records.iter().try_for_each(&check)?;
+        records.iter().try_for_each(&mut check)?;
         next = range.end;
     }
     Ok(state)

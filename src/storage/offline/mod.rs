@@ -15,6 +15,6 @@ pub use listing::Listing;
 pub use restored::{RestoredDir, is_restore_vote};
 pub use scratch::ScratchDir;
 pub use self_repair::{SelfRepair, Stores};
-pub use stopped::{Committed, StoppedNode};
+pub use stopped::{Committed, LogCondition, StoppedNode};
 pub use verifier::failure::CHECK_STATE_DIR;
 pub use verifier::{Replayed, Verifier, VerifyError, violations_on_disk};

@@ -15,9 +15,11 @@ use stampede_domain::{
 
 use crate::codec::{corrupt, decode_audit_record, decode_entry};
 use crate::data_dir::{DataDir, NodeIdentity, check_no_gap};
+use crate::log::{mark, recovery};
+use crate::proto::{LogMark, MemberMark};
 use crate::{
-    CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, MemoryBudget,
-    OpenError, RocksLedger, StorageError, apply_entry, limits,
+    CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogState, LogStore as _,
+    MemoryBudget, OpenError, RocksLedger, RocksLog, StorageError, apply_entry, limits,
 };
 
 /// The state after the last entry that a node knows to be committed.
@@ -35,12 +37,42 @@ impl Committed {
     }
 }
 
+/// The evidence of a loss that the node would find in its log at its next start.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum LogCondition {
+    Whole,
+    /// The mark is missing or damaged, or the node's release wrote none.
+    Unmarked,
+    /// The last write is lost. The node had reached this term.
+    Torn {
+        term: u64,
+    },
+    /// The log lacks data that its mark shows as synced.
+    LostWrites,
+    #[default]
+    Unreadable,
+}
+
+/// The findings in a log and its mark.
+#[derive(Default)]
+struct ReadLog {
+    /// The entries after the ledger's last.
+    entries: Vec<CommittedEntry>,
+    committed_index: Option<u64>,
+    error: Option<StorageError>,
+    condition: LogCondition,
+    member_marks: Vec<MemberMark>,
+}
+
 /// The directory stays locked until this is dropped.
 pub struct StoppedNode {
     pub identity: NodeIdentity,
     pub committed: Committed,
-    /// Why the log could not be used. Only the applied entries are known then.
+    /// Why the log could not be read in full. If only its last write is damaged, the entries before
+    /// that are known, and otherwise only the applied ones.
     pub log_error: Option<StorageError>,
+    log_condition: LogCondition,
+    member_marks: Vec<MemberMark>,
     /// The audit records of the entries after the ledger's last, committed or not.
     unapplied: Vec<Vec<u8>>,
     /// The orders that those entries changed, and the order of each payment that they recorded and
@@ -67,18 +99,18 @@ impl StoppedNode {
         let view = ledger.view();
         let series = view.all_series()?.into_iter().map(|series| (series.code, series)).collect();
         let mut committed = Committed { meta: ledger.meta(), totals: view.totals()?, series };
-        let read = unapplied_entries(&data, &committed.meta).await;
-        let log_error = read.as_ref().err().cloned();
-        let (entries, committed_index) = read.unwrap_or_default();
+        let log = read_log(&data, &committed.meta)
+            .await
+            .unwrap_or_else(|error| ReadLog { error: Some(error), ..ReadLog::default() });
         let mut overlay = Overlay::new(&view);
         let mut meta = ledger.meta();
         let mut unapplied = Vec::new();
         let mut unapplied_orders = BTreeMap::new();
         let mut unapplied_payments = BTreeMap::new();
         let mut unapplied_stamps = BTreeMap::new();
-        for entry in entries {
+        for entry in log.entries {
             let applied = apply_entry(&mut overlay, &mut meta, &entry)?;
-            let is_committed = Some(entry.position.index) <= committed_index;
+            let is_committed = Some(entry.position.index) <= log.committed_index;
             if is_committed {
                 (committed.meta, committed.totals) = (meta.clone(), overlay.totals()?);
             }
@@ -108,7 +140,9 @@ impl StoppedNode {
         Ok(Self {
             identity,
             committed,
-            log_error,
+            log_error: log.error,
+            log_condition: log.condition,
+            member_marks: log.member_marks,
             unapplied,
             unapplied_orders,
             unapplied_payments,
@@ -116,6 +150,17 @@ impl StoppedNode {
             ledger,
             _data: data,
         })
+    }
+
+    #[must_use]
+    pub const fn log_condition(&self) -> LogCondition {
+        self.log_condition
+    }
+
+    /// The node's knowledge of the members' disks.
+    #[must_use]
+    pub fn member_marks(&self) -> &[MemberMark] {
+        &self.member_marks
     }
 
     /// The index of the last entry, which may not be committed.
@@ -203,25 +248,23 @@ impl StoppedNode {
     }
 }
 
-/// Returns the log's entries after the ledger's last, and the log's commit index.
-async fn unapplied_entries(
-    data: &DataDir,
-    ledger: &LedgerMeta,
-) -> Result<(Vec<CommittedEntry>, Option<u64>), StorageError> {
-    let log = data.open_log(MemoryBudget::default()).map_err(OpenError::into_storage_error)?;
-    let state = log.read_state()?;
-    check_no_gap(&state, ledger)?;
-    let [first, end] = [ledger.applied, state.last]
-        .map(|position| position.map_or(0, |position| position.index + 1));
-    let mut entries = Vec::new();
-    for start in
-        (first..end).step_by(usize::try_from(limits::LOG_READ_ENTRIES_MAX).unwrap_or(usize::MAX))
-    {
-        for record in log.read(start..end.min(start + limits::LOG_READ_ENTRIES_MAX)).await? {
-            entries.push(decode_entry(&record.bytes)?);
+async fn read_log(data: &DataDir, ledger: &LedgerMeta) -> Result<ReadLog, StorageError> {
+    let first = ledger.applied.map_or(0, |applied| applied.index + 1);
+    let mut error = None;
+    let (state, entries) = match data.open_log(MemoryBudget::default()) {
+        Ok(log) => read_entries(&log, first).await?,
+        Err(torn @ OpenError::TornWrite { .. }) => {
+            error = Some(torn.into_storage_error());
+            read_entries_before_tear(data, first)?
         }
-    }
-    let committed = state.committed.filter(|committed| committed.index >= first);
+        Err(other) => return Err(other.into_storage_error()),
+    };
+    check_no_gap(&state, ledger)?;
+    // This follows the open, which notes a dropped tail in the mark.
+    let mark = mark::read(data.path())?;
+    let condition = log_condition(mark.as_ref(), &state, error.is_some());
+    let mark = mark.unwrap_or_default().moved_to(&state);
+    let committed = mark.committed.filter(|committed| committed.index >= first);
     if let Some(committed) =
         committed.filter(|committed| entries.iter().all(|entry| entry.position != *committed))
     {
@@ -233,5 +276,76 @@ async fn unapplied_entries(
             ),
         ));
     }
-    Ok((entries, committed.map(|committed| committed.index)))
+    let committed_index = committed.map(|committed| committed.index);
+    Ok(ReadLog { entries, committed_index, error, condition, member_marks: mark.members })
+}
+
+async fn read_entries(
+    log: &RocksLog,
+    first: u64,
+) -> Result<(LogState, Vec<CommittedEntry>), StorageError> {
+    let state = log.read_state()?;
+    let end = state.last.map_or(0, |last| last.index + 1);
+    let mut entries = Vec::new();
+    for start in
+        (first..end).step_by(usize::try_from(limits::LOG_READ_ENTRIES_MAX).unwrap_or(usize::MAX))
+    {
+        for record in log.read(start..end.min(start + limits::LOG_READ_ENTRIES_MAX)).await? {
+            entries.push(decode_entry(&record.bytes)?);
+        }
+    }
+    Ok((state, entries))
+}
+
+/// Leaves the damaged write in place, because it is evidence for the node's next start.
+fn read_entries_before_tear(
+    data: &DataDir,
+    first: u64,
+) -> Result<(LogState, Vec<CommittedEntry>), StorageError> {
+    let mut entries = Vec::new();
+    let state = recovery::verify_without_tail(&data.log_path(), |record| {
+        if record.index >= first {
+            entries.push(decode_entry(&record.bytes)?);
+        }
+        Ok(())
+    })?;
+    Ok((state, entries))
+}
+
+fn log_condition(mark: Option<&LogMark>, state: &LogState, is_torn: bool) -> LogCondition {
+    match mark {
+        None => LogCondition::Unmarked,
+        Some(mark) if mark.missing_from(state).is_some() => LogCondition::LostWrites,
+        Some(mark) if is_torn || mark.tail_dropped => {
+            LogCondition::Torn { term: state.vote.map_or(0, |vote| vote.term) }
+        }
+        Some(_) => LogCondition::Whole,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Vote;
+
+    #[test]
+    fn mark_reveals_a_loss_that_no_start_has_recorded() {
+        let log = |index| LogState {
+            vote: Some(Vote { term: 3, ..Vote::default() }),
+            last: Some(LogPosition { term: 2, index }),
+            ..LogState::default()
+        };
+        let mark = LogMark::default().moved_to(&log(7));
+        let dropped = LogMark { tail_dropped: true, ..mark.clone() };
+        for (mark, last_index, is_torn, expected) in [
+            (Some(&mark), 8, false, LogCondition::Whole),
+            (Some(&mark), 7, true, LogCondition::Torn { term: 3 }),
+            (Some(&dropped), 7, false, LogCondition::Torn { term: 3 }),
+            (Some(&mark), 6, false, LogCondition::LostWrites),
+            (Some(&mark), 6, true, LogCondition::LostWrites),
+            (None, 7, false, LogCondition::Unmarked),
+        ] {
+            assert_eq!(log_condition(mark, &log(last_index), is_torn), expected);
+        }
+    }
 }

@@ -6,6 +6,7 @@ use stampede_storage::proto::{Integrity, Repair, RepairCause};
 use super::assert_refused;
 use super::fork::{append, sale, write_integrity};
 use super::restored::NewCluster;
+use crate::failures::damage::tear;
 use crate::harness::{Cluster, until};
 
 /// Returns three stopped nodes with equal logs, and their directories.
@@ -49,6 +50,7 @@ fn majority_keeps_the_most_up_to_date_log() {
     let repair = Repair { cause: RepairCause::OldCopy.into(), ..Repair::default() };
     write_integrity(&one, &Integrity { repairs: vec![repair], ..Integrity::default() });
     assert_eq!(planned(&old, &[&one, &two]), json!([2, 1]), "both hold only the first sale");
+    assert_eq!(planned(&old, &[&one, &three])[0], 0, "only an old copy holds that sale");
 
     let source = ["--from", &two, "--from", &three];
     let plan = old.stampede(&[&["recover", "plan"], &source[..]].concat());
@@ -58,4 +60,19 @@ fn majority_keeps_the_most_up_to_date_log() {
     assert_eq!(recovered["gaps"][0]["first_number"], 5);
     new.start();
     new.init().json(None, &["check", "invariants"]);
+}
+
+#[test]
+fn torn_log_counts_without_its_last_write() {
+    let (old, [one, two, _]) = stopped();
+    append(&one, 1, sale(1, 2), false);
+    append(&two, 1, sale(1, 2), false);
+    append(&two, 0, sale(2, 3), false);
+    tear(&old, 2);
+    assert_eq!(planned(&old, &[&one, &two]), json!([5, 0]));
+    let with_floor = ["recover", "plan", "--from", &one, "--from", &two, "--floor", "CPN=9"];
+    assert_refused(&old.stampede(&with_floor), 5, &["unreadable log"]);
+
+    std::fs::remove_file(old.data_dir(1).join("MARK")).unwrap();
+    assert_eq!(planned(&old, &[&one, &two]), json!([2, 1]), "node 1 may have lost a later term");
 }

@@ -51,7 +51,7 @@ pub(super) fn change_wal(cluster: &Cluster, node: u64, change: impl FnOnce(&mut 
 }
 
 /// A power cut during a write: its first page is lost, and its second is not.
-pub(super) fn tear(cluster: &Cluster, node: u64) {
+pub(crate) fn tear(cluster: &Cluster, node: u64) {
     change_wal(cluster, node, |bytes| {
         bytes.resize((bytes.len() + 100).next_multiple_of(4096), 0);
         bytes.extend([0x5a; 100]);

@@ -5,7 +5,7 @@ mod catch_up;
 #[cfg(all(target_os = "linux", feature = "drill-controls"))]
 mod clock;
 mod corruption;
-mod damage;
+pub(crate) mod damage;
 #[cfg(target_os = "linux")]
 mod disk_floor;
 mod divergence;
