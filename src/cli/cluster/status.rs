@@ -76,12 +76,17 @@ impl ClusterPoll {
     }
 
     fn verdict(&self) -> Result<(), Failure> {
+        let assessed = || assess(&self.statuses, self.statuses.len() + self.errors.len());
+        if self.statuses.iter().any(waiting::has_stores) {
+            return assessed();
+        }
+        // A node without stores checks no credentials, and knows nothing of the cluster's health.
+        fail_if_denied(self.errors.iter().map(|(_, failure)| failure))?;
         match self.errors.first() {
             Some((_, first)) if self.statuses.is_empty() => {
-                fail_if_denied(self.errors.iter().map(|(_, failure)| failure))?;
                 Err(Failure::new(Code::Unreachable, "no node responded", &first.next))
             }
-            _ => assess(&self.statuses, self.statuses.len() + self.errors.len()),
+            _ => assessed().map_err(|failure| Failure { code: Code::Unreachable, ..failure }),
         }
     }
 }

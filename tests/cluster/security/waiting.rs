@@ -25,12 +25,16 @@ fn node_without_stores_says_why_it_waits_and_hands_its_ports_over() {
     }
     for folder in [ca.anonymous(), ca.client("portal", "shop")] {
         let output = run_as(&cluster, &folder, &["status"]);
-        assert_refused(&output, 10, "node 1 is running, but cannot use its stores");
+        assert_refused(&output, 4, "node 1 is running, but cannot use its stores");
         assert!(!String::from_utf8_lossy(&output.stderr).contains("CURRENT"));
     }
     assert_eq!(cluster.json(None, &["audit", "head"])["node"], 3, "a call moves on to node 3");
 
+    cluster.kill(3);
+    assert_refused(&cluster.stampede(&["status"]), 3, "CURRENT");
+
     cluster.start(2);
+    cluster.start(3);
     until("the cluster is healthy", || cluster.stampede(&["health"]).status.success());
     assert_eq!(cluster.metric(1, "stampede_waiting_for_stores"), Some(0));
     sell(&cluster);
