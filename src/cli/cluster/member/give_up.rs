@@ -41,7 +41,8 @@ pub(super) async fn run(global: &Global, args: &GiveUpArgs) -> Result<(), Failur
         note!("permanently giving up node {named}: voters {voters} go on with all that they hold");
         note!("{RISK}");
     }
-    if args.confirmation.dry_run || plan.removed {
+    // A repeat goes on even after the removal, because an interrupted run has left no audit record.
+    if args.confirmation.dry_run {
         print(global, args, &plan);
         return Ok(());
     }
@@ -57,8 +58,8 @@ pub(super) async fn run(global: &Global, args: &GiveUpArgs) -> Result<(), Failur
         Failure::new(
             Code::OutcomeUnknown,
             format!("node {named} is given up, but its removal is not confirmed: {cause}"),
-            "keep all other members running, and the cluster finishes by itself: see `stampede \
-             status`",
+            "keep all other members running on this release, and the cluster finishes by itself; \
+             then repeat this command, which records it in the audit trail",
         )
     };
     while !progress.removed {

@@ -71,6 +71,7 @@ where
         let mut states = BTreeMap::new();
         let mut silent = BTreeSet::new();
         let mut outdated = None;
+        let mut fenced = self.given_up_members();
         for (node_id, response) in self.call_others(InspectRequest::default()).await {
             // A node that is about to restart has no state yet, but will be back.
             if response.is_some() && members.contains(&node_id) {
@@ -81,13 +82,17 @@ where
                 continue;
             };
             states.insert(node_id, state);
-            if given_up.is_none() {
-                outdated = Some(node_id);
+            match given_up {
+                Some(theirs) => fenced.extend(theirs.node_ids),
+                None => outdated = Some(node_id),
             }
         }
+        // An earlier request may have reached only some nodes. Fences are permanent, so both
+        // requests together must leave a majority.
+        fenced.retain(|node_id| self.other_members().contains_key(node_id));
         states.insert(me, self.node_state());
         let voter_sets = self.voter_sets();
-        let given_up = members | &self.given_up_members();
+        let given_up = members | &fenced;
         let survey = Survey { me, states: &states, voter_sets: &voter_sets, given_up: &given_up };
         if let Some(unknown) = members.difference(&silent).find(|node_id| **node_id != me) {
             // The member may have joined after this node's last entry.
