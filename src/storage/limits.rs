@@ -194,6 +194,8 @@ pub const SNAPSHOT_FILES_MAX: usize = 50_000;
 pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
 /// Order ids of one account that are read and sorted for one page, which takes about as long.
 pub(crate) const LIST_IDS_SORTED_MAX: usize = 10 * LIST_RECORDS_EXAMINED_MAX;
+/// An account's newest orders that are read before it is refused for having no stamps.
+pub(crate) const EMPTY_BALANCE_ORDERS_CHECKED: usize = 8;
 /// Bytes of audit records in one read. The record of a full batch is under 300 KiB.
 pub const AUDIT_PAGE_BYTES: usize = 256 * 1024;
 

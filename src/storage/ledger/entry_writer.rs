@@ -54,6 +54,9 @@ pub(super) fn write_entry(
         if let Change::Refund(refund) = &edit.after {
             refunds_due.add(refund);
         }
+        if let Some(expiries) = store.expiries.borrow_mut().as_mut() {
+            expiries.edit(&edit);
+        }
         update_indexes(buffer, &edit, &mut last);
         secondary.edit(buffer, &edit);
     });

@@ -482,11 +482,7 @@ pub(super) fn expiring(
     while found.len() < limit
         && let Some(key) = cursor.key()
     {
-        let (_, id) = keys::decode_expiry(key)?;
-        let indexed = order(source, id)?.filter(Order::is_awaiting_payment);
-        found.push(indexed.ok_or_else(|| {
-            corrupt("expiry index", format_args!("order {id} is not awaiting payment"))
-        })?);
+        found.push(unpaid_order(source, key)?);
         cursor.next();
     }
     cursor.status().map_err(rocks("read the ledger"))?;
@@ -495,6 +491,23 @@ pub(super) fn expiring(
         passed.advance_expired(none_before, ledger_time);
     }
     Ok(found)
+}
+
+/// Returns the order of a row of the expiry index.
+pub(super) fn unpaid_order(
+    source: &Records<'_, impl ReadSource>,
+    key: &[u8],
+) -> Result<Order, StorageError> {
+    let (at, id) = keys::decode_expiry(key)?;
+    let indexed = order(source, id)?.filter(Order::is_awaiting_payment);
+    indexed
+        .filter(|order| order.expires_at == at || !indexes::cross_check::is_enabled())
+        .ok_or_else(|| {
+            corrupt(
+                "expiry index",
+                format_args!("order {id} is not awaiting payment until {}", at.0),
+            )
+        })
 }
 
 pub(super) fn holder(

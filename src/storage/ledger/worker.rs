@@ -287,6 +287,7 @@ impl Worker {
         let passed = before.watermarks();
         let mut digests = Vec::with_capacity(entries.len());
         let mut replies = Vec::with_capacity(entries.len());
+        self.store.count_expiries()?;
         prefetch(&self.store, entries)?;
         for entry in entries {
             check_contiguous(&self.meta, entry)?;

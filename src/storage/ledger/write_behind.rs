@@ -17,8 +17,9 @@ use super::empty_ranges::EmptyRanges;
 use super::flush::flush;
 use super::flush::merge::merge_small_files;
 use super::generation::Generation;
-use super::indexes::rebuild;
-use super::source::{Layers, ReadSource};
+use super::indexes::expiries::Expiries;
+use super::indexes::{cross_check, rebuild};
+use super::source::{Layers, ReadSource, Records};
 use crate::codec::encode_meta;
 use crate::files::io;
 use crate::{LedgerMeta, StorageError, keys, limits};
@@ -36,6 +37,8 @@ pub(super) struct WriteBehind {
     cache: RefCell<Option<Cache>>,
     /// While set, a look-up that needs the database fails instead.
     pub(super) is_memory_only: Cell<bool>,
+    /// Unset until [`Self::count_expiries`], and again after a rollback.
+    pub(super) expiries: RefCell<Option<Expiries>>,
     flushing: Option<JoinHandle<Result<(), StorageError>>>,
     merging: Option<JoinHandle<()>>,
 }
@@ -63,6 +66,7 @@ impl WriteBehind {
             empty: RefCell::default(),
             cache: RefCell::default(),
             is_memory_only: Cell::new(false),
+            expiries: RefCell::default(),
             flushing: None,
             merging: None,
         }
@@ -84,6 +88,14 @@ impl WriteBehind {
     pub(super) fn is_overdue(&self) -> bool {
         self.buffer().size_bytes() > 0
             && self.buffer_created_at.elapsed() >= limits::LEDGER_FLUSH_INTERVAL_MAX
+    }
+
+    /// Call it before an apply that may expire orders. Only the first call reads anything.
+    pub(super) fn count_expiries(&self) -> Result<(), StorageError> {
+        if self.expiries.borrow().is_none() && cross_check::is_enabled() {
+            self.expiries.replace(Some(Expiries::count(&Records::real(&self.layers))?));
+        }
+        Ok(())
     }
 
     /// Call it at the start of an apply.
@@ -128,6 +140,7 @@ impl WriteBehind {
         // Otherwise a flush has taken all that `state` shows.
         let kept = if is_active { pinned.to_buffer() } else { WriteBuffer::default() };
         self.layers.buffers[0] = BufferView::live(kept);
+        self.expiries.take();
         self.drop_cache();
     }
 

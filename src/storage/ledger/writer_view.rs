@@ -11,7 +11,7 @@ use stampede_domain::{
     Stamping, Totals,
 };
 
-use super::indexes;
+use super::indexes::{self, cross_check};
 use super::source::{ReadSource, Records};
 use super::view::{self, Watermarks};
 use super::write_behind::WriteBehind;
@@ -91,13 +91,21 @@ impl LedgerView for WriterView<'_> {
     }
 
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, StorageError> {
-        view::expiring(
+        let found = view::expiring(
             &self.records,
             until,
             limit,
             self.passed.unwrap_or(&Watermarks::default()),
             self.totals()?.ledger_time,
-        )
+        )?;
+        if self.records.drill.is_none()
+            && let Some(expiries) = self.records.source.expiries.borrow().as_ref()
+        {
+            // Orders after a full list have no bearing on it.
+            let last = found.last().filter(|_| found.len() == limit);
+            expiries.check(&self.records, last.map_or(until, |order| order.expires_at))?;
+        }
+        Ok(found)
     }
 
     fn holder(
@@ -126,7 +134,11 @@ impl LedgerView for WriterView<'_> {
     }
 
     fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
-        view::alias(&self.records, alias)
+        let found = view::alias(&self.records, alias)?;
+        if let Some(id) = &found {
+            cross_check::found_alias(&self.records, alias, id)?;
+        }
+        Ok(found)
     }
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
@@ -158,7 +170,11 @@ impl LedgerView for WriterView<'_> {
         account: &AccountId,
         after: Option<Place>,
     ) -> Result<Option<Order>, StorageError> {
-        indexes::next_unused(&self.records, account, after)
+        let found = indexes::next_unused(&self.records, account, after)?;
+        if found.is_none() && after.is_none() {
+            cross_check::empty_balance(&self.records, account)?;
+        }
+        Ok(found)
     }
 
     fn account_stamping(
@@ -166,7 +182,11 @@ impl LedgerView for WriterView<'_> {
         account: &AccountId,
         document: DocumentDigest,
     ) -> Result<Option<Stamping>, StorageError> {
-        indexes::account_stamping(&self.records, account, document)
+        let found = indexes::account_stamping(&self.records, account, document)?;
+        if let Some(stamping) = &found {
+            cross_check::found_stamping(&self.records, account, document, stamping)?;
+        }
+        Ok(found)
     }
 
     fn drill(&self, drill: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {

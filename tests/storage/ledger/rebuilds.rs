@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use stampede_domain::{LedgerTime, LedgerView};
+use stampede_domain::{AccountId, Command, LedgerTime, LedgerView, PaymentDetails, Rupiah};
 use stampede_storage::keys::{self, Table};
 use stampede_storage::ledger::is_lost_copy;
 use stampede_storage::{LedgerStore, StorageError};
@@ -11,7 +11,10 @@ use tokio_stream::StreamExt;
 use super::index_repair::{CHANGE, Damage, INDEXES, LOSE, Stopped, receive};
 use super::lost_snapshots::until_snapshot_is_intact;
 use crate::snapshot::{ledger_with, wait_until};
-use crate::support::{assert_sound, entry, order_id, place_order, record_payment, stamp_document};
+use crate::support::{
+    assert_sound, document, entry, order_id, payment_name, place_order, record_payment,
+    stamp_document,
+};
 
 const GARBLE: Damage = |db, key, _| db.put(key, [0xff]).unwrap();
 
@@ -124,4 +127,73 @@ async fn receiver_and_sender_of_a_snapshot_with_a_faulty_index_are_repaired() {
         until_snapshot_is_intact(&source).await;
         assert_sound(&source);
     }
+}
+
+fn stamp_from_account(number: u64) -> Command {
+    let account = AccountId::new("portal-1").unwrap();
+    Command::StampFromAccount { account, document: document(number) }
+}
+
+/// Order 2 has two unused stamps, and its payment has an alias. Order 3 is unpaid.
+async fn node_with_an_aliased_sale() -> Stopped {
+    let node = Stopped::new().await;
+    let other_ids = vec![payment_name(60).payment_id];
+    let pay = Command::RecordDetailedPayment {
+        payment: payment_name(2),
+        order: order_id(2),
+        amount: Rupiah::from_idr(30_000),
+        details: Box::new(PaymentDetails { other_ids, ..PaymentDetails::default() }),
+    };
+    let commands = vec![pay, stamp_document(1, 20), stamp_document(2, 21), place_order(3)];
+    node.open().apply(vec![entry(5, 1, commands)]).await.unwrap();
+    node
+}
+
+fn damage_every_row(node: &Stopped, table: Table, damage: Damage) {
+    let rows = node.rows();
+    let db = node.database();
+    for (key, value) in rows.iter().filter(|(key, _)| key[0] == table as u8) {
+        damage(&db, key, value);
+    }
+}
+
+#[tokio::test]
+async fn row_that_would_change_a_decision_is_rebuilt_first() {
+    for (table, damage, command) in [
+        (Table::Expiry, LOSE, Command::ExpireOrders { limit: 10 }),
+        (Table::Aliases, LOSE, record_payment(60, 2, 30_000)),
+        (Table::Aliases, CHANGE, record_payment(60, 2, 30_000)),
+        (Table::UnusedOrders, LOSE, stamp_from_account(22)),
+        (Table::AccountDocuments, LOSE, stamp_from_account(21)),
+    ] {
+        let faulty = node_with_an_aliased_sale().await;
+        damage_every_row(&faulty, table, damage);
+        let intact = node_with_an_aliased_sale().await;
+        let mut replies = Vec::new();
+        for node in [&faulty, &intact] {
+            let late = entry(6, 9_000_000, vec![command.clone()]);
+            replies.push(node.open().apply(vec![late]).await.unwrap());
+        }
+        assert_eq!(replies[0], replies[1], "{table:?}");
+        assert!(is_rebuilt(&faulty) && !is_rebuilt(&intact), "{table:?}");
+        assert!(faulty.rows() == intact.rows(), "{table:?}");
+    }
+}
+
+#[tokio::test]
+async fn rebuild_does_not_hide_a_divergence() {
+    let faulty = node_with_an_aliased_sale().await;
+    damage_every_row(&faulty, Table::AccountDocuments, LOSE);
+    let intact = node_with_an_aliased_sale().await;
+    let mut digests = Vec::new();
+    for node in [&faulty, &intact] {
+        let ledger = node.open();
+        // The order that stamped this document is used up, so only the index leads to it.
+        ledger.apply(vec![entry(6, 1, vec![stamp_from_account(20)])]).await.unwrap();
+        ledger.rebuild_requests().request_rebuild();
+        ledger.apply(vec![entry(7, 1, Vec::new())]).await.unwrap();
+        digests.push(ledger.meta().digest);
+    }
+    assert!(is_rebuilt(&faulty));
+    assert_ne!(digests[0], digests[1]);
 }

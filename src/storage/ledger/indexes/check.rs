@@ -10,11 +10,10 @@ use std::fmt;
 use std::path::Path;
 
 use rocksdb::DB;
-use stampede_base::planted::{self, DiskBug};
 
 use super::derive::{Index, for_each_entry, for_each_row};
 use super::groups::GroupCheck;
-use super::rebuild;
+use super::{cross_check, rebuild};
 use crate::keys::{self, Table};
 use crate::ledger::scan::{LedgerScan, all_drills, open_checkpoint};
 use crate::ledger::source::{ReadSource, Records};
@@ -99,7 +98,7 @@ pub(super) fn faults_of_database(db: &DB) -> Result<Vec<IndexFault>, StorageErro
 }
 
 pub(in crate::ledger) fn faults(source: &impl ReadSource) -> Result<Vec<IndexFault>, StorageError> {
-    if DiskBug::SkipIndexCheck.is_active() || planted::disables_repair() {
+    if !cross_check::is_enabled() {
         return Ok(Vec::new());
     }
     let mut tallies = BTreeMap::<Index, Tally>::new();

@@ -7,7 +7,9 @@
 //! `check` and `repair` cover these and the indexes that `entry_writer` maintains.
 
 pub(super) mod check;
+pub(super) mod cross_check;
 pub(super) mod derive;
+pub(super) mod expiries;
 mod groups;
 mod reads;
 pub(super) mod rebuild;
@@ -18,7 +20,9 @@ mod unused;
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, next_unused};
 use stampede_domain::ledger::Edit;
-use stampede_domain::{AccountId, Change, DrillId, Order, Payment, PaymentOutcome, Stamping};
+use stampede_domain::{
+    AccountId, Change, DrillId, Order, OrderId, Payment, PaymentOutcome, Stamping,
+};
 pub use stamps::{StampCursor, StampQuery, UsedStamp};
 
 use self::unused::{Entry, Queue};
@@ -36,6 +40,10 @@ pub(super) struct IndexWriter {
     stampings: Vec<(Option<DrillId>, Stamping, bool)>,
     /// The orders whose unused stamps have changed, each with whether it was just issued.
     unused: Vec<(Option<DrillId>, AccountId, Entry, bool)>,
+    /// The stampings that were changed, as they were before.
+    replaced: Vec<(Option<DrillId>, Stamping)>,
+    /// The orders that a new payment names without issuing them.
+    unapplied: Vec<(Option<DrillId>, OrderId)>,
 }
 
 impl IndexWriter {
@@ -46,6 +54,14 @@ impl IndexWriter {
             && let Some(key) = unapplied_key(drill, payment)
         {
             buffer.delete(&key);
+        }
+        if let Some(Change::Stamping(stamping)) = before {
+            self.replaced.push((drill, *stamping));
+        }
+        if let (None, Change::Payment(payment)) = (before, after)
+            && payment.outcome.serials().is_none()
+        {
+            self.unapplied.push((drill, payment.order));
         }
         match (before, after) {
             (Some(Change::Order(before)), Change::Order(order)) => {
@@ -74,6 +90,12 @@ impl IndexWriter {
 
     /// Writes the entries that depend on others. Call it when `store` has all of the edits.
     pub(super) fn finish(mut self, store: &WriteBehind) -> Result<(), StorageError> {
+        for (drill, before) in self.replaced {
+            cross_check::replaced_stamping(&Records { source: store, drill }, &before)?;
+        }
+        for (drill, order) in self.unapplied {
+            cross_check::unapplied_payment(&Records { source: store, drill }, order)?;
+        }
         let buffer = store.buffer();
         self.stampings.sort_unstable_by_key(|(_, stamping, _)| stamping.place);
         for (drill, stamping, is_new) in self.stampings {

@@ -1,0 +1,90 @@
+//! Checks of index rows against the records, which an apply makes before anyone sees its result.
+//!
+//! Each runs only after a repeat, a refusal or a surplus payment. Each fails only on a row that a
+//! rebuild corrects, because any other failure would stop every node.
+
+use stampede_base::planted::{self, DiskBug};
+use stampede_domain::{
+    AccountId, DocumentDigest, Order, OrderId, PaymentId, PaymentName, Stamping,
+};
+
+use crate::codec::corrupt;
+use crate::files::rocks;
+use crate::keys::{self, Table};
+use crate::ledger::source::{ReadSource, Records};
+use crate::ledger::view;
+use crate::{StorageError, limits};
+
+/// A drill must be the one to detect a planted bug.
+pub(in crate::ledger) fn is_enabled() -> bool {
+    !DiskBug::SkipIndexCheck.is_active() && !planted::disables_repair()
+}
+
+fn require(holds: bool, index: &str) -> Result<(), StorageError> {
+    if holds || !is_enabled() {
+        return Ok(());
+    }
+    Err(corrupt(index, "a row is missing, or differs from its record"))
+}
+
+pub(in crate::ledger) fn found_alias(
+    records: &Records<'_, impl ReadSource>,
+    alias: &PaymentName,
+    id: &PaymentId,
+) -> Result<(), StorageError> {
+    let payment = view::payment(records, &alias.with_id(id.clone()))?;
+    require(payment.is_some_and(|it| it.aliases.contains(&alias.payment_id)), "alias index")
+}
+
+/// Without its alias, a repeat of the order's payment passes for a second one, and is refunded.
+pub(super) fn unapplied_payment(
+    records: &Records<'_, impl ReadSource>,
+    order: OrderId,
+) -> Result<(), StorageError> {
+    let order = view::order(records, order)?;
+    let Some(issue) = order.as_ref().and_then(Order::issue) else { return Ok(()) };
+    let Some(payment) = view::payment(records, &issue.paid_by)? else { return Ok(()) };
+    for alias in payment.alias_names() {
+        require(view::alias(records, &alias)?.is_some(), "alias index")?;
+    }
+    Ok(())
+}
+
+pub(in crate::ledger) fn found_stamping(
+    records: &Records<'_, impl ReadSource>,
+    account: &AccountId,
+    key: DocumentDigest,
+    stamping: &Stamping,
+) -> Result<(), StorageError> {
+    let is_own = view::order(records, stamping.order)?.is_some_and(|it| it.account == *account);
+    let has_key = stamping.account_keys().any(|known| known == key);
+    require(is_own && has_key, "index of stampings by account")
+}
+
+/// Without its row, a repeat of a stamping uses another stamp, and overwrites the record.
+pub(super) fn replaced_stamping(
+    records: &Records<'_, impl ReadSource>,
+    before: &Stamping,
+) -> Result<(), StorageError> {
+    let order = view::order(records, before.order)?.ok_or_else(super::stamping_without_order)?;
+    let head = keys::account_stamping(&order.account, before.document, None);
+    let row = records.read(head, |_| Ok(()))?;
+    require(row.is_some(), "index of stampings by account")
+}
+
+/// The oldest stamps are used first, so the newest orders are the likeliest to have some left.
+pub(in crate::ledger) fn empty_balance(
+    records: &Records<'_, impl ReadSource>,
+    account: &AccountId,
+) -> Result<(), StorageError> {
+    let (start, end) = keys::of_account(Table::PlacedOrders, account);
+    let mut cursor = records.range(start, end);
+    cursor.seek_to_first();
+    for _ in 0..limits::EMPTY_BALANCE_ORDERS_CHECKED {
+        let Some(id) = cursor.value() else { break };
+        let order = view::order(records, keys::decode_order_value(id)?)?;
+        require(order.is_none_or(|it| it.unused_stamps() == 0), "index of unused stamps")?;
+        cursor.next();
+    }
+    cursor.status().map_err(rocks("read the ledger"))
+}
