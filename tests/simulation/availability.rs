@@ -80,10 +80,9 @@ fn count_sale(cluster: &Cluster) {
 
 fn is_promised(cluster: &Cluster) -> bool {
     let is_connected = cluster.network.connects(&cluster.members());
-    // A leader counts the disk space only of the voters that it reaches.
-    if !is_connected && cluster.statuses().iter().any(|status| status.disk_low) {
-        return false;
-    }
+    // While a disk is low, G9 needs the leader to reach the majority.
+    let is_any_low = cluster.statuses().iter().any(|status| status.disk_low);
+    let leader = cluster.leader().filter(|_| is_any_low);
     let voters = cluster.voters();
     let mut usable = Vec::new();
     let mut trusted = Vec::new();
@@ -98,8 +97,10 @@ fn is_promised(cluster: &Cluster) -> bool {
         }
     }
     let all_respond = is_connected && usable == voters;
-    let is_quorum =
-        |nodes: &Vec<u64>| 2 * nodes.len() > voters.len() && cluster.network.connects(nodes);
+    let is_quorum = |nodes: &Vec<u64>| {
+        let with_leader: Vec<u64> = nodes.iter().copied().chain(leader).collect();
+        2 * nodes.len() > voters.len() && cluster.network.connects(&with_leader)
+    };
     all_respond || subsets(&trusted).iter().any(is_quorum)
 }
 
@@ -117,8 +118,10 @@ fn subsets(nodes: &[u64]) -> Vec<Vec<u64>> {
 mod tests {
     use std::collections::BTreeSet;
 
+    use stampede_consensus::limits::MEMBER_CONTACT_TIMEOUT;
+
     use super::*;
-    use crate::directed::{leader_and_term, run_scenario};
+    use crate::directed::{A_WHILE, leader_and_term, run_scenario};
     use crate::net::Cut;
     use crate::swarm::{NetworkFaults, Swarm};
 
@@ -136,6 +139,21 @@ mod tests {
             assert!(!is_promised(&cluster));
             cluster.start(3).await;
             assert!(is_promised(&cluster));
+        });
+    }
+
+    #[test]
+    fn low_leader_that_is_cut_off_from_one_follower_hands_over_to_the_other() {
+        run_scenario(0, nothing, |cluster, workload| async move {
+            workload.open().await;
+            let (low, _) = leader_and_term(&cluster);
+            let away = low % 3 + 1;
+            cluster.cut(&BTreeSet::from([(low, away), (away, low)]), Cut::BlackHole);
+            sleep(MEMBER_CONTACT_TIMEOUT + A_WHILE).await;
+            cluster.set_disk_low(low, true);
+            sleep(2 * A_WHILE).await;
+            assert_sells(&cluster, &workload).await;
+            assert_ne!(cluster.leader(), Some(low));
         });
     }
 

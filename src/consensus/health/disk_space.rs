@@ -95,12 +95,14 @@ pub(crate) fn decide(me: u64, voters: &[Voter], may_hand_over: bool) -> LowDiskA
     }
     let with_space: Vec<&Voter> =
         voters.iter().filter(|voter| voter.is_reachable && !voter.is_low).collect();
-    // Fewer than a majority have space.
-    if with_space.len() <= voters.len() / 2 {
-        return LowDiskAction::RejectOrders;
-    }
     if with_space.iter().any(|voter| voter.node_id == me) {
-        return LowDiskAction::AcceptOrders;
+        let is_majority = with_space.len() > voters.len() / 2;
+        return if is_majority { LowDiskAction::AcceptOrders } else { LowDiskAction::RejectOrders };
+    }
+    // A successor may reach voters that this node does not, so a transfer is futile only if too
+    // many are known to be low.
+    if voters.iter().filter(|voter| !voter.is_low).count() <= voters.len() / 2 {
+        return LowDiskAction::RejectOrders;
     }
     let able = with_space.iter().filter(|voter| voter.lag <= limits::TRANSFER_LAG_ENTRIES_MAX);
     match able.min_by_key(|voter| voter.lag) {
