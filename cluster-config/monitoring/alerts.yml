@@ -171,7 +171,7 @@ groups:
           severity: critical
         annotations:
           summary: 'History of {{ $labels.cluster }} is lost'
-          description: 'No node has all writes that may have been acknowledged (value {{ $value }}). The cluster waits for an operator.'
+          description: 'No remaining node has all writes that may have been acknowledged (value {{ $value }}). The cluster waits for an operator.'
           runbook_url: runbooks/StampedeHistoryLost.md
       - alert: StampedeLedgerDiffers
         # In a fork the digests differ too, and the minority may hold the true history.

@@ -144,7 +144,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'No node has all writes that may have been acknowledged (value 1). The cluster waits for an operator.'
+              description: 'No remaining node has all writes that may have been acknowledged (value 1). The cluster waits for an operator.'
               runbook_url: 'runbooks/StampedeHistoryLost.md'
               summary: 'History of c is lost'
       - {eval_time: 20m, alertname: StampedeRepairStuck, exp_alerts: []}

@@ -41,7 +41,8 @@ pub enum GiveUpError {
     Outdated(u64),
     #[error(
         "the remaining members are known to lack writes that may have been acknowledged: start \
-         the absent ones, or see `stampede recover`"
+         the absent ones, unless they are given up already, or pass every member's data to \
+         `stampede recover`"
     )]
     HistoryLost,
     #[error("the cluster has halted, because it has a second history")]
@@ -64,12 +65,15 @@ pub(crate) fn check(
     let is_trusted = |node_id: u64| {
         survey.states.get(&node_id).is_some_and(|state| state.phase() == RepairPhase::None)
     };
-    if survey.states.values().any(|state| state.leads) || survey.is_majority(is_trusted) {
+    if survey.states.values().any(|state| state.leads) {
         return Err(GiveUpError::NotNeeded);
     }
     // A node that lags may have an outdated membership, so it must not refuse on account of that.
     if let Some(best) = survey.best_voter().filter(|best| *best != survey.me) {
         return Err(GiveUpError::AskOther(best));
+    }
+    if survey.is_majority(is_trusted) {
+        return Err(GiveUpError::NotNeeded);
     }
     if !survey.is_majority(|node_id| !silent.contains(&node_id)) {
         return Err(GiveUpError::NoMajority);
@@ -128,6 +132,11 @@ mod tests {
         assert_eq!(decide(THREE, &[sound(5), sound(5)], &[3]), Err(GiveUpError::NotNeeded));
         let leader = NodeState { leads: true, ..sound(5) };
         assert_eq!(decide(THREE, &[torn(5), leader], &[3]), Err(GiveUpError::NotNeeded));
+    }
+
+    #[test]
+    fn node_that_lags_does_not_judge_by_its_own_membership() {
+        assert_eq!(decide(THREE, &[sound(4), sound(5)], &[3]), Err(GiveUpError::AskOther(2)));
     }
 
     #[test]

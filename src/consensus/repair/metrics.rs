@@ -43,8 +43,8 @@ pub fn publish(report: &RepairReport) {
     );
     publish::gauge(
         "stampede_history_lost",
-        "1 if this node's repair cannot finish, because no node has all writes that may have been \
-         acknowledged",
+        "1 if this node's repair cannot finish, because no remaining node has all writes that may \
+         have been acknowledged",
         current.is_some_and(|repair| repair.is_history_lost),
     );
     publish::gauge(

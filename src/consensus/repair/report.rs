@@ -19,8 +19,9 @@ pub struct CurrentRepair {
     pub detail: String,
     /// The node neither votes nor acknowledges. Otherwise it is catching up.
     pub is_waiting: bool,
-    /// While there is no leader: the members that do not respond, and are not given up.
+    /// While there is no leader: the members that do not respond. Those that are given up count
+    /// only if the rest are no majority.
     pub waits_for: Vec<u64>,
-    /// All members respond, and none has all entries that may have been acknowledged.
+    /// All remaining members respond, and none has all entries that may have been acknowledged.
     pub is_history_lost: bool,
 }

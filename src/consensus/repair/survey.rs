@@ -53,6 +53,11 @@ impl Survey<'_> {
         })
     }
 
+    /// Whether too few voters remain for a floor, as after two commands that raced.
+    pub(crate) fn has_given_up_too_many(&self) -> bool {
+        !self.is_majority(|node_id| !self.given_up.contains(&node_id))
+    }
+
     /// Returns `None` if the verdict is another node's to give, or nothing needs one.
     /// `has_branches` says that one of [`Self::logs`] is not in the surveyor's log.
     pub(crate) fn verdict(&self, has_branches: bool) -> Option<Verdict> {
@@ -62,7 +67,7 @@ impl Survey<'_> {
         if in_repair().next().is_none() || self.logs().any(|last| last.rank() > own.rank()) {
             return None;
         }
-        if !self.is_majority(|node_id| !self.given_up.contains(&node_id)) {
+        if self.has_given_up_too_many() {
             return None;
         }
         // Unless the nodes that are in repair or given up are a quorum, a trusted one has every

@@ -15,10 +15,12 @@ pub(super) const WAIT: &str =
     "no action is needed: a repair finishes by itself; wait for it with `stampede health --wait`";
 const ASK_ALL: &str =
     "pass the admin addresses of all members to --admin, and start those that do not respond";
+const IF_GIVEN_UP: &str =
+    "a member that was given up cannot rejoin: see \"Giving up a member\" in the manual";
 const COMPARE: &str =
     "keep every node's data, and list the orders of each history with `stampede recover compare`";
 pub(super) const HISTORY_LOST: &str =
-    "history is lost: no node has all writes that may have been acknowledged";
+    "history is lost: no remaining node has all writes that may have been acknowledged";
 
 pub(super) fn fork_message(node: u64, other_node: u64, log_index: u64) -> String {
     format!(
@@ -67,8 +69,9 @@ pub(super) fn check_history(answers: &[GetStatusResponse]) -> Result<(), Failure
     }
     if answers.iter().filter_map(|status| status.repair.as_ref()).any(|repair| repair.history_lost)
     {
-        let next =
-            "keep every node's data; waiting does not help, and `stampede recover` is the way on";
+        let next = "keep every node's data; waiting does not help, and `stampede recover` is the \
+                    way on: pass it the data of any member that was given up too, which may have \
+                    those writes";
         return Err(Failure::new(Code::Unhealthy, HISTORY_LOST, next));
     }
     Ok(())
@@ -118,7 +121,7 @@ pub(super) fn cause_of_no_leader(
     } else if !awaited.is_empty() {
         let next = cause_at(awaited)
             .map_or("check the network between the members", |cause| &cause.next_step);
-        format!("the repair needs every member to respond on its peer port: {next}")
+        format!("the repair needs every member to respond on its peer port: {next}; {IF_GIVEN_UP}")
     } else if absent.is_empty() && !voters.is_empty() {
         cause_at(voters).map_or(WAIT, |cause| &cause.next_step).to_owned()
     } else {
@@ -452,6 +455,7 @@ mod tests {
         };
         let failure = verdict(&[waiting(1, &[]), lost, leaderless(3)], 3);
         assert!(failure.message.starts_with("unhealthy: history is lost"), "{failure}");
+        assert!(format!("{failure:?}").contains("member that was given up"), "{failure}");
         assert!(failure.next.contains("`stampede recover`"), "{failure}");
     }
 

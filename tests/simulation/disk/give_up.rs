@@ -6,6 +6,7 @@ use std::time::Duration;
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use stampede_consensus::MemberChange;
+use stampede_consensus::proto::InspectRequest;
 use stampede_consensus::repair::give_up::{GiveUpError, GiveUpPlan};
 
 use super::forks::write;
@@ -258,5 +259,21 @@ fn member_that_is_known_to_hold_the_only_copy_is_not_given_up() {
         assert_refused(&cluster, &holders, GiveUpError::HistoryLost).await;
         start(&cluster, &holders).await;
         assert_recovers(&cluster, &workload).await;
+    });
+}
+
+#[test]
+fn fences_that_leave_no_majority_are_reported_as_a_wait() {
+    run_scenario(0, with_voters(3), |cluster, workload| async move {
+        settled_with_a_sale(&cluster, &workload).await;
+        cut_power(&cluster, &[1], &[2, 3]).await;
+        let (node, _) = cluster.node(1).expect("it runs");
+        for member in [2, 3] {
+            let fence = InspectRequest { give_up: Some(member), ..InspectRequest::default() };
+            node.on_inspect(fence).await.unwrap();
+        }
+        sleep(A_WHILE).await;
+        assert_eq!(report(&cluster, 1).given_up, [2, 3]);
+        assert_eq!(current(&cluster, 1).waits_for, [2, 3]);
     });
 }

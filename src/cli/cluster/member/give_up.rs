@@ -58,8 +58,10 @@ pub(super) async fn run(global: &Global, args: &GiveUpArgs) -> Result<(), Failur
         Failure::new(
             Code::OutcomeUnknown,
             format!("node {named} is given up, but its removal is not confirmed: {cause}"),
-            "keep all other members running on this release, and the cluster finishes by itself; \
-             then repeat this command, which records it in the audit trail",
+            "keep all other members running on this release, and keep every member's data; once \
+             there is a leader, repeat this command, which records it in the audit trail; if \
+             `stampede status` shows lost history, or too few voters remain, pass the data of all \
+             members to `stampede recover`",
         )
     };
     while !progress.removed {

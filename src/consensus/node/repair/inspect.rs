@@ -229,7 +229,7 @@ where
         });
         let mut states: BTreeMap<_, _> =
             inspected.into_iter().map(|(id, it)| (id, it.state)).collect();
-        let silent: Vec<u64> = others
+        let mut silent: Vec<u64> = others
             .keys()
             .copied()
             .filter(|node_id| !states.contains_key(node_id) && !given_up.contains(node_id))
@@ -238,6 +238,11 @@ where
         let has_leader = states.values().any(|state| state.leads);
         let is_complete = silent.is_empty()
             || DiskBug::SurveyOnlyMajority.is_active() && states.len() > silent.len();
+        let survey = Survey { me, states: &states, voter_sets: &voter_sets, given_up: &given_up };
+        // A repair that waits for no member would be reported as one that finishes by itself.
+        if survey.has_given_up_too_many() {
+            silent.extend(&given_up);
+        }
         self.inner.gate.set_waits_for(if has_leader { Vec::new() } else { silent });
         if !is_fenced_by_all {
             *previous_round = None;
@@ -250,7 +255,6 @@ where
         if has_leader || !(is_complete && is_repeated && is_current) {
             return;
         }
-        let survey = Survey { me, states: &states, voter_sets: &voter_sets, given_up: &given_up };
         // A purge may overtake the read. The next round tries again.
         let Ok(has_branches) = self.has_branches(&survey).await else { return };
         let Some(verdict) =

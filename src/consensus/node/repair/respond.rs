@@ -39,8 +39,8 @@ where
             if request.history_lost && gate.set_history_lost() {
                 tracing::error!(
                     event = "history_lost",
-                    "no member has all entries that may have been acknowledged, so the cluster \
-                     stays down: see `stampede recover`"
+                    "no remaining member has all entries that may have been acknowledged, so the \
+                     cluster stays down: see `stampede recover`"
                 );
             }
         }

@@ -108,8 +108,8 @@ export const CLUSTER = {
   "No event is known.": "Belum ada peristiwa yang diketahui.",
   "No leader": "Tanpa leader",
   "No limit": "Tanpa batas",
-  "No node has all writes that may have been acknowledged. Keep every node's data, and run {command}.":
-    "Tidak ada node yang memiliki semua data yang mungkin sudah dikonfirmasi. Jangan hapus data node mana pun. Jalankan {command}.",
+  "No remaining node has all writes that may have been acknowledged. Keep every node's data, and run {command}.":
+    "Tidak ada node tersisa yang memiliki semua data yang mungkin sudah dikonfirmasi. Jangan hapus data node mana pun. Jalankan {command}.",
   "No portal has unpaid stamps or limits of its own.":
     "Tidak ada portal yang memiliki meterai belum dibayar atau batas sendiri.",
   "No reachable node has seen one": "Tidak ditemukan oleh node mana pun yang terjangkau",

@@ -41,7 +41,7 @@ export function historyNotice({ members }) {
   }
   if (!members.some((member) => member.report?.repair?.history_lost)) return undefined;
   const advice = rich(
-    "No node has all writes that may have been acknowledged. Keep every node's data, and run {command}.",
+    "No remaining node has all writes that may have been acknowledged. Keep every node's data, and run {command}.",
     { command: code("stampede recover") },
   );
   return notice("bad", t("History is lost."), ...advice);
