@@ -41,7 +41,8 @@ pub(super) async fn run(global: &Global, args: &GiveUpArgs) -> Result<(), Failur
         note!("permanently giving up node {named}: voters {voters} go on with all that they hold");
         note!("{RISK}");
     }
-    if args.confirmation.dry_run || plan.removed {
+    // A repeat goes on even after the removal, because an interrupted run has left no audit record.
+    if args.confirmation.dry_run {
         print(global, args, &plan);
         return Ok(());
     }
@@ -57,8 +58,10 @@ pub(super) async fn run(global: &Global, args: &GiveUpArgs) -> Result<(), Failur
         Failure::new(
             Code::OutcomeUnknown,
             format!("node {named} is given up, but its removal is not confirmed: {cause}"),
-            "keep all other members running, and the cluster finishes by itself: see `stampede \
-             status`",
+            "keep all other members running on this release, and keep every member's data; once \
+             there is a leader, repeat this command, which records it in the audit trail; if \
+             `stampede status` shows lost history, or too few voters remain, pass the data of all \
+             members to `stampede recover`",
         )
     };
     while !progress.removed {
