@@ -1,15 +1,18 @@
 //! Derivation of the portals' events from an audit record.
 //!
 //! The record says what happened, and the ledger whose order it was. Every look-up asks for a fact
-//! that held at the event's position, so later commands change no event. Stored cursors count the
-//! events of an entry: a new type of event must come after all of today's within its entry.
+//! that held at the event's position, so later commands change no event.
+//!
+//! A refund's state at that position is not such a fact. So every command that can leave a refund
+//! in need of a destination has an event, and the portal reads the state.
 
 use std::iter::once;
 
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::payment::{Correction, Undone};
+use stampede_domain::payment::{Correction, Payment, Undone};
 use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
-use stampede_domain::refund::command::RefundOutcome;
+use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::refund::obstacle::Remedy;
 use stampede_domain::stamping::DocumentRef;
 use stampede_domain::{
     AccountId, Command, DrillId, LedgerTime, LedgerView as _, OrderId, Outcome, PaymentId,
@@ -20,15 +23,11 @@ use stampede_storage::audit::{AuditHash, AuditRecord, AuditedCommand};
 use stampede_storage::codec::decode_audit_record;
 use stampede_storage::{RocksView, StorageError};
 
+use super::types::{
+    DOCUMENT_STAMPED, LEDGER_RESTORED, ORDER_CANCELLED, ORDER_EXPIRED, ORDER_PAID, ORDER_VOIDED,
+    REFUND_DUE, REFUND_PAID, REFUND_UPDATED, REFUNDS_RELEASED, STAMPS_VOIDED, generation,
+};
 use crate::wire;
-
-const ORDER_PAID: &str = "order.paid";
-const ORDER_EXPIRED: &str = "order.expired";
-const ORDER_VOIDED: &str = "order.voided";
-const DOCUMENT_STAMPED: &str = "document.stamped";
-const REFUND_DUE: &str = "refund.due";
-const REFUND_PAID: &str = "refund.paid";
-const LEDGER_RESTORED: &str = "ledger.restored";
 
 #[derive(Debug)]
 pub struct Event {
@@ -40,7 +39,7 @@ pub struct Event {
 impl Event {
     /// Whether every portal gets it, although it has no account.
     pub fn is_for_all(&self) -> bool {
-        self.message.r#type == LEDGER_RESTORED
+        [LEDGER_RESTORED, REFUNDS_RELEASED].contains(&self.message.r#type.as_str())
     }
 }
 
@@ -52,15 +51,35 @@ struct Fact {
     payment: Option<PaymentName>,
     amount: Rupiah,
     stamping: Option<LostStamping>,
+    stamps_voided: u32,
 }
 
 impl Fact {
-    const fn of(kind: &'static str, order: OrderId) -> Self {
-        Self { kind, order: Some(order), payment: None, amount: Rupiah::ZERO, stamping: None }
+    const fn new(kind: &'static str) -> Self {
+        Self {
+            kind,
+            order: None,
+            payment: None,
+            amount: Rupiah::ZERO,
+            stamping: None,
+            stamps_voided: 0,
+        }
+    }
+
+    fn about(kind: &'static str, order: OrderId) -> Self {
+        Self { order: Some(order), ..Self::new(kind) }
+    }
+
+    fn refund_updated(order: OrderId, payment: &PaymentName) -> Self {
+        Self::money(REFUND_UPDATED, order, payment, Rupiah::ZERO)
+    }
+
+    fn partly_voided(order: OrderId, stamps_voided: u32) -> Self {
+        Self { stamps_voided, ..Self::about(STAMPS_VOIDED, order) }
     }
 
     fn money(kind: &'static str, order: OrderId, payment: &PaymentName, amount: Rupiah) -> Self {
-        Self { payment: Some(payment.clone()), amount, ..Self::of(kind, order) }
+        Self { payment: Some(payment.clone()), amount, ..Self::about(kind, order) }
     }
 
     fn payment(
@@ -78,13 +97,13 @@ impl Fact {
     }
 
     fn stamped(stamping: LostStamping) -> Self {
-        Self { stamping: Some(stamping), ..Self::of(DOCUMENT_STAMPED, stamping.order) }
+        Self { stamping: Some(stamping), ..Self::about(DOCUMENT_STAMPED, stamping.order) }
     }
 
     fn voided(order: OrderId, refund: Rupiah) -> Vec<Self> {
-        let due =
-            (refund > Rupiah::ZERO).then(|| Self { amount: refund, ..Self::of(REFUND_DUE, order) });
-        once(Self::of(ORDER_VOIDED, order)).chain(due).collect()
+        let due = (refund > Rupiah::ZERO)
+            .then(|| Self { amount: refund, ..Self::about(REFUND_DUE, order) });
+        once(Self::about(ORDER_VOIDED, order)).chain(due).collect()
     }
 }
 
@@ -100,11 +119,13 @@ pub(super) fn of_record(
     for (offset, audited) in (0..).zip(record.body.commands()) {
         let place = Place { log_index: record.position.index, offset };
         if audited.command.in_ledger().0 == drill && !audited.reply.replayed {
-            for fact in facts(view, audited, place, record.ledger_time)? {
-                events.push(event(view, fact, hash, place, record.ledger_time)?);
+            for (sequence, fact) in (1..).zip(facts(view, audited, place, record.ledger_time)?) {
+                events.push(event(view, fact, hash, place, sequence, record.ledger_time)?);
             }
         }
     }
+    // Stored cursors count the events of an entry, so a newer type must not move an older one.
+    events.sort_by_key(|event| generation(&event.message.r#type));
     Ok(events)
 }
 
@@ -123,7 +144,7 @@ fn facts(
             vec![Fact::payment(order, payment, amount, outcome)]
         }
         Outcome::OrdersExpired { .. } => {
-            audited.expired.iter().map(|order| Fact::of(ORDER_EXPIRED, *order)).collect()
+            audited.expired.iter().map(|order| Fact::about(ORDER_EXPIRED, *order)).collect()
         }
         Outcome::OrderVoided { refund } => {
             command.as_void().map(|order| Fact::voided(order, *refund)).unwrap_or_default()
@@ -131,32 +152,13 @@ fn facts(
         outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }) => {
             LostStamping::made_by(command, outcome, now).map(Fact::stamped).into_iter().collect()
         }
-        Outcome::RefundSettled => settled(view, command, place)?.into_iter().collect(),
-        Outcome::PaymentReversed(reversed) => {
-            let ReversedPayment { payment, order, reversal } = &**reversed;
-            let paid = reversal
-                .settles_refund
-                .then(|| Fact::money(REFUND_PAID, *order, payment, reversal.refund_part));
-            reversal
-                .voids_order
-                .then(|| Fact::of(ORDER_VOIDED, *order))
-                .into_iter()
-                .chain(paid)
-                .collect()
+        Outcome::OrderCancelled => {
+            let Command::CancelOrder { order } = command else { return Ok(Vec::new()) };
+            vec![Fact::about(ORDER_CANCELLED, *order)]
         }
-        Outcome::EntryCorrected(correction) => match correction.undone {
-            Undone::Settlement => vec![Fact::money(
-                REFUND_DUE,
-                correction.order,
-                &correction.payment,
-                correction.amount,
-            )],
-            Undone::Payment(_) => correction
-                .voids_order
-                .then(|| Fact::of(ORDER_VOIDED, correction.order))
-                .into_iter()
-                .collect(),
-        },
+        Outcome::RefundSettled => settled(view, command, place)?.into_iter().collect(),
+        Outcome::PaymentReversed(payment) => reversed(payment),
+        Outcome::EntryCorrected(correction) => corrected(correction).into_iter().collect(),
         Outcome::Refund(outcome) => match &**outcome {
             RefundOutcome::TransferFailed(failed) if failed.failure.made_due > Rupiah::ZERO => {
                 vec![Fact::money(
@@ -166,24 +168,19 @@ fn facts(
                     failed.failure.made_due,
                 )]
             }
-            RefundOutcome::TransferFailed(_) | RefundOutcome::Done => Vec::new(),
+            // It may have ended a dispute, which held the refund.
+            RefundOutcome::TransferFailed(failed) => {
+                vec![Fact::refund_updated(failed.order, &failed.payment)]
+            }
+            RefundOutcome::Done => refund_step(view, command, place)?.into_iter().collect(),
         },
         Outcome::Recovery(outcome) => {
             let Command::Recovery(command) = command else { return Ok(Vec::new()) };
             recovered(command, outcome)
         }
-        Outcome::RestoreRecorded => {
-            vec![Fact {
-                kind: LEDGER_RESTORED,
-                order: None,
-                payment: None,
-                amount: Rupiah::ZERO,
-                stamping: None,
-            }]
-        }
+        Outcome::RestoreRecorded => vec![Fact::new(LEDGER_RESTORED)],
         Outcome::SeriesOpened
         | Outcome::OrderPlaced { .. }
-        | Outcome::OrderCancelled
         | Outcome::PolicySet
         | Outcome::SerialsSkipped(_)
         | Outcome::SerialKeyRotated
@@ -193,35 +190,109 @@ fn facts(
     })
 }
 
+fn reversed(ReversedPayment { payment, order, reversal }: &ReversedPayment) -> Vec<Fact> {
+    let mut facts = Vec::new();
+    if reversal.stamps_voided > 0 && !reversal.voids_order {
+        facts.push(Fact::partly_voided(*order, reversal.stamps_voided));
+    }
+    if reversal.refund_part > Rupiah::ZERO && !reversal.settles_refund {
+        facts.push(Fact::refund_updated(*order, payment));
+    }
+    if reversal.voids_order {
+        facts.push(Fact::about(ORDER_VOIDED, *order));
+    }
+    if reversal.settles_refund {
+        facts.push(Fact::money(REFUND_PAID, *order, payment, reversal.refund_part));
+    }
+    facts
+}
+
+fn corrected(correction: &Correction) -> Option<Fact> {
+    let Correction { order, payment, .. } = correction;
+    if correction.undone == Undone::Settlement {
+        return Some(Fact::money(REFUND_DUE, *order, payment, correction.amount));
+    }
+    if correction.voids_order {
+        return Some(Fact::about(ORDER_VOIDED, *order));
+    }
+    if correction.stamps_voided > 0 {
+        return Some(Fact::partly_voided(*order, correction.stamps_voided));
+    }
+    // With a loss, every stamp is used and stays valid. Otherwise the payment's refund is removed.
+    (correction.loss == Rupiah::ZERO).then(|| Fact::refund_updated(*order, payment))
+}
+
+/// Returns the event of a refund command that moved no money.
+fn refund_step(
+    view: &RocksView,
+    command: &Command,
+    place: Place,
+) -> Result<Option<Fact>, StorageError> {
+    let Command::Refund(command) = command else { return Ok(None) };
+    match &**command {
+        RefundCommand::SetPolicy(policy) => {
+            let allows_links = policy.payout_links && !policy.is_dry_run;
+            Ok(allows_links.then(|| Fact::new(REFUNDS_RELEASED)))
+        }
+        RefundCommand::Of(name, step) => {
+            if !may_need_destination(step) {
+                return Ok(None);
+            }
+            let present = payment_ids::find(view, name)?;
+            about_payment(view, REFUND_UPDATED, name, present, place).map(Some)
+        }
+    }
+}
+
+/// Whether this step can hand a refund to its portal.
+fn may_need_destination(step: &RefundStep) -> bool {
+    match step {
+        RefundStep::Defer { obstacle, .. } => obstacle.remedy() == Remedy::Destination,
+        RefundStep::Unclaim { .. }
+        | RefundStep::Fail { .. }
+        | RefundStep::FailTransfer { .. }
+        | RefundStep::RecordPayout { .. } => true,
+        RefundStep::Approve(_)
+        | RefundStep::Claim { .. }
+        | RefundStep::Retry
+        | RefundStep::Abandon { .. }
+        | RefundStep::OpenDispute { .. }
+        | RefundStep::Start { .. }
+        | RefundStep::Resend { .. }
+        | RefundStep::Accept { .. }
+        | RefundStep::Note { .. } => false,
+    }
+}
+
 /// A recovery's events are those of the ordinary commands that it stands for.
 fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Fact> {
     match command {
         RecoveryCommand::RestoreSale(_) | RecoveryCommand::ReapplyPayment { .. } => {
-            let RecoveryOutcome::Sold(SaleEffects { order, placed, recorded, .. }) = outcome else {
-                return Vec::new();
-            };
+            let RecoveryOutcome::Sold(sale) = outcome else { return Vec::new() };
+            let SaleEffects { order, placed, recorded, .. } = sale;
             let recorded = recorded.as_ref().map(|(payment, amount, _, outcome)| {
                 Fact::payment(*order, payment, *amount, outcome)
             });
             let is_unpaid =
                 placed.is_some() && recorded.as_ref().is_none_or(|fact| fact.kind != ORDER_PAID);
-            is_unpaid.then(|| Fact::of(ORDER_EXPIRED, *order)).into_iter().chain(recorded).collect()
+            let expired = is_unpaid.then(|| Fact::about(ORDER_EXPIRED, *order));
+            let removed = sale.corrected.as_ref().and_then(corrected);
+            [expired, removed, recorded].into_iter().flatten().collect()
         }
         RecoveryCommand::RestoreStamping(stamping) => vec![Fact::stamped(*stamping)],
         RecoveryCommand::RecordLostPayout { amount, .. } => {
             let RecoveryOutcome::VoidedAndSettled { order } = outcome else { return Vec::new() };
-            let paid = Fact { amount: *amount, ..Fact::of(REFUND_PAID, *order) };
+            let paid = Fact { amount: *amount, ..Fact::about(REFUND_PAID, *order) };
             Fact::voided(*order, *amount).into_iter().chain([paid]).collect()
         }
+        RecoveryCommand::Finish => vec![Fact::new(REFUNDS_RELEASED)],
         RecoveryCommand::Begin(_)
         | RecoveryCommand::Resume
-        | RecoveryCommand::Finish
         | RecoveryCommand::RestoreSeal(_)
         | RecoveryCommand::SetLeases(_) => Vec::new(),
     }
 }
 
-/// The outcome of a settlement names neither its order nor the payment's recorded name.
 fn settled(
     view: &RocksView,
     command: &Command,
@@ -230,6 +301,19 @@ fn settled(
     let Some((name, amount, _)) = command.as_settlement() else { return Ok(None) };
     let takes_aliases = !matches!(command, Command::SettleRefund { .. });
     let present = if takes_aliases { payment_ids::find(view, name)? } else { view.payment(name)? };
+    let paid = about_payment(view, REFUND_PAID, name, present, place)?;
+    Ok(Some(Fact { amount, ..paid }))
+}
+
+/// Looks up the order and the payment's recorded name, for an outcome that has neither. `present`
+/// is the payment that has `name` in `view`.
+fn about_payment(
+    view: &RocksView,
+    kind: &'static str,
+    name: &PaymentName,
+    present: Option<Payment>,
+    place: Place,
+) -> Result<Fact, StorageError> {
     let found = match present.filter(|payment| payment.recorded < place) {
         Some(payment) => Some((payment.name, payment.order)),
         None => removed_payment(view, name, place)?
@@ -237,7 +321,7 @@ fn settled(
     };
     let (name, order) =
         found.map_or_else(|| (name.clone(), None), |(name, order)| (name, Some(order)));
-    Ok(Some(Fact { kind: REFUND_PAID, order, payment: Some(name), amount, stamping: None }))
+    Ok(Fact { order, payment: Some(name), ..Fact::new(kind) })
 }
 
 /// Returns the correction that has since removed the payment which had `name` at `place`.
@@ -324,6 +408,7 @@ fn event(
     fact: Fact,
     record: AuditHash,
     place: Place,
+    sequence: u32,
     now: LedgerTime,
 ) -> Result<Event, StorageError> {
     // An order may be placed after its payment, or in the same step by a recovery.
@@ -333,7 +418,7 @@ fn event(
         .transpose()?
         .flatten()
         .filter(|order| order.placed <= place);
-    let has_payment = ![ORDER_EXPIRED, DOCUMENT_STAMPED].contains(&fact.kind);
+    let has_payment = ![ORDER_EXPIRED, ORDER_CANCELLED, DOCUMENT_STAMPED].contains(&fact.kind);
     let paid_by =
         || order.as_ref().filter(|_| has_payment)?.issue().map(|issue| issue.paid_by.clone());
     let payment = fact.payment.or_else(paid_by);
@@ -357,6 +442,8 @@ fn event(
             series_code: stamping.series.to_string(),
             number: stamping.number.get(),
         }),
+        sequence,
+        stamps_voided: fact.stamps_voided,
     };
     Ok(Event { account, message })
 }

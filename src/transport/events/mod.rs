@@ -7,6 +7,7 @@
 mod cursor;
 mod derive;
 pub mod service;
+mod types;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -24,6 +25,7 @@ use stampede_storage::codec::decode_audit_record;
 use stampede_storage::{RocksView, StorageError};
 
 pub use self::derive::Event;
+pub use self::types::TYPES;
 use crate::limits::{
     EVENT_CACHE_WEIGHT_MAX, EVENT_COMMANDS_PER_PAGE_MAX, EVENTS_EXAMINED_PER_PAGE_MAX,
 };

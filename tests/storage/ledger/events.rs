@@ -12,10 +12,14 @@ use shorthand::*;
 use stampede_domain::ReversedAmount::{Part, Whole};
 use stampede_domain::portal::endpoint::FeedPosition;
 use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryTerms};
-use stampede_domain::refund::command::{PaidOut, RefundStep};
+use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundStep};
+use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::payout::Channel;
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::refund::status::RefundState;
 use stampede_domain::{
-    AccountId, Command, DrillId, FeatureLevel, LedgerTime, Outcome, PaymentDetails, Rupiah,
-    SerialRange, SettlementReference,
+    AccountId, Command, DrillId, FeatureLevel, LedgerTime, LedgerView as _, Outcome,
+    PaymentDetails, Rupiah, SerialRange, SettlementReference,
 };
 use stampede_proto::v1::Event;
 use stampede_storage::{LedgerStore as _, RocksLedger, RocksView};
@@ -23,6 +27,8 @@ use stampede_transport::events::Reader;
 
 use crate::audit::raise_level;
 use crate::support::{entry, open_ledger};
+
+const RELEASED: &str = "ledger.refunds_released - 0 - 0";
 
 struct Story {
     ledger: RocksLedger,
@@ -75,6 +81,14 @@ impl Story {
 
     async fn one(&mut self, command: impl Into<Command>, expected: &[&str]) -> u64 {
         self.all(vec![command.into()], expected).await
+    }
+
+    fn needs_destination(&self, payment: &str) -> bool {
+        let view = self.ledger.view();
+        let payment = view.payment(&payment_name(payment)).unwrap().unwrap();
+        let refund = view.refund(&payment.name).unwrap().unwrap();
+        let context = view.totals().unwrap().refund_context(LedgerTime(self.now));
+        context.status(&refund, &payment).state == RefundState::NeedsDestination
     }
 
     /// Buys one stamp for the account `a`, with the payment of the order's number.
@@ -142,7 +156,7 @@ async fn sales_and_voids_have_their_events() {
                 place(9, "b", "A24", 1),
                 cancel(9),
             ],
-            &[],
+            &["order.cancelled b 9 - 0"],
         )
         .await;
     story.now = 5_000;
@@ -172,10 +186,10 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
     let mut story = Story::new().await;
     story.buy(1).await;
     story.one(pay("twice", 1, 10_000), &["refund.due a 1 twice 10000"]).await;
-    story.one(reverse("twice", "r1", Part(idr(4_000))), &[]).await;
+    story.one(reverse("twice", "r1", Part(idr(4_000))), &["refund.updated a 1 twice 0"]).await;
     story.one(reverse("twice", "r2", Whole), &["refund.paid a 1 twice 6000"]).await;
     story.one(bounce("twice", "r2"), &["refund.due a 1 twice 6000"]).await;
-    story.one(bounce("twice", "never-recorded"), &[]).await;
+    story.one(bounce("twice", "never-recorded"), &["refund.updated a 1 twice 0"]).await;
 
     // An order that is placed after its payment gets only the later events.
     story.all(vec![pay("early", 2, 5), place(2, "b", "A24", 1)], &["refund.due - 2 early 5"]).await;
@@ -192,7 +206,7 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
     let recorded = story.one(pay("typo", 1, 7), &["refund.due a 1 typo 7"]).await;
     let settled = story.one(settle("typo", 7, "t3"), &["refund.paid a 1 typo 7"]).await;
     story.one(correct("typo", settled), &["refund.due a 1 typo 7"]).await;
-    story.one(correct("typo", recorded), &[]).await;
+    story.one(correct("typo", recorded), &["refund.updated a 1 typo 0"]).await;
     story.one(pay("typo", 2, 8), &["refund.due b 2 typo 8"]).await;
     story.one(settle("typo", 8, "t4"), &["refund.paid b 2 typo 8"]).await;
 
@@ -206,9 +220,93 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
     };
     story.one(link(1, 9, "l1").of(payment_name("alias")), &["refund.paid a 1 va 9"]).await;
     story.one(bounce("alias", "l1"), &["refund.due a 1 va 9"]).await;
-    story.one(correct("va", recorded), &[]).await;
+    story.one(correct("va", recorded), &["refund.updated a 1 va 0"]).await;
     story.one(pay("alias", 2, 9), &["refund.due b 2 alias 9"]).await;
     story.one(link(1, 4, "l2").of(payment_name("alias")), &["refund.paid b 2 alias 4"]).await;
+}
+
+#[tokio::test]
+async fn portal_hears_of_every_stamp_that_a_reversal_or_a_correction_voids() {
+    let mut story = Story::new().await;
+    story.all(vec![place(1, "a", "A24", 4), place(2, "a", "A24", 4)], &[]).await;
+    story.one(pay("p1", 1, 40_000), &["order.paid a 1 p1 40000"]).await;
+    story.one(stamp_document(1, 1), &["document.stamped a 1 - 0"]).await;
+    story.one(reverse("p1", "r1", Part(idr(9_000))), &[]).await;
+    story.one(reverse("p1", "r2", Part(idr(1_000))), &["stamps.voided a 1 p1 0"]).await;
+    story.one(reverse("p1", "chargeback", Whole), &["stamps.voided a 1 p1 0"]).await;
+
+    let paid = story.one(pay("p2", 2, 40_000), &["order.paid a 2 p2 40000"]).await;
+    story.one(stamp_document(2, 2), &["document.stamped a 2 - 0"]).await;
+    story.one(correct("p2", paid), &["stamps.voided a 2 p2 0"]).await;
+    let counts: Vec<u32> = story.seen.iter().map(|event| event.stamps_voided).collect();
+    assert_eq!(counts, [0, 0, 1, 2, 0, 0, 3]);
+
+    let paid = story.buy(3).await;
+    story.one(stamp_document(3, 3), &["document.stamped a 3 - 0"]).await;
+    story.one(correct("p3", paid), &[]).await;
+}
+
+#[tokio::test]
+async fn portal_hears_whenever_a_refund_comes_to_need_a_destination() {
+    let mut story = Story::new().await;
+    story.buy(1).await;
+    story.one(with_details(pay("va", 1, 9), 0, &["alias"]), &["refund.due a 1 va 9"]).await;
+    let policy = |version, payout_links| {
+        let policy = RefundPolicy {
+            version,
+            midtrans: true,
+            payout_links,
+            daily_cap: idr(100),
+            ..RefundPolicy::default()
+        };
+        Command::from(RefundCommand::SetPolicy(policy))
+    };
+    story.one(policy(1, true), &[RELEASED]).await;
+
+    let step = |step: RefundStep| step.of(payment_name("alias"));
+    let defer = |obstacle| step(RefundStep::Defer { attempts: 0, obstacle });
+    let start = |number, channel| step(RefundStep::Start { number, channel, amount: idr(9) });
+    let fail =
+        |number, obstacle| step(RefundStep::Fail { number, sends: 1, obstacle, reference: None });
+    let dispute = |id| step(RefundStep::OpenDispute { reference: reference(id) });
+    let claim = step(RefundStep::Claim { batch: reference("b") });
+    let unclaim = step(RefundStep::Unclaim { batch: reference("b") });
+    let updated = "refund.updated a 1 va 0";
+    // The commands that take the refund from its portal, the one that hands it back, and its event.
+    let rows = [
+        (vec![defer(Obstacle::LowBalance)], defer(Obstacle::WindowClosed), updated),
+        (
+            vec![step(RefundStep::Retry), start(1, Channel::Refund)],
+            fail(1, Obstacle::GatewayRejected),
+            updated,
+        ),
+        (vec![start(2, Channel::Link(1))], fail(2, Obstacle::LinkFailed), updated),
+        (vec![claim], unclaim, updated),
+        (vec![dispute("c1")], bounce("va", "c1"), updated),
+        (vec![dispute("c2")], reverse("va", "c2", Part(idr(4))), updated),
+        (vec![policy(2, false)], policy(3, true), RELEASED),
+    ];
+    for (away, back, event) in rows {
+        story.all(away, &[]).await;
+        assert!(!story.needs_destination("va"), "before {back:?}");
+        story.one(back.clone(), &[event]).await;
+        assert!(story.needs_destination("va"), "after {back:?}");
+    }
+}
+
+#[tokio::test]
+async fn events_can_be_sorted_and_newer_types_move_no_cursor_of_a_release() {
+    let mut story = Story::new().await;
+    story.buy(1).await;
+    let commands = vec![place(2, "a", "A24", 1), cancel(2), void(1)];
+    let listed = ["order.voided a 1 p1 0", "refund.due a 1 p1 7500", "order.cancelled a 2 - 0"];
+    let index = story.all(commands, &listed).await;
+    let key = |event: &Event| {
+        let position = event.position.unwrap();
+        (position.log_index, position.offset, event.sequence)
+    };
+    let keys: Vec<_> = story.seen[1..].iter().map(key).collect();
+    assert_eq!(keys, [(index, 2, 1), (index, 2, 2), (index, 1, 1)]);
 }
 
 #[tokio::test]
@@ -266,9 +364,10 @@ async fn recovery_has_the_events_of_the_commands_that_it_stands_for() {
     story
         .one(
             RecoveryCommand::ReapplyPayment { payment: payment_name("p4") },
-            &["order.paid b 4 p4 10000"],
+            &["order.paid b 4 p4 10000", "refund.updated b 4 p4 0"],
         )
         .await;
+    story.one(RecoveryCommand::Finish, &[RELEASED]).await;
 }
 
 #[tokio::test]
