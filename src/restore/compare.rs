@@ -194,11 +194,8 @@ impl Comparison {
                 other_orders,
             }
         };
-        let events = record
-            .body
-            .commands()
-            .iter()
-            .filter_map(|audited| Event::read(audited, &survivor.node).transpose());
+        let events =
+            record.body.commands().iter().flat_map(|audited| Event::read(audited, &survivor.node));
         events.map(|event| event.map(listed).map_err(|error| survivor.failure(&error))).collect()
     }
 
