@@ -1,14 +1,36 @@
 //! The events that portals get from their feed and as webhooks (`events.proto`).
 
-use stampede_chaos_history::{PaymentName, Place, order_id, order_text, wire};
+use stampede_chaos_history::{PaymentName, Place, RefundStep, order_id, order_text, wire};
 use stampede_chaos_proto::admin::ledger_event::Event as LedgerEvent;
+use stampede_chaos_proto::admin::recovery_command::Command as Recovery;
+use stampede_chaos_proto::admin::{Correction, PaymentReversed, RefundCommand};
 use stampede_chaos_proto::v1::{self, Event};
 
+use crate::refunds::FOR_A_LINK;
 use crate::{Ledger, LoggedCommand, Reply, command_events};
 
 const ORDER_VOIDED: &str = "order.voided";
 const REFUND_DUE: &str = "refund.due";
 const REFUND_PAID: &str = "refund.paid";
+const ORDER_CANCELLED: &str = "order.cancelled";
+const STAMPS_VOIDED: &str = "stamps.voided";
+const REFUND_UPDATED: &str = "refund.updated";
+/// Every portal gets the events of this type, although they have no account.
+pub const REFUNDS_RELEASED: &str = "ledger.refunds_released";
+
+/// Whether release 0.3.0 lacks this type of event. A feed lists such events last in their entry.
+pub fn is_newer_type(kind: &str) -> bool {
+    [ORDER_CANCELLED, STAMPS_VOIDED, REFUND_UPDATED, REFUNDS_RELEASED].contains(&kind)
+}
+
+fn refunds_released() -> Event {
+    Event { r#type: REFUNDS_RELEASED.into(), ..Event::default() }
+}
+
+fn finishes_recovery(command: &LoggedCommand, reply: &Reply) -> bool {
+    let LoggedCommand::Recovery(command) = command else { return false };
+    matches!(**command, Recovery::Finish(_)) && reply.answer.has_effect() && !reply.replayed
+}
 
 impl Ledger {
     /// The events of the command that was executed last, without their ids, which are opaque.
@@ -22,8 +44,13 @@ impl Ledger {
         let events = command_events(command, reply)
             .into_iter()
             .flat_map(|event| self.events_for(event))
-            .flatten();
-        events.map(|event| Event { time_ms: self.now_ms, position, ..event }).collect()
+            .flatten()
+            .chain(finishes_recovery(command, reply).then(refunds_released));
+        let time_ms = self.now_ms;
+        events
+            .zip(1..)
+            .map(|(event, sequence)| Event { time_ms, position, sequence, ..event })
+            .collect()
     }
 
     fn events_for(&self, event: LedgerEvent) -> [Option<Event>; 2] {
@@ -62,26 +89,71 @@ impl Ledger {
                 self.about_payment(REFUND_PAID, Some(payment), it.amount_idr)
             }
             LedgerEvent::TransferFailed(it) => {
-                let due_idr =
-                    it.transfer.map(|failure| failure.made_due_idr).filter(|due_idr| *due_idr > 0);
-                due_idr.and_then(|due_idr| self.about_payment(REFUND_DUE, it.payment, due_idr))
+                let due_idr = it.transfer.map_or(0, |failure| failure.made_due_idr);
+                let kind = if due_idr > 0 { REFUND_DUE } else { REFUND_UPDATED };
+                self.about_payment(kind, it.payment, due_idr)
             }
-            LedgerEvent::EntryCorrected(it) if it.outcome() == v1::PaymentOutcome::Unspecified => {
-                self.about_payment(REFUND_DUE, it.payment, it.amount_idr)
-            }
+            LedgerEvent::OrderCancelled(it) => Some(self.about_order(ORDER_CANCELLED, it.order_id)),
+            LedgerEvent::PaymentReversed(it) => return self.about_reversal(it),
+            LedgerEvent::EntryCorrected(it) => self.about_correction(it),
+            LedgerEvent::RefundStep(it) => self.about_refund_step(it),
             LedgerEvent::SeriesOpened(..)
             | LedgerEvent::OrderPlaced(..)
-            | LedgerEvent::OrderCancelled(..)
             | LedgerEvent::PolicySet(..)
             | LedgerEvent::HistoryRestored(..)
             | LedgerEvent::SerialsSkipped(..)
             | LedgerEvent::SerialKeyRotated(..)
-            | LedgerEvent::PaymentReversed(..)
-            | LedgerEvent::EntryCorrected(..)
-            | LedgerEvent::RefundStep(..)
             | LedgerEvent::SealRecorded(..) => None,
         };
         [only, None]
+    }
+
+    /// A void of the whole order and a settlement follow as ledger events of their own.
+    fn about_reversal(&self, reversed: PaymentReversed) -> [Option<Event>; 2] {
+        let PaymentReversed { payment, order_id, reversal } = reversed;
+        let reversal = reversal.unwrap_or_default();
+        let stamps_voided = reversal.stamps_voided;
+        let updated = Event { payment, ..self.about_order(REFUND_UPDATED, order_id) };
+        let voided = Event { r#type: STAMPS_VOIDED.into(), stamps_voided, ..updated.clone() };
+        let voids_some = stamps_voided > 0 && !reversal.voids_order;
+        let pays_some = reversal.refund_part_idr > 0 && !reversal.settles_refund;
+        [voids_some.then_some(voided), pays_some.then_some(updated)]
+    }
+
+    fn about_correction(&self, correction: Correction) -> Option<Event> {
+        if correction.outcome() == v1::PaymentOutcome::Unspecified {
+            return self.about_payment(REFUND_DUE, correction.payment, correction.amount_idr);
+        }
+        let Correction { payment, order_id, stamps_voided, voids_order, loss_idr, .. } = correction;
+        let is_all_used = stamps_voided == 0 && loss_idr > 0;
+        if voids_order || is_all_used {
+            return None;
+        }
+        let kind = if stamps_voided > 0 { STAMPS_VOIDED } else { REFUND_UPDATED };
+        Some(Event { payment, stamps_voided, ..self.about_order(kind, order_id) })
+    }
+
+    fn about_refund_step(&self, step: RefundCommand) -> Option<Event> {
+        let has_event = match step.command? {
+            RefundStep::SetPolicy(policy) => {
+                return (policy.payout_links && !policy.dry_run).then(refunds_released);
+            }
+            RefundStep::Defer(deferred) => FOR_A_LINK.contains(&deferred.obstacle.as_str()),
+            RefundStep::Unclaim(..)
+            | RefundStep::Fail(..)
+            | RefundStep::FailTransfer(..)
+            | RefundStep::RecordPayout(..) => true,
+            RefundStep::Approve(..)
+            | RefundStep::Claim(..)
+            | RefundStep::Retry(..)
+            | RefundStep::Abandon(..)
+            | RefundStep::OpenDispute(..)
+            | RefundStep::Start(..)
+            | RefundStep::Resend(..)
+            | RefundStep::Accept(..)
+            | RefundStep::Note(..) => false,
+        };
+        if has_event { self.about_payment(REFUND_UPDATED, step.payment, 0) } else { None }
     }
 
     /// The account is empty if the order is unknown, so that no portal is told.

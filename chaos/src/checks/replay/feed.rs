@@ -2,12 +2,15 @@
 //!
 //! Such a page has no read index, because the events at a position never change. A portal's role
 //! hides the events that have no account, so those are not compared.
+//!
+//! The types that release 0.3.0 lacks come last in their entry, so they are compared as a page of
+//! their own. A page without any may be from such a node; V32 finds those that are missing.
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use stampede_chaos_history::{EventSeen, Place, wire};
-use stampede_chaos_model::{Ledger, LoggedCommand, Reply};
+use stampede_chaos_model::{Ledger, LoggedCommand, REFUNDS_RELEASED, Reply, is_newer_type};
 use stampede_chaos_util::hash::Map;
 
 use crate::Finding;
@@ -17,10 +20,15 @@ use crate::evidence::reads::FeedPage;
 struct Page {
     op: u64,
     start_time_ms: i64,
+    has_newer_types: bool,
     /// Those that the model has yet to give.
     events: VecDeque<EventSeen>,
     /// The page claims to end the feed, so it has every event up to this log index.
     complete_through: Option<u64>,
+}
+
+fn is_compared(kind: &str, account: &str) -> bool {
+    !account.is_empty() || kind == REFUNDS_RELEASED
 }
 
 #[derive(Default)]
@@ -39,17 +47,24 @@ impl FeedCheck {
             return Self::default();
         }
         let progress = CommitProgress::of(shown);
-        let page = |FeedPage { op, invoked_ns, start_time_ms, events, has_more }| {
-            let events =
-                events.into_iter().filter(|event: &EventSeen| !event.account.is_empty()).collect();
-            Page {
+        let mut waiting = Vec::new();
+        for FeedPage { op, invoked_ns, start_time_ms, mut events, has_more } in pages {
+            let complete_through = (!has_more).then(|| progress.before(invoked_ns));
+            let page = |has_newer_types, events| Page {
                 op,
                 start_time_ms,
+                has_newer_types,
                 events,
-                complete_through: (!has_more).then(|| progress.before(invoked_ns)),
+                complete_through,
+            };
+            events.retain(|event| is_compared(&event.kind, &event.account));
+            let (newer, older): (VecDeque<_>, VecDeque<_>) =
+                events.into_iter().partition(|event| is_newer_type(&event.kind));
+            waiting.push(page(false, older));
+            if !newer.is_empty() {
+                waiting.push(page(true, newer));
             }
-        };
-        let mut waiting: Vec<Page> = pages.into_iter().map(page).collect();
+        }
         waiting.sort_by_key(|page| Reverse(page.start_time_ms));
         Self { waiting, ..Self::default() }
     }
@@ -71,10 +86,13 @@ impl FeedCheck {
         for event in ledger
             .portal_events(place, command, reply)
             .iter()
-            .filter(|event| !event.account_id.is_empty())
+            .filter(|event| is_compared(&event.r#type, &event.account_id))
         {
             let expected = wire::accounts::event(event);
             self.open.retain_mut(|page| {
+                if page.has_newer_types != is_newer_type(&event.r#type) {
+                    return true;
+                }
                 let seen = page.events.pop_front();
                 let is_due = seen.is_some()
                     || page.complete_through.is_some_and(|index| place.log_index <= index);
@@ -151,6 +169,14 @@ mod tests {
             );
         }
         (events, check.finish(7).violations)
+    }
+
+    #[test]
+    fn invented_event_of_a_newer_type_is_a_violation() {
+        let (mut events, _) = replay(Vec::new());
+        events.push(EventSeen { kind: "stamps.voided".into(), ..events[2].clone() });
+        let page = FeedPage { op: 1, invoked_ns: 1, start_time_ms: 5, events, has_more: false };
+        assert_eq!(replay(vec![page]).1, 1);
     }
 
     #[test]

@@ -33,7 +33,7 @@ const PASSING: [&str; 8] = [
     "status_lagging",
 ];
 /// After these, the refund needs a payout link.
-const FOR_A_LINK: [&str; 6] = [
+pub(crate) const FOR_A_LINK: [&str; 6] = [
     "method_not_refundable",
     "partial_not_supported",
     "window_closed",

@@ -44,7 +44,14 @@ impl Story {
     fn runs(&mut self, rows: &[(Request, &str)]) {
         for (request, expected) in rows {
             self.log_index += 1;
-            let reply = self.ledger.apply(self.place(), 0, &LoggedCommand::Client(request.clone()));
+            let command = LoggedCommand::Client(request.clone());
+            let needed_destination = self.needs_destination();
+            let reply = self.ledger.apply(self.place(), 0, &command);
+            if self.needs_destination() && !needed_destination {
+                let events = self.ledger.portal_events(self.place(), &command, &reply);
+                let has_event = events.iter().any(|event| event.r#type.contains("refund"));
+                assert!(has_event, "the portal does not hear of {request:?}");
+            }
             let result = match &reply.answer {
                 Answer::Refused { reason, .. } => reason,
                 _ if reply.replayed => "again",
@@ -60,6 +67,11 @@ impl Story {
 
     const fn place(&self) -> Place {
         Place { log_index: self.log_index, offset: 0 }
+    }
+
+    fn needs_destination(&self) -> bool {
+        let has_refund = self.ledger.refunds.contains_key(&name());
+        has_refund && self.ledger.payout_of(&name()).state == RefundState::NeedsDestination
     }
 
     fn status(&self) -> String {
