@@ -13,7 +13,9 @@ use qrcode::bits::Bits;
 use qrcode::canvas::{Canvas, MaskPattern};
 use qrcode::{Color, EcLevel, Version};
 
+use super::Layout;
 use super::lettering::Line;
+use crate::limits::QR_MODULES_USUAL;
 
 /// The height for a width of 1. The drawing is 100 units wide and 130 high.
 pub(super) const ASPECT: f64 = 1.3;
@@ -57,8 +59,13 @@ impl Label<'_> {
         format!("Rp{}", groups.join("."))
     }
 
+    /// The address at which anyone can verify a file.
+    pub(super) fn verification_page(&self) -> String {
+        format!("{}/verify", self.url.trim_end_matches('/'))
+    }
+
     /// The compressed content of the label's form XObject.
-    pub(super) fn drawing(&self) -> Vec<u8> {
+    pub(super) fn drawing(&self, layout: Layout) -> Vec<u8> {
         let [year, month, day, hour, minute, _] = time(self.stamped_at_ms, WIB_OFFSET_SECONDS);
         compress(&[
             frame(CRIMSON, "METERAI ELEKTRONIK"),
@@ -66,7 +73,7 @@ impl Label<'_> {
             format!("{BLACK} sc\n"),
             CODE.draw(self.code),
             TIME.draw(&format!("{day:02}-{month:02}-{year} {hour:02}.{minute:02} WIB")),
-            qr_code(&format!("{}/verify/{}", self.url.trim_end_matches('/'), self.code)),
+            qr_code(&format!("{}/{}", self.verification_page(), self.code), layout),
         ])
     }
 }
@@ -121,8 +128,8 @@ fn frame(colour: &str, title: &str) -> String {
 
 /// Draws each horizontal run of dark modules as a rectangle. They are filled together, so that no
 /// seams show between them.
-fn qr_code(text: &str) -> String {
-    let (side, modules) = qr_modules(text);
+fn qr_code(text: &str, layout: Layout) -> String {
+    let (side, modules) = qr_modules(text, layout);
     let (left, top, size) = QR_SQUARE;
     let module = size / (side as f32 + 2.0 * QUIET_ZONE);
     let left = left + QUIET_ZONE * module;
@@ -141,16 +148,25 @@ fn qr_code(text: &str) -> String {
     operators + "f"
 }
 
+/// Returns the side and the modules. A long text gets less error correction if that saves modules.
+fn qr_modules(text: &str, layout: Layout) -> (usize, Vec<Color>) {
+    let medium = encode_qr(text, EcLevel::M);
+    if layout == Layout::First || medium.0 <= QR_MODULES_USUAL {
+        return medium;
+    }
+    let low = encode_qr(text, EcLevel::L);
+    if low.0 < medium.0 { low } else { medium }
+}
+
 /// Encodes `text` in the smallest QR code that holds it. Any mask is valid, and a fixed one saves
 /// scoring all eight, which takes longer than the rest of a seal.
-fn qr_modules(text: &str) -> (usize, Vec<Color>) {
-    const LEVEL: EcLevel = EcLevel::M;
+fn encode_qr(text: &str, level: EcLevel) -> (usize, Vec<Color>) {
     let encode = |version| {
         let mut bits = Bits::new(version);
-        bits.push_byte_data(text.as_bytes()).and_then(|()| bits.push_terminator(LEVEL)).ok()?;
+        bits.push_byte_data(text.as_bytes()).and_then(|()| bits.push_terminator(level)).ok()?;
         let (data, correction) =
-            qrcode::ec::construct_codewords(&bits.into_bytes(), version, LEVEL).ok()?;
-        let mut canvas = Canvas::new(version, LEVEL);
+            qrcode::ec::construct_codewords(&bits.into_bytes(), version, level).ok()?;
+        let mut canvas = Canvas::new(version, level);
         canvas.draw_all_functional_patterns();
         canvas.draw_data(&data, &correction);
         canvas.apply_mask(MaskPattern::Checkerboard);
@@ -165,4 +181,21 @@ fn compress(parts: &[String]) -> Vec<u8> {
         .write_all(parts.concat().as_bytes())
         .and_then(|()| encoder.finish())
         .expect("a vector takes every write")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::limits::PUBLIC_URL_CHARS_MAX;
+    use crate::stamps::CODE_CHARS;
+
+    #[test]
+    fn long_url_gets_fewer_modules() {
+        for (url_chars, sides) in [(26, [33, 33]), (45, [37, 33]), (PUBLIC_URL_CHARS_MAX, [41, 37])]
+        {
+            let text = "a".repeat(url_chars + "/verify/".len() + CODE_CHARS);
+            let found = [Layout::First, Layout::Second].map(|layout| qr_modules(&text, layout).0);
+            assert_eq!(found, sides, "{url_chars}");
+        }
+    }
 }

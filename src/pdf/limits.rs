@@ -2,7 +2,7 @@
 
 /// Stamps in one file: one for each party of a contract. Verification makes two calls for each.
 pub const STAMPS_PER_FILE_MAX: usize = 10;
-/// Characters of the public URL. With the path and the code it fits a QR code of 41 modules a side,
+/// Characters of the public URL. With the path and the code it fits a QR code of 37 modules a side,
 /// which scans at 150 dpi on the narrowest label.
 pub const PUBLIC_URL_CHARS_MAX: usize = 72;
 /// Bytes that a stamp adds to a file, because portals cap uploads. Only copied objects beyond
@@ -11,6 +11,8 @@ pub(crate) const UPDATE_BYTES_MAX: usize = 15_000;
 /// Bytes of the label's compressed drawing. A usual label has 2,700. One with the longest URL,
 /// every digit, and the 22 most intricate characters as its code has 3,850.
 pub(crate) const LABEL_BYTES_MAX: usize = 4_000;
+/// Bytes by which the four numbers of the label's rectangle can differ between layouts.
+pub(crate) const RECT_BYTES_MAX: usize = 48;
 /// Bytes of an update's own dictionaries and cross-references.
 pub(crate) const UPDATE_SYNTAX_BYTES_MAX: usize = 1_100;
 /// Bytes of the page, form and trailer that an update repeats. Usual files need about half.
@@ -36,9 +38,19 @@ pub(crate) const PDF_PADDING_BYTES_MAX: usize = 990;
 pub(crate) const PDF_OBJECT_NUMBER_MAX: u32 = 8_388_607;
 /// Distance of a page's edge from the origin, in its own units. Readers stop at 14,400.
 pub(crate) const PDF_COORDINATE_MAX: f64 = 1e6;
-/// The narrowest label, in millimetres. Below it, the code cannot be read on paper.
-pub(crate) const LABEL_WIDTH_MM_MIN: f64 = 25.0;
-/// The label's default width on a page up to A4, in millimetres. It grows with larger pages.
+/// The narrowest label on A4 or a larger page, in millimetres: the width of Peruri's.
+pub(crate) const LABEL_WIDTH_MM_MIN: f64 = 19.0;
+/// The narrowest label of the first layout on any page, in millimetres.
+pub(crate) const FIRST_LABEL_WIDTH_MM_MIN: f64 = 25.0;
+/// The printed width below which the buyer is warned, in millimetres. It spares the narrowest label
+/// on F4 or Legal paper, which shrinks a little when it is printed on A4.
+pub(crate) const LABEL_SCANNABLE_MM_MIN: f64 = 18.0;
+/// The share of its size on A4 to which a label shrinks at most. A smaller page is no document.
+pub(crate) const LABEL_SCALE_MIN: f64 = 0.1;
+/// Modules along the side of a QR code, beyond which larger modules help a scanner more than error
+/// correction does.
+pub(crate) const QR_MODULES_USUAL: usize = 33;
+/// The label's default width on A4, in millimetres. It follows the size of other pages.
 pub(crate) const LABEL_WIDTH_MM: f64 = 30.0;
 /// The widest label on a page up to A4, in millimetres, because it hides what is below it.
 pub(crate) const LABEL_WIDTH_MM_MAX: f64 = 60.0;

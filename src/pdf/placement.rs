@@ -1,12 +1,16 @@
 //! Size and position of the label on the page as displayed.
+//!
+//! Indonesian letters are signed at the bottom right, and contracts on both sides, so the default
+//! place is the bottom centre. The page's content is not read, so that place may still have ink.
 
 use serde::{Deserialize, Serialize};
 
 use super::length::{Length, POINTS_PER_MM};
 use super::page::Rect;
-use super::{Rejection, RejectionKind, label};
+use super::{Layout, Rejection, RejectionKind, label};
 use crate::limits::{
-    LABEL_MARGIN_MM, LABEL_POSITIONS_MAX, LABEL_WIDTH_MM, LABEL_WIDTH_MM_MAX, LABEL_WIDTH_MM_MIN,
+    FIRST_LABEL_WIDTH_MM_MIN, LABEL_MARGIN_MM, LABEL_POSITIONS_MAX, LABEL_SCALE_MIN,
+    LABEL_SCANNABLE_MM_MIN, LABEL_WIDTH_MM, LABEL_WIDTH_MM_MAX, LABEL_WIDTH_MM_MIN,
 };
 
 const A4_MM: (f64, f64) = (210.0, 297.0);
@@ -15,7 +19,7 @@ const GAP: f64 = 0.1;
 /// Messages round to a tenth of a millimetre, and a value from a message must be accepted.
 const TOLERANCE: f64 = 0.051 * POINTS_PER_MM;
 
-/// The caller's choices. The default is the bottom right corner of the last page.
+/// The caller's choices. The default is the bottom centre of the last page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Placement {
     /// Counted from 1.
@@ -27,22 +31,86 @@ pub struct Placement {
     pub width: Option<Length>,
 }
 
+/// The measures of a label on one page, in points.
+struct Measures {
+    width_min: f64,
+    width_default: f64,
+    width_max: f64,
+    margin: f64,
+}
+
+impl Measures {
+    fn new(layout: Layout, size: (f64, f64)) -> Self {
+        let printed_mm = printed_millimetre(size);
+        let width_max = (LABEL_WIDTH_MM_MAX * printed_mm).min(size.0).min(size.1 / label::ASPECT);
+        match layout {
+            Layout::First => Self {
+                width_min: FIRST_LABEL_WIDTH_MM_MIN * POINTS_PER_MM,
+                width_default: LABEL_WIDTH_MM * printed_mm,
+                width_max,
+                margin: LABEL_MARGIN_MM * printed_mm,
+            },
+            Layout::Second => {
+                let mm = scale(size).max(LABEL_SCALE_MIN) * POINTS_PER_MM;
+                // A till receipt is printed at its own size, so its label shrinks less than it.
+                let scannable = (LABEL_WIDTH_MM_MIN * POINTS_PER_MM).min(LABEL_WIDTH_MM_MAX * mm);
+                Self {
+                    width_min: LABEL_WIDTH_MM_MIN * mm.min(POINTS_PER_MM),
+                    width_default: (LABEL_WIDTH_MM * mm).max(scannable),
+                    width_max,
+                    margin: LABEL_MARGIN_MM * mm,
+                }
+            }
+        }
+    }
+}
+
+/// The size of a page as a multiple of A4.
+fn scale(size: (f64, f64)) -> f64 {
+    (size.0.min(size.1) / A4_MM.0).min(size.0.max(size.1) / A4_MM.1) / POINTS_PER_MM
+}
+
+/// The points that are printed as a millimetre. A photo becomes a huge page, which is printed at
+/// the size of A4.
+fn printed_millimetre(size: (f64, f64)) -> f64 {
+    scale(size).max(1.0) * POINTS_PER_MM
+}
+
+/// The first position that is tried along a side of the page.
+#[derive(Clone, Copy)]
+enum Start {
+    Centre,
+    FarMargin,
+}
+
 impl Placement {
+    pub(super) fn has_default_position(&self) -> bool {
+        self.x.is_none() || self.y.is_none()
+    }
+
+    /// Whether the chosen width is small on a printout of a page of `size` points.
+    pub(super) fn is_hard_to_scan(&self, size: (f64, f64)) -> bool {
+        let scannable = LABEL_SCANNABLE_MM_MIN * printed_millimetre(size);
+        self.width.is_some_and(|width| width.points(size.0) < scannable)
+    }
+
     /// Places the label on a page of `size` points, clear of `signatures`. A coordinate that the
     /// caller left open moves left or up until the label is clear.
     pub(super) fn place(
         &self,
+        layout: Layout,
         page: usize,
         size: (f64, f64),
         signatures: &[Rect],
     ) -> Result<Rect, Rejection> {
-        // A photo becomes a huge page, which is printed at the size of A4.
-        let scale =
-            (size.0.min(size.1) / A4_MM.0).min(size.0.max(size.1) / A4_MM.1) / POINTS_PER_MM;
-        let mm = scale.max(1.0) * POINTS_PER_MM;
-        let width = self.width(page, size, mm)?;
+        let measures = Measures::new(layout, size);
+        let width = self.width(page, size, &measures)?;
         let height = width * label::ASPECT;
-        let margin = LABEL_MARGIN_MM * mm;
+        let margin = measures.margin;
+        let first_column = match layout {
+            Layout::First => Start::FarMargin,
+            Layout::Second => Start::Centre,
+        };
         let off_page = |name: &str, room: f64| {
             let label = dimensions((width, height));
             let paper = dimensions(size);
@@ -52,9 +120,10 @@ impl Placement {
                 millimetres(room)
             ))
         };
-        let columns =
-            positions(self.x, size.0, width, margin).map_err(|room| off_page("x", room))?;
-        let rows = positions(self.y, size.1, height, margin).map_err(|room| off_page("y", room))?;
+        let columns = positions(self.x, first_column, size.0, width, margin)
+            .map_err(|room| off_page("x", room))?;
+        let rows = positions(self.y, Start::FarMargin, size.1, height, margin)
+            .map_err(|room| off_page("y", room))?;
         let mut places = rows.iter().flat_map(|y| {
             columns.iter().map(move |x| Rect { x: (*x, x + width), y: (*y, y + height) })
         });
@@ -81,10 +150,10 @@ impl Placement {
         })
     }
 
-    /// The label's width in points. `mm` is the length that is printed as a millimetre.
-    fn width(&self, page: usize, size: (f64, f64), mm: f64) -> Result<f64, Rejection> {
-        let min = LABEL_WIDTH_MM_MIN * POINTS_PER_MM;
-        let max = (LABEL_WIDTH_MM_MAX * mm).min(size.0).min(size.1 / label::ASPECT);
+    /// The label's width in points.
+    fn width(&self, page: usize, size: (f64, f64), measures: &Measures) -> Result<f64, Rejection> {
+        let min = measures.width_min;
+        let max = measures.width_max;
         if max < min {
             let paper = dimensions(size);
             let label = dimensions((min, min * label::ASPECT));
@@ -94,7 +163,7 @@ impl Placement {
             )));
         }
         match self.width.map(|width| width.points(size.0)) {
-            None => Ok((LABEL_WIDTH_MM * mm).min(max)),
+            None => Ok(measures.width_default.min(max)),
             Some(width) if (min - TOLERANCE..=max + TOLERANCE).contains(&width) => {
                 Ok(width.clamp(min, max))
             }
@@ -113,14 +182,24 @@ impl Placement {
 
 /// The positions to try along a side of the page, best first. If the chosen one is off the page,
 /// returns the highest that is on it.
-fn positions(chosen: Option<Length>, side: f64, label: f64, margin: f64) -> Result<Vec<f64>, f64> {
+fn positions(
+    chosen: Option<Length>,
+    start: Start,
+    side: f64,
+    label: f64,
+    margin: f64,
+) -> Result<Vec<f64>, f64> {
     let room = (side - label).max(0.0);
     if let Some(position) = chosen.map(|length| length.points(side)) {
         return if position <= room + TOLERANCE { Ok(vec![position.min(room)]) } else { Err(room) };
     }
     let margin = margin.min(room / 2.0);
-    let steps = (0..LABEL_POSITIONS_MAX)
-        .map(|step| room - margin - f64::from(step) * label * (1.0 + GAP) / 2.0);
+    let first = match start {
+        Start::Centre => room / 2.0,
+        Start::FarMargin => room - margin,
+    };
+    let steps =
+        (0..LABEL_POSITIONS_MAX).map(|step| first - f64::from(step) * label * (1.0 + GAP) / 2.0);
     Ok(steps.take_while(|position| *position >= margin / 2.0).collect())
 }
 

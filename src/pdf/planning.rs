@@ -5,11 +5,12 @@ use serde::{Deserialize, Serialize};
 
 use super::file::File;
 use super::form::Form;
+use super::layout::Placed;
 use super::page::{Page, Rect};
 use super::stamps::{self, CODE_KEY, PREVIEW_KEY, find_stamps, is_preview};
 use super::syntax::{Entries, appended};
 use super::update::{NEW_OBJECTS, Text};
-use super::{Placement, Plan, Rejection, RejectionKind};
+use super::{Layout, Placement, Plan, Rejection, RejectionKind};
 use crate::limits::{COPIED_BYTES_MAX, STAMPS_PER_FILE_MAX};
 
 /// The caller's choices for one document.
@@ -32,7 +33,11 @@ pub fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection> {
     let (catalog_id, catalog) = file.catalog()?;
     let form = Form::check(&file, catalog)?;
     let page = Page::find(&file, catalog, request.placement.page)?;
-    let place = request.placement.place(page.number, page.size(), &page.signatures(&file))?;
+    let signatures = page.signatures(&file);
+    let place_in = |layout| request.placement.place(layout, page.number, page.size(), &signatures);
+    let first_place = place_in(Layout::First).ok();
+    // The first layout also tries the right half of the page.
+    let place = place_in(Layout::Second).or_else(|rejection| first_place.ok_or(rejection))?;
 
     let mut edits =
         Edits { file: &file, widget: file.free_numbers(NEW_OBJECTS)?, objects: Vec::new() };
@@ -56,17 +61,25 @@ pub fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection> {
         return Err(broken_stamp());
     }
 
-    let Rect { x, y } = page.in_user_space(place);
-    let [left, bottom, right, top] = [x.0, y.0, x.1, y.1].map(|edge| (edge * 1e4).round() / 1e4);
     let name = form.field_name;
     let (page_number, generation) = page.id;
+    let widget_entries = |place: Rect| {
+        let Rect { x, y } = page.in_user_space(place);
+        let [left, bottom, right, top] =
+            [x.0, y.0, x.1, y.1].map(|edge| (edge * 1e4).round() / 1e4);
+        format!("/T({name})/P {page_number} {generation} R/Rect[{left} {bottom} {right} {top}]")
+    };
     Ok(Plan {
         original_bytes: original.len(),
         objects,
         widget,
-        widget_entries: format!(
-            "/T({name})/P {page_number} {generation} R/Rect[{left} {bottom} {right} {top}]"
-        ),
+        widget_entries: widget_entries(place),
+        placed: Placed {
+            layout: Layout::Second,
+            first_widget_entries: first_place.map(widget_entries),
+            has_default_position: request.placement.has_default_position(),
+            is_hard_to_scan: request.placement.is_hard_to_scan(page.size()),
+        },
         turns: page.turns,
         trailer,
         has_xref_stream: file.has_xref_stream(),
@@ -93,15 +106,19 @@ fn check_earlier_stamps(
     if found == 0 && parsed == 0 {
         return Ok(());
     }
-    if !additional {
-        return Err(RejectionKind::AlreadyStamped.because(
-            "the PDF has a stamp already: to move its label, stamp the original file again; to \
-             pay for a further stamp, ask for an additional one",
-        ));
-    }
     if found != parsed && found <= STAMPS_PER_FILE_MAX || !stamps::are_intact(original) {
         return Err(broken_stamp());
     }
+    // The search stops past the limit, and then has not seen the last stamp.
+    if found <= STAMPS_PER_FILE_MAX
+        && earlier.last().and_then(|stamp| stamp.end) != Some(original.len())
+    {
+        return Err(RejectionKind::EarlierStampBroken.because(
+            "the PDF was signed or changed after its earlier stamp, so it would never verify: use \
+             the file exactly as it was downloaded; all parties must sign before the first stamp",
+        ));
+    }
+    // The refusals below let the buyer keep the file, so they are only for an intact one.
     if found >= STAMPS_PER_FILE_MAX {
         let message = format!(
             "the PDF has {STAMPS_PER_FILE_MAX} stamps, the most for one file: stamp a copy of the \
@@ -109,11 +126,10 @@ fn check_earlier_stamps(
         );
         return Err(RejectionKind::TooManyStamps.because(message));
     }
-    if earlier.last().and_then(|stamp| stamp.end) != Some(original.len()) {
-        return Err(RejectionKind::EarlierStampBroken.because(
-            "the PDF was signed or changed after its earlier stamp, so it would never verify: all \
-             parties sign before the first stamp, and a further stamp goes on the file exactly as \
-             it was downloaded",
+    if !additional {
+        return Err(RejectionKind::AlreadyStamped.because(
+            "the PDF has a stamp already: to move its label, stamp the original file again; to \
+             pay for a further stamp, ask for an additional one",
         ));
     }
     Ok(())
@@ -122,7 +138,8 @@ fn check_earlier_stamps(
 fn broken_stamp() -> Rejection {
     RejectionKind::EarlierStampBroken.because(
         "the PDF was changed, compressed or saved again after its earlier stamp, so it would \
-         never verify: add the stamp to the file exactly as it was downloaded",
+         never verify: use the file exactly as it was downloaded, or repeat the first request with \
+         the same original, which gives that file again for free",
     )
 }
 

@@ -1,7 +1,7 @@
-//! The label's rectangle in the page's own coordinates.
+//! The label's rectangle in the page's own coordinates, and what else a layout decides.
 
-use super::{ADDITIONAL, Reread, Sample, seal};
-use crate::{Placement, RejectionKind, Request};
+use super::{ADDITIONAL, LABEL, Reread, SIGNER, Sample, seal};
+use crate::{Original, Placement, Plan, RejectionKind, Request, plan};
 
 /// Reads choices such as `x=10mm page=2`.
 fn request(choices: &str) -> Request {
@@ -28,6 +28,10 @@ fn rect_of(sealed: &[u8]) -> Vec<f64> {
 
 fn rect(sample: &Sample, choices: &str) -> Vec<f64> {
     rect_of(&seal(&sample.table(), &request(choices)).unwrap())
+}
+
+fn sealed_with(original: &[u8], plan: &Plan) -> Vec<u8> {
+    [original, &plan.seal(&Original::new(original), &LABEL, &SIGNER).bytes].concat()
 }
 
 fn refusal(sample: &Sample, choices: &str) -> String {
@@ -69,14 +73,73 @@ fn position_counts_from_the_top_left_as_displayed() {
 }
 
 #[test]
-fn default_is_at_the_bottom_right_and_in_proportion() {
+fn default_is_at_the_bottom_centre_and_in_proportion() {
+    for (page, expected) in [
+        ("/MediaBox[0 0 595.28 842]", [255, 43, 340, 153]),
+        ("/MediaBox[0 0 5953 8419]", [2551, 425, 3402, 1531]),
+        ("/MediaBox[0 0 420 595]", [180, 30, 240, 108]),
+        ("/MediaBox[0 0 226 800]", [86, 16, 140, 86]),
+        ("/MediaBox[0 0 70 99]", [25, 5, 45, 31]),
+    ] {
+        assert_eq!(rect(&Sample::new().page(page), ""), expected.map(f64::from), "{page}");
+    }
+}
+
+#[test]
+fn narrowest_label_follows_the_page() {
+    let f4 = Sample::new().page("/MediaBox[0 0 612 936]");
+    assert_eq!(rect(&f4, "x=0 y=0 width=19mm"), [0.0, 866.0, 54.0, 936.0]);
+    assert_eq!(plan(&f4.table(), &request("width=19mm")).unwrap().in_first_layout(), None);
+    let a5 = Sample::new().page("/MediaBox[0 0 420 595]");
+    assert!(refusal(&a5, "width=13mm").ends_with("from 13.4mm to 60mm"));
+}
+
+#[test]
+fn notice_asks_for_a_look_at_a_default_position_or_a_tiny_label() {
+    let notice = |page: &str, choices: &str| {
+        plan(&Sample::new().page(page).table(), &request(choices)).unwrap().notice()
+    };
+    for choices in ["", "x=10", "y=10"] {
+        let text = notice("", choices).unwrap();
+        assert!(text.contains("may cover") && text.contains("moving it is free"), "{text}");
+    }
+    assert_eq!(notice("/MediaBox[0 0 612 936]", "x=10 y=10 width=19mm"), None);
+    let on_photo = notice("/MediaBox[0 0 1653 2339]", "x=10 y=10 width=25mm").unwrap();
+    assert!(on_photo.contains("too small"), "{on_photo}");
+}
+
+#[test]
+fn signature_names_the_issuer_and_the_page_within_the_first_size_bound() {
+    let original = Sample::new().table();
+    let latest = plan(&original, &ADDITIONAL).unwrap();
+    let first = latest.in_first_layout().unwrap();
+    let sealed = sealed_with(&original, &latest);
+    assert!(sealed.len() as u64 <= first.sealed_bytes_max(&SIGNER));
+    let file = Reread::new(&sealed);
+    let signature = file.get(file.widget(), "V").as_dict().unwrap();
+    for (key, text) in [("Name", "Issuer"), ("ContactInfo", "https://meterai.example.id/verify")] {
+        assert_eq!(file.get(signature, key).as_str().unwrap(), text.as_bytes());
+    }
+    assert!(!String::from_utf8_lossy(&sealed_with(&original, &first)).contains("/ContactInfo"));
+}
+
+#[test]
+fn right_half_is_used_if_the_rest_is_taken() {
+    let sample = Sample::new().page("/Annots[<</Rect[0 0 400 842]/Subtype/Widget/FT/Sig>>]");
+    assert_eq!(rect(&sample, ""), [467.0, 43.0, 552.0, 153.0]);
+}
+
+#[test]
+fn first_layout_keeps_the_bottom_right() {
     for (page, expected) in [
         ("", [467, 43, 552, 153]),
         ("/MediaBox[0 0 5953 8419]", [4677, 425, 5528, 1531]),
         ("/MediaBox[0 0 59.53 84.19]/UserUnit 10", [47, 4, 55, 15]),
         ("/MediaBox[0 0 75 400]", [0, 43, 75, 140]),
     ] {
-        assert_eq!(rect(&Sample::new().page(page), ""), expected.map(f64::from), "{page}");
+        let original = Sample::new().page(page).table();
+        let first = plan(&original, &ADDITIONAL).unwrap().in_first_layout().unwrap();
+        assert_eq!(rect_of(&sealed_with(&original, &first)), expected.map(f64::from), "{page}");
     }
 }
 
@@ -100,13 +163,13 @@ fn refusals_name_the_values_that_are_accepted() {
     let a4 = Sample::new();
     for (refused, advice, accepted) in [
         ("x=180mm", "x from 0 to 179.9mm", "x=179.9mm"),
-        ("y=100%", "y from 0 to 258mm", "y=258mm"),
+        ("y=100%", "y from 0 to 258.1mm", "y=258.1mm"),
         (
-            "width=24.9mm",
-            "narrow to read and scan on page 1: choose a width from 25mm to 60mm",
-            "width=25mm",
+            "width=18.9mm",
+            "narrow to read and scan on page 1: choose a width from 19mm to 60mm",
+            "width=19mm",
         ),
-        ("width=100%", "wide on page 1: choose a width from 25mm to 60mm", "width=60mm"),
+        ("width=100%", "wide on page 1: choose a width from 19mm to 60mm", "width=60mm"),
     ] {
         assert!(refusal(&a4, refused).ends_with(advice), "{}", refusal(&a4, refused));
         let edges = rect(&a4, accepted);
@@ -116,30 +179,33 @@ fn refusals_name_the_values_that_are_accepted() {
         );
     }
     assert!(
-        refusal(&a4.page("/MediaBox[0 0 300 90]"), "")
-            .contains("smaller than the smallest label (25 by 32.5 mm)")
+        refusal(&a4.page("/MediaBox[0 0 300 6]"), "")
+            .contains("smaller than the smallest label (1.9 by 2.5 mm)")
     );
 }
 
 #[test]
 fn label_covers_no_signature_or_stamp() {
-    let annotated =
-        |entries: &str| Sample::new().page(&format!("/Annots[<</Rect[560 160 440 40]{entries}>>]"));
+    let blank = || Sample::new().page("/MediaBox[0 0 595.28 842]");
+    let annotated = |entries: &str| {
+        Sample::new()
+            .page(&format!("/MediaBox[0 0 595.28 842]/Annots[<</Rect[360 160 240 40]{entries}>>]"))
+    };
     for entries in [
         "/Subtype/Widget/FT/Sig",
         "/Subtype/Widget/Parent<</FT/Sig>>",
         "/Subtype/Stamp",
         "/Subtype/Ink",
     ] {
-        assert_eq!(rect(&annotated(entries), ""), [327.0, 43.0, 412.0, 153.0], "{entries}");
-        assert_eq!(rect(&annotated(entries), "x=470"), [470.0, 164.0, 555.0, 275.0], "{entries}");
-        let message = refusal(&annotated(entries), "x=400 y=700");
-        assert!(message.contains("at x 155.2 to 197.6 mm and y 240.6 to 282.9 mm"), "{message}");
+        assert_eq!(rect(&annotated(entries), ""), [115.0, 43.0, 200.0, 153.0], "{entries}");
+        assert_eq!(rect(&annotated(entries), "x=270"), [270.0, 164.0, 355.0, 275.0], "{entries}");
+        let message = refusal(&annotated(entries), "x=200 y=700");
+        assert!(message.contains("at x 84.7 to 127 mm and y 240.6 to 282.9 mm"), "{message}");
     }
     for entries in
         ["/Subtype/Link", "/Subtype/Widget/FT/Sig/F 2", "/Subtype/Stamp/Rect[0 0 595 842]"]
     {
-        assert_eq!(rect(&annotated(entries), ""), rect(&Sample::new(), ""), "{entries}");
+        assert_eq!(rect(&annotated(entries), ""), rect(&blank(), ""), "{entries}");
     }
     assert!(
         refusal(&annotated("/Subtype/Widget/FT/Sig/Rect[0 0 595 842]"), "")
