@@ -5,16 +5,17 @@
 //!   a budget of memory.
 //! - [`pool`] has the document planned by a [`worker`] process, which has no key.
 //! - [`steps`] uses the stamp, signs and records the seal, with the calls of [`nodes`].
+//! - [`layouts`] keeps the bytes of a repeat the same across releases.
 //!
 //! Every refusal of a document comes before its stamp is used, and each later step gives the same
 //! result when it is repeated. So there is nothing to store, and any sealer can take a retry.
 //! Nothing of a document, and no reference or key, is logged.
 
 mod keys;
+mod layouts;
 pub mod limits;
 mod metrics;
 mod nodes;
-mod openapi;
 mod pool;
 mod problems;
 mod request;

@@ -80,3 +80,15 @@ pub(super) fn unknown(cause: &str) -> Problem {
     )
     .into()
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn guide_has_a_text_for_the_buyer_for_every_reason() {
+        let guide = include_str!("../../docs/integrate/documents.md");
+        for reason in super::reasons() {
+            let row = guide.lines().find(|line| line.starts_with(&format!("| `{reason}`")));
+            assert!(row.and_then(|row| row.split(" | ").nth(2)).is_some(), "{reason}");
+        }
+    }
+}

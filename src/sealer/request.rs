@@ -13,14 +13,12 @@ use stampede_pdf::Length;
 use stampede_transport::drill_ledger;
 use stampede_transport::errors::Failure;
 use stampede_transport::rest::id_in;
+pub(super) use stampede_transport::rest::openapi::sealer::{ACCOUNT_ROUTE, ORDER_ROUTE, PDF};
 use stampede_transport::rest::problem::Problem;
 use stampede_transport::wire::validate;
 
 use crate::limits::SEALER_QUOTED_CHARS_MAX;
 
-pub(super) const PDF: &str = "application/pdf";
-pub(super) const ACCOUNT_ROUTE: &str = "/v1/accounts/{account_id}/documents";
-pub(super) const ORDER_ROUTE: &str = "/v1/orders/{order_id}/documents";
 /// The remedy for every body that is not the file itself.
 pub(super) const SEND_THE_FILE: &str =
     "send the bytes of the PDF as the whole body, as curl --data-binary @file.pdf does";

@@ -14,9 +14,10 @@ use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use ring::digest::{Context, SHA256};
 use stampede_base::planted::DocumentBug;
+use stampede_domain::FeatureLevel;
 use stampede_domain::stamping::DocumentRef;
 use stampede_pdf::{
-    FoundStamp, Label, Original, Plan, Rejection, RejectionKind, Signer, find_stamps,
+    FoundStamp, Label, Original, Plan, Rejection, RejectionKind, Update, find_stamps,
 };
 use stampede_proto::v1;
 use stampede_proto::v1::document_service_client::DocumentServiceClient;
@@ -26,16 +27,19 @@ use stampede_transport::errors::{Effect, Failure, Reason};
 use stampede_transport::response;
 use stampede_transport::rest::envelope::{Envelope, check_host};
 use stampede_transport::rest::problem::Problem;
-use stampede_transport::rest::{JSON, RELEASED_OPENAPI_PATH as OPENAPI_PATH, discard};
+use stampede_transport::rest::{discard, openapi};
 use stampede_transport::security::Remote;
 use tokio::task::{JoinError, spawn_blocking};
 use tonic::body::Body;
 
+use super::layouts::{self, Layouts};
 use super::nodes::{Failed, IfUnreachable, Party};
 use super::request::{self, ACCOUNT_ROUTE, ORDER_ROUTE, PDF, Query, Route, Source};
 use super::state::{Sealer, check_signer};
-use super::{openapi, problems, transfer};
+use super::{problems, transfer};
 use crate::limits::SEALER_TRANSFER_TIMEOUT;
+
+type Headers = Vec<(&'static str, String)>;
 
 pub(super) async fn respond(
     sealer: Arc<Sealer>,
@@ -55,7 +59,7 @@ async fn dispatch(
 ) -> Result<Response<Body>, Problem> {
     check_host(&request)?;
     let (head, body) = request.into_parts();
-    match (Route::of(head.uri.path()), head.uri.path() == OPENAPI_PATH) {
+    match (Route::of(head.uri.path()), openapi::sealer::page(head.uri.path())) {
         // In a task of its own, a request that has used a stamp ends even if its client has gone.
         (Some(route), _) if head.method == Method::POST => {
             envelope.name("StampPdf");
@@ -64,14 +68,15 @@ async fn dispatch(
                 .unwrap_or_else(|error| Err(panicked(error)))
         }
         (Some(_), _) => Err(Problem::wrong_method(&["POST"])),
-        (None, true) if [Method::GET, Method::HEAD].contains(&head.method) => {
+        (None, Some(page)) if [Method::GET, Method::HEAD].contains(&head.method) => {
             envelope.name("GetPage");
-            Ok(response(JSON, format!("{:#}\n", openapi::document()).into()))
+            Ok(page)
         }
-        (None, true) => Err(Problem::wrong_method(&["GET"])),
-        (None, false) => {
+        (None, Some(_)) => Err(Problem::wrong_method(&["GET"])),
+        (None, None) => {
             let message = format!(
-                "no such route: a sealer has {ACCOUNT_ROUTE}, {ORDER_ROUTE} and {OPENAPI_PATH}"
+                "no such route: a sealer has {ACCOUNT_ROUTE} and {ORDER_ROUTE}, which /docs \
+                 describes"
             );
             Err(Problem::unsupported(StatusCode::NOT_FOUND, message))
         }
@@ -108,7 +113,7 @@ async fn serve(
     let admitted = sealer.budget.admit(&body)?;
     request::check_headers(&head.headers, query)?;
     let caller = Party::caller_of(&head.headers);
-    authenticate(sealer, &caller).await?;
+    let level = authenticate(sealer, &caller).await?;
     let document = sealer.budget.receive(admitted, body).await?;
     transfer::check_unwrapped(&document, &request::content_type(&head.headers))?;
     let plan = sealer.pool.plan(&document, &query.layout).await?;
@@ -118,13 +123,13 @@ async fn serve(
     }
 
     // A reload must not come between the check of the size and the signature.
-    let signer = sealer.keys.signer.load_full();
-    let sealed_bytes_max = plan.sealed_bytes_max(&signer);
+    let layouts = Layouts::new(plan, level, sealer.keys.signer.load_full());
+    let sealed_bytes_max = layouts.sealed_bytes_max;
     if let Some(max_bytes) = query.max_bytes.filter(|max_bytes| sealed_bytes_max > *max_bytes) {
         return Err(problems::result_too_large(sealed_bytes_max, max_bytes));
     }
     if query.is_preview {
-        return spawn_blocking(move || preview(document, &plan, sealed_bytes_max))
+        return spawn_blocking(move || preview(document, &layouts.in_force, sealed_bytes_max))
             .await
             .map_err(panicked);
     }
@@ -135,17 +140,22 @@ async fn serve(
             "the cluster does not accept this sealer's seals, and its /readyz says why",
         ));
     }
-    check_signer(&signer).map_err(|problem| {
+    check_signer(&layouts.signer).map_err(|problem| {
         problems::unavailable(&format!("the signing certificate is unusable: {problem}"))
     })?;
-    let stamp = use_stamp(sealer, &caller, source, query.reference, original.sha256()).await?;
-    seal(sealer, document, (plan, original, signer), stamp).await
+    let document_sha256 = original.sha256();
+    let notice = layouts.in_force.notice();
+    let stamp = use_stamp(sealer, &caller, source, query.reference, document_sha256).await?;
+    let update = sign(sealer, &caller, layouts, original, &stamp).await?;
+    let headers = seal(sealer, stamp, document_sha256, update.sealed_sha256).await?;
+    Ok(file_response(document, update.bytes, headers, notice))
 }
 
 /// Checks the caller before its body is read. The node checks it again, with its account.
-async fn authenticate(sealer: &Sealer, caller: &Party) -> Result<(), Problem> {
+/// Returns the cluster's feature level.
+async fn authenticate(sealer: &Sealer, caller: &Party) -> Result<FeatureLevel, Problem> {
     let failure = match sealer.nodes.check_sealing(caller).await {
-        Ok(rights) if rights.may_stamp => return Ok(()),
+        Ok(rights) if rights.may_stamp => return Ok(FeatureLevel(rights.feature_level)),
         Ok(_) => Failure::new(
             Reason::NotPermitted,
             "the role of this API key may not stamp documents: use a portal's",
@@ -299,30 +309,49 @@ async fn use_stamp(
     })
 }
 
-/// Signs the document and records its seal. Its stamp is used by now.
-async fn seal(
-    sealer: &Arc<Sealer>,
-    document: Bytes,
-    (plan, original, signer): (Plan, Original, Arc<Signer>),
-    stamp: Stamp,
-) -> Result<Response<Body>, Problem> {
-    let document_sha256 = original.sha256().to_vec();
-    let code = stamp.code.clone();
-    let url = sealer.public_url.clone();
+/// Signs the document, in the layout that an earlier attempt had if there was one.
+async fn sign(
+    sealer: &Sealer,
+    caller: &Party,
+    Layouts { in_force, other, signer, .. }: Layouts,
+    original: Original,
+    stamp: &Stamp,
+) -> Result<Update, Problem> {
     let face_value_idr = stamp.face_value_idr.unsigned_abs();
     let stamped_at_ms = stamp.stamped_at_ms.unsigned_abs();
-    let sign = move || {
-        plan.seal(
-            &original,
-            &Label { code: &code, face_value_idr, url: &url, stamped_at_ms },
-            &signer,
-        )
+    let sign_plan = |plan: Plan| {
+        let code = stamp.code.clone();
+        let url = sealer.public_url.clone();
+        let original = original.clone();
+        let signer = signer.clone();
+        spawn_blocking(move || {
+            let label = Label { code: &code, face_value_idr, url: &url, stamped_at_ms };
+            plan.seal(&original, &label, &signer)
+        })
     };
-    let update = spawn_blocking(sign).await.map_err(panicked)?;
+    // A stamp that this request has just used has no earlier file.
+    if stamp.is_replayed
+        && let Some(other) = other
+    {
+        let update = sign_plan(other).await.map_err(panicked)?;
+        if layouts::is_recorded(&sealer.nodes, caller, &stamp.code, update.sealed_sha256).await? {
+            return Ok(update);
+        }
+    }
+    sign_plan(in_force).await.map_err(panicked)
+}
+
+/// Records the seal, and returns the headers of the stamped file.
+async fn seal(
+    sealer: &Arc<Sealer>,
+    stamp: Stamp,
+    document_sha256: [u8; 32],
+    sealed_sha256: [u8; 32],
+) -> Result<Headers, Problem> {
     let message = v1::RecordSealRequest {
         code: stamp.code.clone(),
-        document_sha256,
-        sealed_sha256: update.sealed_sha256.to_vec(),
+        document_sha256: document_sha256.to_vec(),
+        sealed_sha256: sealed_sha256.to_vec(),
     };
     let recording = record_seal(sealer.clone(), message, stamp.is_replayed);
     // Planted bug 45: respond before the seal is recorded.
@@ -332,16 +361,15 @@ async fn seal(
     } else {
         recording.await?
     };
-    let headers = [
+    Ok(vec![
         ("stampede-code", stamp.code),
         ("stampede-order-id", stamp.order_id),
         ("stampede-replayed", stamp.is_replayed.to_string()),
         ("stampede-stamped-at-ms", stamp.stamped_at_ms.to_string()),
         ("stampede-seals-left", recorded.seals_left.to_string()),
-        ("stampede-sha256", hex::encode(update.sealed_sha256)),
+        ("stampede-sha256", hex::encode(sealed_sha256)),
         ("stampede-recovery-receipt", recorded.recovery_receipt),
-    ];
-    Ok(file_response(document, update.bytes, headers))
+    ])
 }
 
 async fn record_seal(
@@ -376,22 +404,24 @@ fn preview(document: Bytes, plan: &Plan, sealed_bytes_max: u64) -> Response<Body
     let mut digest = Context::new(&SHA256);
     digest.update(&document);
     digest.update(&update);
-    let headers = [
+    let headers = vec![
         ("stampede-sha256", hex::encode(digest.finish())),
         ("stampede-sealed-bytes-max", sealed_bytes_max.to_string()),
     ];
-    file_response(document, update, headers)
+    file_response(document, update, headers, plan.notice())
 }
 
-fn file_response<const N: usize>(
+fn file_response(
     document: Bytes,
     update: Vec<u8>,
-    headers: [(&'static str, String); N],
+    mut headers: Headers,
+    notice: Option<String>,
 ) -> Response<Body> {
+    headers.extend(notice.map(|notice| ("stampede-notice", notice)));
     let mut file = response(PDF, Bytes::new()).map(|_| transfer::download(document, update));
     for (name, value) in headers {
-        let value =
-            HeaderValue::try_from(value).expect("codes, ids, numbers and receipts are ASCII");
+        let value = HeaderValue::try_from(value)
+            .expect("codes, ids, numbers, notices and receipts are ASCII");
         file.headers_mut().insert(HeaderName::from_static(name), value);
     }
     file

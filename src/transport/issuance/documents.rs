@@ -74,6 +74,7 @@ impl<N: LedgerNode> Issuance<N> {
         Ok(v1::CheckSealingResponse {
             may_stamp: may_call("/stampede.v1.IssuanceService/StampFromAccount"),
             may_record_seals: may_call("/stampede.v1.DocumentService/RecordSeal"),
+            feature_level: node.level().0,
         })
     }
 

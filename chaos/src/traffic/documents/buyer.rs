@@ -147,6 +147,9 @@ impl Session<'_> {
                 let again =
                     Upload { original: self.send(first).await?, ..self.with_next_reference() };
                 self.send_refusable(again.clone(), "ALREADY_STAMPED").await;
+                let original = [&again.original[..], b"\n"].concat();
+                self.send_refusable(Upload { original, ..again.clone() }, "EARLIER_STAMP_BROKEN")
+                    .await;
                 self.send(Upload { options: format!("additional=true&{}", position(1)), ..again })
                     .await
             }
@@ -205,7 +208,8 @@ impl Session<'_> {
     }
 }
 
-/// Each is near the top left of the page, far from a label in the default position.
+/// Each is near the top left of the page, far from a label in the default position. The widths
+/// begin with the narrowest.
 fn position(nth: u32) -> String {
-    format!("x={}mm&y=20mm", 10 + nth)
+    format!("x={}mm&y=20mm&width={}mm", 10 + nth, 18 + nth)
 }

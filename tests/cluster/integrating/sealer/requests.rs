@@ -35,6 +35,9 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
         .map(|name| first.header(name));
     assert_eq!(headers, [order.as_str(), "false", "7"]);
     assert!(!first.header("stampede-recovery-receipt").is_empty());
+    for reply in [&preview, &first] {
+        assert!(reply.header("stampede-notice").contains("moving it is free"));
+    }
     let code = first.header("stampede-code");
     let check = format!("GET /verify/api/{code}?document_sha256={}", sha256(&first.body));
     let checked = http::send(&cluster.client_address(1), &check, &[], b"").unwrap().json();
@@ -79,6 +82,8 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
             && first.header("x-request-id").starts_with("req_")
     );
     sealer.post("", &first.body).assert_problem(422, "ALREADY_STAMPED", "additional");
+    let changed = [&first.body[..], b"\n"].concat();
+    sealer.post("", &changed).assert_problem(422, "EARLIER_STAMP_BROKEN", "as it was downloaded");
     assert_eq!((unused(&cluster), seals(&cluster, &letter).concat().len()), (4, 8));
 
     // Both ledgers have the same serial key, so only the seal tells whose stamp this is.
@@ -228,6 +233,9 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
     assert_eq!(unused(&cluster), 1);
     assert!(!sealer.log().contains(PRIVATE_TEXT));
 
+    let docs = http::send(&sealer.address, "GET /docs", &[], b"").unwrap();
+    assert!(docs.status == 200 && docs.text().contains("/documents"));
+
     // Every documented parameter is accepted, on each documented route.
     let large = document_with(&stream("", &huge[..60 << 10]));
     let openapi = http::send(&sealer.address, "GET /v1/openapi.json", &[], b"").unwrap().json();
@@ -246,7 +254,7 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
         assert!(
             headers
                 .filter(|name| reply.header(&name.to_lowercase()).is_empty())
-                .eq(["Stampede-Sealed-Bytes-Max"])
+                .eq(["Stampede-Notice", "Stampede-Sealed-Bytes-Max"])
         );
     }
     assert_eq!(unused(&cluster), 0);

@@ -57,15 +57,34 @@ fn a_repeated_request_gives_the_released_pdf() {
     for (mut client, _) in fixture::all() {
         start(&mut client);
         let sealer = Sealer::with_tls(&client.cluster);
-        for (name, arguments) in STAMPED {
-            let response =
-                sealer.stamp(&mut client, &format!("--account {ACCOUNT} {arguments}"), name);
-            assert_same_values(name, &json!({"replayed": true}), &response);
-            let released = fs::read(client.file(&format!("documents/{name}"))).unwrap();
-            let today = fs::read(client.file(name)).unwrap();
-            assert!(today == released, "{name} has other bytes than the release gave it\n{ADVICE}");
-        }
+        check_released_pdfs(&mut client, &sealer, "before");
+        // A sealer of the release could take the retry of this one.
+        let unfinalized = move_label(&mut client, &sealer, "10mm", "unfinalized.pdf");
+        assert!(!String::from_utf8_lossy(&unfinalized).contains("/ContactInfo"));
+
+        client.run("upgrade finalize");
+        check_released_pdfs(&mut client, &sealer, "after");
+        assert!(move_label(&mut client, &sealer, "10mm", "repeated.pdf") == unfinalized);
+        let finalized = move_label(&mut client, &sealer, "20mm", "finalized.pdf");
+        assert!(String::from_utf8_lossy(&finalized).contains("/ContactInfo"));
     }
+}
+
+fn check_released_pdfs(client: &mut Client, sealer: &Sealer, prefix: &str) {
+    for (name, arguments) in STAMPED {
+        let out = format!("{prefix}-{name}");
+        let response = sealer.stamp(client, &format!("--account {ACCOUNT} {arguments}"), &out);
+        assert_same_values(name, &json!({"replayed": true}), &response);
+        let released = fs::read(client.file(&format!("documents/{name}"))).unwrap();
+        let today = fs::read(client.file(&out)).unwrap();
+        assert!(today == released, "{out} has other bytes than the release gave it\n{ADVICE}");
+    }
+}
+
+fn move_label(client: &mut Client, sealer: &Sealer, x: &str, out: &str) -> Vec<u8> {
+    let (_, arguments) = STAMPED[0];
+    sealer.stamp(client, &format!("--account {ACCOUNT} {arguments} --x {x}"), out);
+    fs::read(client.file(out)).unwrap()
 }
 
 #[test]
