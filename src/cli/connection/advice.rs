@@ -157,7 +157,8 @@ pub(super) fn about_sealing(reason: &str) -> Option<(Code, &'static str)> {
         "TOO_MANY_STAMPS" => (Code::Failed, "no stamp was used: use the file as it is"),
         "EARLIER_STAMP_BROKEN" => (
             Code::Failed,
-            "no stamp was used: pass the original to --file, or the file as it was stamped",
+            "no stamp was used: use the file as it was stamped; the command that made it gives it \
+             again for free",
         ),
         "SEALS_FULL" => (
             Code::Failed,

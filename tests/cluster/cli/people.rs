@@ -149,6 +149,11 @@ fn irreversible_step_on_doubtful_input_needs_confirmation() {
             "{document:?}: {stderr}"
         );
     }
+    let letter = cluster.path("letter.pdf");
+    fs::write(&letter, "%PDF-1.7").unwrap();
+    let without_out = format!("stamp apply {order} --file {}", letter.display());
+    let (code, screen) = at_terminal(&cluster, &without_out, "\n");
+    assert!(code == 5 && screen.contains("no label without --out"), "{screen}");
     assert_eq!((at_terminal(&cluster, &apply, "\n").0, stamped()), (5, json!(0)));
     assert_eq!((at_terminal(&cluster, &apply, "y\n").0, stamped()), (0, json!(1)));
     cluster.json(None, &["stamp", "apply", &order, "--sha256", &digests[1], "--yes"]);

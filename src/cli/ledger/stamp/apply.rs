@@ -35,7 +35,8 @@ pub(crate) struct ApplyArgs {
     /// and a new one always does
     #[arg(long = "ref", value_name = "NAME", value_parser = parse_reference)]
     reference: Option<String>,
-    /// Do not ask before using up a stamp on an empty document, a preview or a stamped PDF
+    /// Do not ask before using up a stamp on an empty document, a preview, a stamped PDF, or a PDF
+    /// without --out
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -54,6 +55,14 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
     if let Some((cause, next)) = doubt.filter(|_| !args.yes) {
         confirm(cause, next)?;
     }
+    let is_plain_pdf = doubt.is_none() && matches!(document.contents, Contents::Pdf(_));
+    // A person has probably forgotten --out. Scripts stamp the digests of PDFs on purpose.
+    if is_plain_pdf && !args.yes && output::is_interactive() {
+        confirm(
+            "PDF gets no label without --out, and a sealer may refuse to add one later",
+            "add --out stamped.pdf, which checks the file before it uses a stamp",
+        )?;
+    }
     if args.reference.is_some() {
         check_references_work(global).await?;
     }
@@ -61,10 +70,11 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
     if stamped.receipt.is_some_and(|receipt| receipt.replayed) {
         note!("{}", seal::REPLAYED);
     }
-    if doubt.is_none() && matches!(document.contents, Contents::Pdf(_)) {
+    if is_plain_pdf {
         note!(
-            "the PDF is unchanged; for a copy that shows this same stamp, repeat the command with \
-             --out stamped.pdf"
+            "the PDF is unchanged, and verifies together with its code; repeating the command with \
+             --out stamped.pdf adds this stamp's label only if a sealer accepts the file as it is, \
+             because a corrected file needs another stamp"
         );
     }
     let mut record = vec![
