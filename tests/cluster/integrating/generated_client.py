@@ -5,12 +5,14 @@ Usage: generated_client.py URL
 
 import ssl
 import sys
+from io import BytesIO
 from pathlib import Path
 from typing import TypeVar
 from uuid import UUID
 
 from stampede_client import AuthenticatedClient, models
 from stampede_client.api.accounts import get_balance
+from stampede_client.api.documents import stamp_pdf_from_account
 from stampede_client.api.orders import get_order, place_order
 from stampede_client.api.payments import record_payment
 from stampede_client.api.stamps import get_stamp_qr, get_stamp_qr_json, stamp_document
@@ -66,6 +68,11 @@ def main() -> None:
     # What is always there is not optional.
     assert [models.GetOrderResponse.__annotations__[name] for name in ["mark", "order"]] == ["ReadMark", "Order"]
     assert models.PlaceOrderResponse.__annotations__["receipt"] == "Receipt"
+    # What a request may omit is optional.
+    assert models.RedeemReceiptRequest(recovery_receipt="r").to_dict() == {"recovery_receipt": "r"}
+    # The same client has the calls of a sealer, and a node says where they belong.
+    misdirected = stamp_pdf_from_account.sync("shop.buyer-1", client=shop, body=File(BytesIO(b"%PDF-")))
+    assert "send the PDF to a sealer" in expect(models.Problem, misdirected).detail
     print(code)
 
 

@@ -1,9 +1,9 @@
 //! The OpenAPI document as its readers see it, and the reference page that is rendered from it.
 
-use serde_json::Value;
+use serde_json::{Map, Value, json};
 
-use super::get;
-use crate::support::start;
+use super::{buy, get, order_id, post};
+use crate::support::{start, start_with_series};
 
 fn members(object: &Value) -> impl Iterator<Item = &Value> {
     object.as_object().unwrap().values()
@@ -44,6 +44,9 @@ async fn every_operation_is_described_in_http_terms_and_is_on_the_page() {
         assert!(refusals.contains(row), "{refusals}");
     }
     assert!(html.contains("<section id=\"ReceiveEvent\">"), "the webhook is missing");
+    for route in ["/v1/accounts/{account_id}/documents", "/v1/orders/{order_id}/documents"] {
+        assert_eq!(document["paths"][route]["post"]["servers"][0]["url"], "https://{sealer}");
+    }
     for link in html.split("href=\"").skip(1).map(|rest| rest.split('"').next().unwrap()) {
         match link.strip_prefix('#') {
             Some(id) => assert_eq!(html.matches(&format!(" id=\"{id}\"")).count(), 1, "{link}"),
@@ -54,5 +57,37 @@ async fn every_operation_is_described_in_http_terms_and_is_on_the_page() {
         page.headers["content-security-policy"].to_str().unwrap().starts_with("default-src 'none'")
     );
     assert_eq!(get(&node, "/").await.headers["location"], "/docs");
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn field_is_required_only_if_a_request_without_it_is_refused() {
+    let node = start_with_series().await;
+    let code = buy(&node, 1).await;
+    let document = get(&node, "/openapi.json").await.ok();
+    let mut checked = Vec::new();
+    for (route, methods) in document["paths"].as_object().unwrap() {
+        let mut schema = &methods["post"]["requestBody"]["content"]["application/json"]["schema"];
+        if let Some(reference) = schema["$ref"].as_str() {
+            schema = document.pointer(&reference[1..]).unwrap();
+        }
+        let Some(required) = schema["required"].as_array() else { continue };
+        let path = route
+            .replace("{order_id}", &order_id(1))
+            .replace("{account_id}", "shop.buyer")
+            .replace("{code}", &code)
+            .replace("{gateway}", "manual")
+            .replace("{payment_id}", "p-1");
+        for missing in required {
+            let mut body = Map::new();
+            for name in required.iter().filter(|name| *name != missing).filter_map(Value::as_str) {
+                body.insert(name.to_owned(), schema["properties"][name]["examples"][0].clone());
+            }
+            let refused = post(&node, &path, &Value::Object(body)).await;
+            assert_eq!(refused.problem(400, "INVALID_FIELD", "none")["field"], *missing, "{route}");
+            checked.push(missing.clone());
+        }
+    }
+    assert!(checked.contains(&json!("recovery_receipt")), "{checked:?}");
     node.stop().await;
 }

@@ -9,7 +9,7 @@ use stampede_domain::payment::method::PaymentMethod;
 
 use crate::limits;
 
-/// Fields that a body must have, in whichever request they occur.
+/// Fields that a body must have, in whichever request they occur, except for [`OPTIONAL`].
 const REQUIRED: [&str; 12] = [
     "recovery_receipt",
     "order_id",
@@ -25,11 +25,21 @@ const REQUIRED: [&str; 12] = [
     "email",
 ];
 
-const ORDER: &str = "0191b1c2-7a00-7000-8000-000000000001";
+/// Requests that can do without one of those fields.
+const OPTIONAL: [(&str, &str); 4] = [
+    ("CheckStampRequest", "document_sha256"),
+    ("ListAccountStampsRequest", "document_sha256"),
+    ("RedeemReceiptRequest", "account_id"),
+    ("VerifySerialRequest", "document_sha256"),
+];
+
+pub(super) const ACCOUNT: &str = "shop.buyer-1";
+pub(super) const ORDER: &str = "0191b1c2-7a00-7000-8000-000000000001";
 const DIGEST: &str = "5891b5b522d5df086d0ff0b110fbd9d21bb4fc7163af34d08286a2e846f6be03";
 
 pub(super) fn is_required(field: &FieldDescriptor) -> bool {
-    REQUIRED.contains(&field.name())
+    let message = field.parent_message();
+    REQUIRED.contains(&field.name()) && !OPTIONAL.contains(&(message.name(), field.name()))
 }
 
 /// Returns whether every response has this field, which is a message.
@@ -60,16 +70,16 @@ pub(super) fn is_always_set(field: &FieldDescriptor) -> bool {
 pub(super) fn of(field: &FieldDescriptor) -> Value {
     let id =
         |chars_min: usize, chars_max: usize| format!("^[A-Za-z0-9._-]{{{chars_min},{chars_max}}}$");
-    let is_optional = !is_required(field)
-        || ["VerifySerialRequest", "CheckStampRequest", "ListAccountStampsRequest"]
-            .contains(&field.parent_message().name());
+    let is_optional = !is_required(field);
     let or_empty = |pattern: &str| {
         if is_optional { format!("^({pattern})?$") } else { format!("^{pattern}$") }
     };
     match field.name() {
         "order_id" => json!({ "format": "uuid", "examples": [ORDER] }),
         "account_id" => {
-            json!({ "pattern": id(1, stampede_domain::limits::ACCOUNT_ID_CHARS_MAX), "examples": ["shop.buyer-1"] })
+            let chars_min = usize::from(!is_optional);
+            let pattern = id(chars_min, stampede_domain::limits::ACCOUNT_ID_CHARS_MAX);
+            json!({ "pattern": pattern, "examples": [ACCOUNT] })
         }
         "series_code" => {
             json!({ "pattern": or_empty("[0-9A-HJKMNP-TV-Z]{3}"), "examples": ["CPN"] })

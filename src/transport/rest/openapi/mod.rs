@@ -8,6 +8,7 @@ mod hints;
 mod page;
 mod prose;
 mod schemas;
+pub mod sealer;
 mod topics;
 
 use bytes::Bytes;
@@ -73,7 +74,12 @@ pub(super) struct Reference {
 
 impl Reference {
     pub(super) fn of(router: &Router) -> Self {
-        let [document, released] = [Form::Open, Form::Released].map(|form| document(router, form));
+        Self::new(|form| document(router, form))
+    }
+
+    fn new(in_form: impl Fn(Form) -> Value) -> Self {
+        let document = in_form(Form::Open);
+        let released = in_form(Form::Released);
         let text = |document: &Value| Bytes::from(format!("{document:#}\n"));
         Self {
             document: text(&document),
@@ -89,6 +95,7 @@ impl Reference {
             "/" | "/docs/" => web::redirect(page::PATH),
             page::PATH => web::protected(web::HTML, self.page.clone()),
             page::STYLE_PATH => web::protected("text/css; charset=utf-8", page::STYLE),
+            page::ICON_PATH => web::protected("image/svg+xml", page::ICON),
             _ => return None,
         })
     }
@@ -107,6 +114,9 @@ fn document(router: &Router, form: Form) -> Value {
             }
         }
         paths.entry(&operation.path).or_insert_with(|| json!({}))[method] = described;
+    }
+    if form == Form::Open {
+        paths.extend(sealer::paths_for_node());
     }
     let webhooks =
         router.operations().next().and_then(|any| webhooks(any.rpc.parent_pool(), &mut schemas));
@@ -242,7 +252,7 @@ fn webhooks(pool: &DescriptorPool, schemas: &mut Schemas) -> Option<Value> {
     } } }))
 }
 
-pub fn id_header() -> Value {
+fn id_header() -> Value {
     json!({ "X-Request-Id": { "description": "The id by which the log knows this request.", "schema": { "type": "string" } } })
 }
 
@@ -260,7 +270,7 @@ fn parameter(field: &FieldDescriptor, place: &str, schemas: &mut Schemas) -> Val
     described
 }
 
-pub fn error(status: u16, meaning: &str) -> Value {
+fn error(status: u16, meaning: &str) -> Value {
     let content =
         json!({ problem::CONTENT_TYPE: { "schema": { "$ref": "#/components/schemas/Problem" } } });
     let mut described =
@@ -272,7 +282,7 @@ pub fn error(status: u16, meaning: &str) -> Value {
     described
 }
 
-pub fn problem_schema() -> Value {
+fn problem_schema() -> Value {
     let text = |description: &str| json!({ "type": "string", "description": description });
     json!({
         "type": "object",

@@ -2,18 +2,24 @@
 
 use serde_json::{Map, Value};
 
+use super::sealer::{BYTES, PDF};
 use super::topics::TOPICS;
 use crate::rest::{JSON, OPENAPI_PATH};
 
 pub(in crate::rest) const PATH: &str = "/docs";
 pub(in crate::rest) const STYLE_PATH: &str = "/docs/reference.css";
 pub(in crate::rest) const STYLE: &str = include_str!("reference.css");
+pub(super) const ICON_PATH: &str = "/docs/icon.svg";
+pub(super) const ICON: &str = include_str!("../../web/shared/icon.svg");
 
 pub(in crate::rest) fn render(document: &Value) -> String {
     let mut contents = String::new();
     let mut main = String::new();
     for (tag, description, listed) in TOPICS {
         let operations: Vec<_> = listed.iter().filter_map(|(id, _)| find(document, id)).collect();
+        if operations.is_empty() {
+            continue;
+        }
         let link = |(.., it): &Operation<'_>| {
             format!("<li><a href=\"#{}\">{}</a>", text(&it["operationId"]), text(&it["summary"]))
         };
@@ -27,10 +33,9 @@ pub(in crate::rest) fn render(document: &Value) -> String {
     let components = &document["components"];
     let webhook =
         |(_, it): (&String, &Value)| operation(document, ("your endpoint", "post", &it["post"]));
-    let problem = "<p>Each has a <a href=\"#Problem\">Problem</a> as its body.</p>";
     for (title, html) in [
         ("Webhooks", members(&document["webhooks"]).map(webhook).collect()),
-        ("Errors", format!("{problem}{}", errors())),
+        ("Errors", shared_errors(components)),
         (
             "Types",
             members(&components["schemas"])
@@ -38,17 +43,20 @@ pub(in crate::rest) fn render(document: &Value) -> String {
                 .collect::<String>(),
         ),
     ] {
+        if html.is_empty() {
+            continue;
+        }
         contents += &format!("<li><a href=\"#{title}\">{title}</a>");
         main += &format!("<h2 id=\"{title}\">{title}</h2>{html}");
     }
     format!(
         "<!doctype html>\n<html lang=\"en\"><meta charset=\"utf-8\"><meta name=\"viewport\" \
          content=\"width=device-width, initial-scale=1\"><title>stampede API \
-         reference</title><link rel=\"icon\" href=\"/verify/assets/shared/icon.svg\"><link \
+         reference</title><link rel=\"icon\" href=\"{ICON_PATH}\"><link \
          rel=\"stylesheet\" href=\"{STYLE_PATH}\"><header><h1>stampede API \
          reference</h1><p>Version {} · <a href=\"{OPENAPI_PATH}\">OpenAPI document</a></p>{}<p>In \
-         the examples, <code>$NODE</code> is the address of this page without \
-         <code>{PATH}</code>.</p></header><nav \
+         the examples, <code>$NODE</code> is the URL of a node, and <code>$SEALER</code> that of \
+         a sealer.</p></header><nav \
          aria-label=\"Contents\"><ul>{contents}</ul></nav><main>{main}</main></html>\n",
         text(&document["info"]["version"]),
         described(&document["info"]),
@@ -91,11 +99,17 @@ fn operation(document: &Value, (path, method, it): Operation<'_>) -> String {
     );
     let body = resolved(document, &it["requestBody"]["content"][JSON]["schema"]);
     html += &list("Body", fields(body, true));
+    if takes_file(it) {
+        html += "<h4>Body</h4><p>The bytes of the PDF.</p>";
+    }
     let success = &it["responses"]["200"];
     html += &match fields(resolved(document, &success["content"][JSON]["schema"]), false) {
         fields if fields.is_empty() => format!("<h4>Response</h4>{}", described(success)),
         fields => list("Response", fields),
     };
+    if takes_file(it) {
+        html += &headers_and_errors(&it["responses"]);
+    }
     if path.starts_with('/') {
         html += &format!(
             "<h4>Example</h4><pre tabindex=\"0\">{}</pre>",
@@ -103,6 +117,21 @@ fn operation(document: &Value, (path, method, it): Operation<'_>) -> String {
         );
     }
     html + "</section>"
+}
+
+/// Only the routes of a sealer take a file.
+fn takes_file(operation: &Value) -> bool {
+    operation["requestBody"]["content"][BYTES].is_object()
+}
+
+/// A sealer states its result in headers, and has errors of its own.
+fn headers_and_errors(responses: &Value) -> String {
+    let headers = members(&responses["200"]["headers"])
+        .map(|(name, header)| field(&escape(name), &header["schema"], false, &described(header)));
+    let errors = members(responses)
+        .filter(|(status, _)| status.as_str() != "200")
+        .map(|(status, error)| format!("<dt><code>{status}</code><dd>{}", described(error)));
+    [list("Response headers", headers.collect()), list("Errors", errors.collect())].concat()
 }
 
 /// Returns a curl command with the required fields.
@@ -118,11 +147,15 @@ fn example(path: &str, method: &str, operation: &Value, body: &Value) -> String 
             value(name, &parameter["schema"]).as_str().unwrap_or_default(),
         );
     }
-    let mut command = format!("curl \"$NODE{url}\"");
+    let server = if takes_file(operation) { "$SEALER" } else { "$NODE" };
+    let mut command = format!("curl \"{server}{url}\"");
     if operation["x-roles"].is_array() {
         command += " \\\n  -H \"Authorization: Bearer $KEY\"";
     }
-    if method == "post" {
+    if takes_file(operation) {
+        command += &format!(" \\\n  -H 'Content-Type: {PDF}'");
+        command += " \\\n  --fail-with-body --data-binary @letter.pdf --output stamped.pdf";
+    } else if method == "post" {
         let required = items(&body["required"]).filter_map(Value::as_str);
         let fields: Map<_, _> = required
             .map(|name| (name.to_owned(), value(name, &body["properties"][name])))
@@ -135,11 +168,15 @@ fn example(path: &str, method: &str, operation: &Value, body: &Value) -> String 
     command
 }
 
-fn errors() -> String {
+fn shared_errors(components: &Value) -> String {
+    if components["responses"].is_null() {
+        return String::new();
+    }
+    let problem = "<p>Each has a <a href=\"#Problem\">Problem</a> as its body.</p>";
     let row = |(status, _, meaning): (u16, &str, &str)| {
         format!("<dt><code>{status}</code><dd>{}", markdown(meaning))
     };
-    format!("<section><dl>{}</dl></section>", super::ERRORS.map(row).concat())
+    format!("{problem}<section><dl>{}</dl></section>", super::ERRORS.map(row).concat())
 }
 
 fn named_type(name: &str, schema: &Value) -> String {

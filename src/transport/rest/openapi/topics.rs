@@ -3,7 +3,7 @@
 /// A tag, its description, and the id and summary of each of its operations.
 pub(super) type Topic = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
 
-pub(super) const TOPICS: [Topic; 7] = [
+pub(super) const TOPICS: [Topic; 8] = [
     (
         "Orders",
         "An order reserves stamps until it is paid, is cancelled or expires.",
@@ -37,6 +37,14 @@ pub(super) const TOPICS: [Topic; 7] = [
         ],
     ),
     (
+        "Documents",
+        "A sealer puts a stamp on a PDF, as a label and a signature. It has its own address.",
+        &[
+            ("StampPdfFromAccount", "Stamp a PDF with the account's oldest unused stamp"),
+            ("StampPdfFromOrder", "Stamp a PDF with the order's next stamp"),
+        ],
+    ),
+    (
         "Accounts",
         "An account is a buyer. It exists from its first order on.",
         &[
@@ -60,7 +68,7 @@ pub(super) const TOPICS: [Topic; 7] = [
     ),
     (
         "Sealers",
-        "The calls of `stampede sealer`, which puts a label and a signature on a PDF.",
+        "The calls that `stampede sealer` makes to a node. A portal needs neither.",
         &[
             ("CheckSealing", "Check that seals can be recorded"),
             ("RecordSeal", "Record a sealed file"),
