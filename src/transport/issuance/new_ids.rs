@@ -1,8 +1,8 @@
 //! Check of the ids that a command would add to the permanent ledger.
 //!
 //! [`validate`](crate::wire::validate) sees only the request. The rules here also need
-//! the caller, whose prefix may hide a personal number, and the ledger: an account that it already
-//! has stays usable. Only an id that breaks a rule costs a read.
+//! the caller, whose prefix may hide a personal number, and the ledger: an account or an order that
+//! it already has stays usable. Only an id that breaks a rule costs a read.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -10,7 +10,7 @@ use std::time::Instant;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::RecoveryCommand;
 use stampede_domain::stamping::StampSource;
-use stampede_domain::{AccountId, Command};
+use stampede_domain::{AccountId, Command, LedgerView, OrderId};
 use stampede_input::personal;
 
 use crate::errors::Failure;
@@ -23,10 +23,19 @@ const PERSONAL: &str = "must not end in a phone, identity or tax number, because
                         permanently: use an opaque id (if the number is none of those, put a \
                         letter directly before it)";
 const DOTS: &str = "must not be . or .., which HTTP clients remove from a path";
+const BLANK: &str = "must not be the nil or the max UUID, which stand for a missing value: \
+                     generate a new UUID for each order";
 
-/// A broken rule. If it is about an account, it applies only while the ledger lacks that account.
+/// An id that the ledger may already have.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Id {
+    Account(AccountId),
+    Order(OrderId),
+}
+
+/// A broken rule. If it has an id, it applies only while the ledger lacks that id.
 pub(super) struct Doubt {
-    account: Option<AccountId>,
+    id: Option<Id>,
     bad: BadField,
 }
 
@@ -35,7 +44,9 @@ impl Doubt {
         let caller = rights.caller();
         let prefix = caller.as_ref().and_then(|caller| caller.accounts());
         match command.action() {
-            Command::PlaceOrder { account, .. } => Self::of_account(account, prefix),
+            Command::PlaceOrder { order, account, .. } => {
+                Self::of_account(account, prefix).or_else(|| Self::about_order(*order))
+            }
             Command::Recovery(command) => match &**command {
                 RecoveryCommand::RestoreSale(sale) => {
                     Self::of_account(sale.account.as_ref()?, prefix)
@@ -53,7 +64,7 @@ impl Doubt {
             | Command::StampFromAccount { .. }
             | Command::Document(_) => match command.action().as_stamp()? {
                 (_, _, Some(reference)) if personal::follows_prefix(reference.as_str(), prefix) => {
-                    Some(Self { account: None, bad: BadField::new("document_ref", PERSONAL) })
+                    Some(Self { id: None, bad: BadField::new("document_ref", PERSONAL) })
                 }
                 (StampSource::Account(account), ..) => Self::of_account(&account, prefix),
                 (StampSource::Order(_), ..) => None,
@@ -79,6 +90,13 @@ impl Doubt {
         }
     }
 
+    fn about_order(order: OrderId) -> Option<Self> {
+        if ![[0; 16], [0xff; 16]].contains(order.as_bytes()) {
+            return None;
+        }
+        Some(Self { id: Some(Id::Order(order)), bad: BadField::new("order_id", BLANK) })
+    }
+
     fn of_account(account: &AccountId, prefix: Option<&str>) -> Option<Self> {
         let limit = match account.as_str() {
             "." | ".." => DOTS,
@@ -87,7 +105,10 @@ impl Doubt {
             }
             _ => return None,
         };
-        Some(Self { account: Some(account.clone()), bad: BadField::new("account_id", limit) })
+        Some(Self {
+            id: Some(Id::Account(account.clone())),
+            bad: BadField::new("account_id", limit),
+        })
     }
 }
 
@@ -109,19 +130,24 @@ impl<N: LedgerNode> Handler<N> {
         doubts: Vec<Doubt>,
         deadline: Instant,
     ) -> Result<Vec<Option<BadField>>, Failure> {
-        let mut unknown: BTreeSet<_> =
-            doubts.iter().filter_map(|doubt| doubt.account.clone()).collect();
-        // An account never goes away, so only a refusal needs a quorum.
+        let mut unknown: BTreeSet<_> = doubts.iter().filter_map(|doubt| doubt.id.clone()).collect();
+        // An id never goes away, so only a refusal needs a quorum.
         for consistency in [Consistency::Stale, Consistency::Linearizable] {
             if unknown.is_empty() {
                 break;
             }
             let look_up = move |view: &N::View| {
-                let Some(view) = N::indexed(view) else { return Ok(unknown) };
                 let mut rest = BTreeSet::new();
-                for account in unknown {
-                    if view.newest_orders_page(&account, None, 1, |_| true)?.0.is_empty() {
-                        rest.insert(account);
+                for id in unknown {
+                    let is_unknown = match (&id, N::indexed(view)) {
+                        (Id::Order(order), _) => view.order(*order)?.is_none(),
+                        (Id::Account(account), Some(indexed)) => {
+                            indexed.newest_orders_page(account, None, 1, |_| true)?.0.is_empty()
+                        }
+                        (Id::Account(_), None) => true,
+                    };
+                    if is_unknown {
+                        rest.insert(id);
                     }
                 }
                 Ok(rest)
@@ -133,7 +159,7 @@ impl<N: LedgerNode> Handler<N> {
         }
         Ok(doubts
             .into_iter()
-            .map(|it| it.account.is_none_or(|account| unknown.contains(&account)).then_some(it.bad))
+            .map(|it| it.id.is_none_or(|id| unknown.contains(&id)).then_some(it.bad))
             .collect())
     }
 }

@@ -19,8 +19,8 @@ fn order_of(account: &str, number: u32) -> Value {
 }
 
 /// Places an order as an earlier release would have.
-async fn store(node: &TestNode, account: &str, number: u32) {
-    let order = OrderId::parse(&order_id(number)).unwrap();
+async fn store(node: &TestNode, account: &str, id: &str) {
+    let order = OrderId::parse(id).unwrap();
     let account = AccountId::new(account).unwrap();
     let series = SeriesCode::new("AAA").unwrap();
     let quantity = Quantity::new(2).unwrap();
@@ -96,7 +96,7 @@ async fn receipt_does_not_bring_in_a_personal_number() {
 async fn stored_account_stays_usable_and_its_order_is_replayed() {
     let node = start_with_series().await;
     for (number, account, in_path) in [(10, PHONE, PHONE), (20, "..", "~.."), (30, ".", "~.")] {
-        store(&node, account, number).await;
+        store(&node, account, &order_id(number)).await;
         assert_eq!(
             post(&node, "/v1/orders", &order_of(account, number)).await.ok()["receipt"]["replayed"],
             true
@@ -134,7 +134,7 @@ async fn payment_whose_id_is_dots_is_recorded_and_reachable() {
 #[tokio::test]
 async fn stream_keeps_its_order_while_an_account_is_looked_up() {
     let mut node = start_with_series().await;
-    store(&node, PHONE, 1).await;
+    store(&node, PHONE, &order_id(1)).await;
     let place = |number, account: &str| {
         let order_id = order_id(number);
         let account_id = account.to_owned();
@@ -171,5 +171,21 @@ async fn stream_keeps_its_order_while_an_account_is_looked_up() {
         panic!("{results:?}")
     };
     assert_eq!(error.field, "commands[1].place_order.account_id");
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn blank_uuid_makes_no_order_and_a_stored_one_stays_usable() {
+    let node = start_with_series().await;
+    for id in ["00000000-0000-0000-0000-000000000000", "ffffffff-ffff-ffff-ffff-ffffffffffff"] {
+        let mut request = order(1);
+        request["order_id"] = id.into();
+        let refused = post(&node, "/v1/orders", &request).await;
+        assert_eq!(refused.problem(400, "INVALID_FIELD", "none")["field"], "order_id");
+
+        store(&node, "shop.buyer", id).await;
+        assert_eq!(post(&node, "/v1/orders", &request).await.ok()["receipt"]["replayed"], true);
+        assert_eq!(get(&node, &format!("/v1/orders/{id}")).await.ok()["order"]["order_id"], id);
+    }
     node.stop().await;
 }
