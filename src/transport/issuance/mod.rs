@@ -14,6 +14,7 @@ mod receipts;
 pub mod stamps;
 mod stream;
 mod verify;
+pub(crate) mod warning;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -63,6 +64,7 @@ impl<N: LedgerNode> Issuance<N> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
         let command = validate(request.get_ref()).map_err(Failure::from)?;
+        let warning = warning::check(&command, request.metadata(), &rights);
         let deadline = Instant::now() + within;
         let handler = self.handler.of_caller(&request, &self.calls);
         let responded = async {
@@ -97,6 +99,9 @@ impl<N: LedgerNode> Issuance<N> {
         })?;
         let mut response = Response::new(response(responded).ok_or_else(unexpected_reply)?);
         response.extensions_mut().insert(LogIndex(receipt.position.unwrap_or_default().log_index));
+        if let Some(text) = warning {
+            response.metadata_mut().insert(warning::HEADER, text);
+        }
         Ok(response)
     }
 }

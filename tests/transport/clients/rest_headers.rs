@@ -161,3 +161,25 @@ async fn qr_image_never_leads_to_the_name_that_a_proxy_uses() {
     );
     node.stop().await;
 }
+
+#[tokio::test]
+async fn stamping_with_an_idempotency_key_and_no_reference_gets_a_warning() {
+    let node = start_with_series().await;
+    buy(&node, 1).await;
+    let from_order = format!("POST /v1/orders/{}/stamps", order_id(1));
+    for route in [from_order.as_str(), "POST /v1/accounts/shop.buyer/stamps"] {
+        for (header, reference, is_warned) in [
+            (("idempotency-key", "first"), "", true),
+            (("idempotency-key", "second"), "", true),
+            (("accept", "*/*"), "", false),
+            (("idempotency-key", "first"), "letter-1", false),
+        ] {
+            let body = json!({ "document_sha256": "ab".repeat(32), "document_ref": reference });
+            let reply = send(&node, route, &[JSON, header], body.to_string()).await;
+            // The order has two stamps, so this fails if a new key uses one.
+            reply.ok();
+            assert_eq!(reply.headers.contains_key("stampede-warning"), is_warned, "{reply:?}");
+        }
+    }
+    node.stop().await;
+}
