@@ -249,6 +249,9 @@ fn wrap_usage(usage: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::path::Path;
+
     use clap::Parser as _;
     use stampede_base::exit::Code;
 
@@ -321,6 +324,51 @@ mod tests {
             "member replace",
         ] {
             assert!(with_examples.iter().any(|path| path == most_used), "{most_used}");
+        }
+    }
+
+    /// Adds the command lines that the messages in the code below `folder` quote.
+    fn collect_advice(folder: &Path, found: &mut Vec<String>) {
+        for entry in fs::read_dir(folder).unwrap() {
+            let path = entry.unwrap().path();
+            if path.is_dir() {
+                collect_advice(&path, found);
+            } else if path.extension().is_some_and(|extension| extension == "rs") {
+                let source = fs::read_to_string(&path).unwrap().replace("\\\n", "");
+                let code = source.lines().take_while(|line| *line != "mod tests {");
+                for line in code.filter(|line| !line.trim_start().starts_with("//")) {
+                    let quoted = line.split("`stampede ").skip(1);
+                    let commands = quoted.filter_map(|rest| rest.split(['`', '"']).next());
+                    found.extend(commands.map(str::to_owned));
+                }
+            }
+        }
+    }
+
+    /// Advice has placeholders and omits arguments, so the parser itself would refuse it.
+    #[test]
+    fn advice_names_only_commands_and_flags_that_go_together() {
+        let mut advice = Vec::new();
+        collect_advice(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."), &mut advice);
+        assert!(advice.iter().any(|line| line == "payment get"));
+        let mut root = Cli::command();
+        root.build();
+        for line in &advice {
+            let mut command = &root;
+            let mut flags = Vec::new();
+            for word in line.split_whitespace() {
+                if let Some(long) = word.strip_prefix("--") {
+                    let flag = command.get_arguments().find(|flag| flag.get_long() == Some(long));
+                    flags.push(flag.unwrap_or_else(|| panic!("{line}: no flag {word}")));
+                } else if command.has_subcommands() && word.starts_with(char::is_lowercase) {
+                    let below = command.find_subcommand(word);
+                    command = below.unwrap_or_else(|| panic!("{line}: no command {word}"));
+                }
+            }
+            for flag in &flags {
+                let conflicts = command.get_arg_conflicts_with(flag);
+                assert!(!conflicts.iter().any(|other| flags.contains(other)), "{line}");
+            }
         }
     }
 

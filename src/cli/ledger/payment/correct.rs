@@ -22,7 +22,7 @@ pub(crate) struct CorrectArgs {
     #[arg(long)]
     reason: String,
     /// Undo the settlement of the payment's refund, not the payment
-    #[arg(long, conflicts_with = "entry")]
+    #[arg(long)]
     settlement: bool,
     /// Position of the wrong entry, such as 812.0, as `payment get` shows it. With it, a repeated
     /// command cannot undo the true payment
@@ -47,9 +47,15 @@ fn parse_entry(text: &str) -> Result<Position, &'static str> {
 
 pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failure> {
     let ((gateway, payment_id), wrong) = match args.entry.filter(|_| args.yes) {
-        Some(wrong) => (args.payment.name(), wrong),
+        Some(wrong) => {
+            if args.settlement {
+                check_kind(&fetch(global, args.payment.name()).await?, &args)?;
+            }
+            (args.payment.name(), wrong)
+        }
         None => {
             let payment = fetch(global, args.payment.name()).await?;
+            check_kind(&payment, &args)?;
             let (wrong, question) = choose_entry(&payment, &args)?;
             if args.approval.approve {
                 note!("{question}");
@@ -76,6 +82,19 @@ pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failur
     record.extend(describe_receipt(response.receipt));
     record.extend(describe_present(response.present));
     output::print_record(global.output, record);
+    Ok(())
+}
+
+/// With `--settlement`, a mistaken `--entry` must not undo the payment. The entry need not exist,
+/// because a repeated command finds it undone.
+fn check_kind(payment: &Payment, args: &CorrectArgs) -> Result<(), Failure> {
+    if args.settlement && args.entry.is_some() && args.entry == payment.recorded {
+        return Err(Failure::new(
+            Code::Usage,
+            "--entry names the payment, and not its settlement: nothing was changed",
+            "take the settlement's entry from `stampede payment get`",
+        ));
+    }
     Ok(())
 }
 
@@ -132,4 +151,32 @@ pub(crate) fn describe(correction: Correction) -> Record {
         ("stamps_voided", json!(correction.stamps_voided)),
         ("loss_idr", json!(correction.loss_idr)),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        args: CorrectArgs,
+    }
+
+    #[test]
+    fn settlement_takes_the_advised_flags_and_never_undoes_the_payment() {
+        let payment = Payment { recorded: parse_entry("7.0").ok(), ..Payment::default() };
+        for (flags, is_allowed) in [
+            ("--settlement", true),
+            ("--settlement --entry 9.0 --yes", true),
+            ("--settlement --entry 7.0 --yes", false),
+            ("--entry 7.0 --yes", true),
+        ] {
+            let line = format!("correct manual/p-1 --reason wrong {flags}");
+            let Line { args } = Line::try_parse_from(line.split(' ')).unwrap();
+            assert_eq!(check_kind(&payment, &args).is_ok(), is_allowed, "{flags}");
+        }
+    }
 }
