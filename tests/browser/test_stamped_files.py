@@ -22,7 +22,7 @@ from nodes import Cluster, Sealer
 VALID = "Valid for this document"
 CHANGED = "Changed or signed after stamping"
 NOT_THIS_FILE = "Not the file that was stamped"
-NO_STAMP = "No stamp found in this file"
+NO_STAMP = "No stamp from this issuer in this file"
 PREVIEW = "Preview, not the stamped file"
 TOO_MANY = "Too many stamps to check"
 # The whole of any address that the page may request.
@@ -174,6 +174,30 @@ def test_stamped_revision_is_offered_as_a_download(stamped: Stamped, tabs: Tabs)
     assert download.value.path().read_bytes() == stamped.files["once"]
 
 
+def test_valid_file_is_offered_without_labels_only_if_the_node_confirms_those_bytes(stamped: Stamped, tabs: Tabs) -> None:
+    page = phone(tabs, stamped.url)
+    link = page.get_by_role("link", name="Download without labels")
+    for name, listed in (("once", None), ("thrice", [VALID] * 3)):
+        expect_file(page, name, stamped.files[name], VALID, listed)
+        expect(page.get_by_role("status")).to_contain_text("can cover text")
+        with page.expect_download() as download:
+            link.tap()
+        assert download.value.suggested_filename == f"{name}-original.pdf"
+        assert download.value.path().read_bytes() == stamped.files["letter"]
+    digest = hashlib.sha256(stamped.files["letter"]).hexdigest()
+    page.route(lambda url: url.endswith(digest), lambda route: route.fulfill(json={"status": "stamped"}))
+    expect_file(page, "unconfirmed", stamped.files["once"], VALID)
+    expect(page.get_by_role("status")).to_contain_text("cannot show what is beneath")
+    expect(link).to_have_count(0)
+
+
+def test_page_names_its_issuer_and_does_not_refute_the_stamps_of_others(stamped: Stamped, tabs: Tabs) -> None:
+    page = phone(tabs, stamped.url)
+    expect(page.get_by_role("main")).to_contain_text("For stamps issued by 127.0.0.1")
+    expect_file(page, "letter", stamped.files["letter"], NO_STAMP)
+    expect(page.get_by_role("status")).to_contain_text("verify it with that issuer")
+
+
 def test_code_of_a_qr_link_is_compared_with_the_stamps_of_the_file(stamped: Stamped, tabs: Tabs) -> None:
     files = stamped.files
     page = phone(tabs, stamped.url + stamped.first)
@@ -231,7 +255,7 @@ def test_late_or_failed_response_is_no_verdict(stamped: Stamped, tabs: Tabs) -> 
     page.evaluate("fetch('/verify/assets/shared/icon.svg').then((response) => response.text())")
     expect_verdict(page, CHANGED)
 
-    # Only the last request fails: the one that links the first stamp to the second.
+    # Only one request fails: the one that links the first stamp to the second.
     link = f"/{stamped.second}?document_sha256={hashlib.sha256(stamped.files['once']).hexdigest()}"
     for status, verdict in ((429, "The service is busy"), (503, "The check did not finish")):
         page.route(lambda url: url.endswith(link), lambda route, _, status=status: route.fulfill(status=status, json={}))

@@ -168,7 +168,7 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
     refusals_use_no_stamp_and_write_nothing(&user);
 
     let apply = format!("{APPLY} --file letter.pdf --out out.pdf");
-    user.run(0, &format!("{apply} --preview"), &["no stamp was used"]);
+    user.run(0, &format!("{apply} --preview"), &["no stamp was used", "moving it is free"]);
     user.run(5, &format!("{APPLY} --file out.pdf --out other.pdf"), &["PDF_IS_PREVIEW"]);
     user.run(5, &format!("{APPLY} --file out.pdf"), &["is a preview", "--yes"]);
     assert_eq!(
@@ -182,14 +182,10 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
         (&json!(false), &json!(hex::encode(Sha256::digest(&bytes))))
     );
     assert!(bytes.starts_with(LETTER) && first["recovery_receipt"].is_string(), "{first}");
-    user.run(0, &apply, &["no further stamp was used"]);
+    user.run(0, &apply, &["no further stamp"]);
     user.run(5, &format!("{apply} --preview"), &["must not replace"]);
     assert_eq!(user.read("out.pdf"), bytes);
-    user.run(
-        0,
-        &format!("{apply} --page 1 --x 2,5cm --y 50% --width 30mm"),
-        &["no further stamp was used"],
-    );
+    user.run(0, &format!("{apply} --page 1 --x 2,5cm --y 50% --width 30mm"), &["no further stamp"]);
     assert!(
         user.read("out.pdf") != bytes && user.verdicts(0, &user.read("out.pdf")) == ["valid"; 2]
     );
@@ -317,7 +313,11 @@ fn file_is_valid_only_as_it_was_stamped() {
     user.write("signed.pdf", &appended(&twice));
     let typed = code.to_lowercase();
     for (arguments, exit, message) in [
-        ("--file once.pdf".to_owned(), 0, ""),
+        ("--file once.pdf".to_owned(), 0, "a label can cover text"),
+        ("letter.pdf".to_owned(), 12, "no stamp from this issuer"),
+        ("twice.pdf --save-original original.pdf".to_owned(), 0, "saved the document"),
+        ("twice.pdf --save-original once.pdf".to_owned(), 5, "already exists"),
+        ("signed.pdf --save-original none.pdf".to_owned(), 12, "--save-stamped"),
         (format!("{typed} twice.pdf"), 0, ""),
         (format!("{typed} --file letter.pdf"), 0, ""),
         (format!("{typed} --file signed.pdf"), 12, "--save-stamped"),
@@ -331,6 +331,7 @@ fn file_is_valid_only_as_it_was_stamped() {
         user.run(exit, &format!("stamp verify {arguments}"), &[message]);
     }
     assert!(user.read("saved.pdf") == twice && user.read("once.pdf") == once);
+    assert!(user.read("original.pdf") == LETTER && !user.folder.path().join("none.pdf").exists());
     for format in ["table", "csv", "yaml"] {
         let shown = user.run(12, &format!("stamp verify signed.pdf -o {format}"), &[]);
         assert!(shown.contains(&code) && shown.contains(CHANGED), "{shown}");

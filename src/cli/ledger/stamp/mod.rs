@@ -60,6 +60,7 @@ pub(crate) enum StampCommand {
     /// a document, unless it is on that document.
     #[command(after_help = examples!(
         "stampede stamp verify stamped.pdf",
+        "stampede stamp verify stamped.pdf --save-original original.pdf",
         "stampede stamp verify A240003NQK8NEQPGMF990V --file contract.docx",
     ))]
     Verify(verify::VerifyArgs),

@@ -22,7 +22,7 @@ use crate::output::{self, Record, note};
 use crate::{Global, values};
 
 pub(super) const REPLAYED: &str =
-    "the document already had this stamp, so no further stamp was used";
+    "the document has this stamp, and repeating the command uses no further stamp";
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Stamped PDF")]
@@ -37,8 +37,8 @@ pub(super) struct SealArgs {
     /// Page of the label, from 1 [default: the last]
     #[arg(long, requires = "out", conflicts_with = "sha256", allow_negative_numbers = true, value_parser = parse_page)]
     page: Option<u32>,
-    /// Left edge of the label, from that of the page: 25mm, 2.5cm, 1in, 72pt or 40% [default: at
-    /// the right]
+    /// Left edge of the label, from that of the page: 25mm, 2.5cm, 1in, 72pt or 40% [default: in
+    /// the centre]
     #[arg(long, value_name = "LENGTH", requires = "out", conflicts_with = "sha256")]
     #[arg(allow_hyphen_values = true, value_parser = parse_length)]
     x: Option<String>,
@@ -46,7 +46,7 @@ pub(super) struct SealArgs {
     #[arg(long, value_name = "LENGTH", requires = "out", conflicts_with = "sha256")]
     #[arg(allow_hyphen_values = true, value_parser = parse_length)]
     y: Option<String>,
-    /// Width of the label
+    /// Width of the label: 19mm to 60mm on A4 [default: 30mm]
     #[arg(long, value_name = "LENGTH", requires = "out", conflicts_with = "sha256")]
     #[arg(allow_hyphen_values = true, value_parser = parse_length)]
     width: Option<String>,
@@ -150,6 +150,9 @@ pub(super) async fn run(
         );
     } else if sealed.header("stampede-replayed") == Some("true") {
         note!("{REPLAYED}");
+    }
+    if let Some(notice) = sealed.header("stampede-notice") {
+        note!("{notice}");
     }
     let mut record = vec![
         ("document_sha256", json!(hex::encode(document.sha256))),

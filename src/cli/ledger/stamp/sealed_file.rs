@@ -15,7 +15,7 @@ use stampede_proto::v1::{CheckStampRequest, SerialStatus, VerifySerialResponse};
 
 use super::code::{self, REDEEM};
 use crate::Global;
-use crate::connection::Call;
+use crate::connection::{Call, Servers};
 use crate::output::Record;
 
 pub(super) const COLUMNS: [&str; 4] = ["code", "verdict", "face_value_idr", "stamped_at_ms"];
@@ -123,14 +123,7 @@ impl SealedFile {
             return Ok(Self { stamps: Vec::new(), has_too_many: true });
         }
         let servers = global.servers();
-        let call = Call::read("checking a stamp");
-        let check = async |code: &str, document_sha256: &[u8]| {
-            let request = CheckStampRequest {
-                code: code.to_owned(),
-                document_sha256: document_sha256.to_vec(),
-            };
-            servers.send(&call, Client::check_stamp, &request).await
-        };
+        let check = async |code: &str, digest: &[u8]| check_stamp(&servers, code, digest).await;
         let mut stamps: Vec<Stamp> = Vec::new();
         for FoundStamp { code, end } in found.into_iter().rev() {
             let revision = end.map(|end| Sha256::digest(&file[..end]).to_vec()).unwrap_or_default();
@@ -178,6 +171,35 @@ impl SealedFile {
         changed.or(self.worst().filter(|stamp| stamp.is_valid()))?.end
     }
 
+    /// Returns the start of `file` on which its first stamp was put: the document without labels.
+    ///
+    /// # Errors
+    /// Fails unless the file is valid, and the ledger confirms those bytes.
+    pub(super) async fn original<'a>(
+        &self,
+        global: &Global,
+        file: &'a [u8],
+    ) -> Result<&'a [u8], Failure> {
+        self.check()?;
+        let first = self.stamps.first().expect("a valid file has a stamp");
+        if let Some(length) = first.end.and_then(|end| pdf::original_length(&file[..end])) {
+            let original = &file[..length];
+            let answer =
+                check_stamp(&global.servers(), &first.code, &Sha256::digest(original)).await?;
+            if is_its_original(&answer) {
+                return Ok(original);
+            }
+        }
+        Err(Failure::new(
+            Code::Failed,
+            "the file is valid, but the document without labels was not found in it",
+            format!(
+                "ask the sender for it, and run `stampede stamp verify {} --file FILE`",
+                first.code
+            ),
+        ))
+    }
+
     /// # Errors
     /// Fails unless the file has stamps, and all are valid.
     pub(super) fn check(&self) -> Result<(), Failure> {
@@ -194,15 +216,25 @@ impl SealedFile {
                 "do not accept the file",
             ),
             None => (
-                "no stamp was found in the file: it has none, is a preview, or was compressed, \
-                 printed or scanned since"
+                "the file has no stamp from this issuer: it is unstamped, has another issuer's \
+                 stamp, is a preview, or was compressed, printed or scanned since"
                     .to_owned(),
-                "ask for the file exactly as it was stamped; if its stamp has no label, run \
+                "verify another issuer's stamp with that issuer, or ask for the file exactly as it \
+                 was stamped; if its stamp has no label, run \
                  `stampede stamp verify CODE --file FILE`",
             ),
         };
         Err(Failure::new(Code::VerificationFailed, message, next))
     }
+}
+
+async fn check_stamp(
+    servers: &Servers,
+    code: &str,
+    digest: &[u8],
+) -> Result<VerifySerialResponse, Failure> {
+    let request = CheckStampRequest { code: code.to_owned(), document_sha256: digest.to_vec() };
+    servers.send(&Call::read("checking a stamp"), Client::check_stamp, &request).await
 }
 
 /// Whether the digest in the request is that of the stamp's original, and not of a sealed file.

@@ -25,20 +25,23 @@ pub(crate) struct VerifyArgs {
     /// Save the PDF as it was stamped, without later changes and signatures, to this new file
     #[arg(long, value_name = "FILE", conflicts_with = "sha256")]
     save_stamped: Option<PathBuf>,
+    /// Save a valid PDF without its labels, which can cover text, to this new file
+    #[arg(long, value_name = "FILE", conflicts_with = "sha256")]
+    save_original: Option<PathBuf>,
 }
 
 pub(super) async fn run(global: &Global, args: VerifyArgs) -> Result<(), Failure> {
-    let VerifyArgs { words, mut document, save_stamped } = args;
+    let VerifyArgs { words, mut document, save_stamped, save_original } = args;
     let (typed, files) = tell_apart(words);
     if files.len() + usize::from(document.file.is_some() || document.sha256.is_some()) > 1 {
         let next = "run the command for each one, and put a name with spaces in quotes";
         return Err(Failure::new(Code::Usage, "only one document can be verified at a time", next));
     }
     document.file = document.file.or(files.into_iter().next());
-    if save_stamped.is_some() && document.file.is_none() {
+    if (save_stamped.is_some() || save_original.is_some()) && document.file.is_none() {
         return Err(Failure::new(
             Code::Usage,
-            "--save-stamped needs a stamped PDF",
+            "--save-stamped and --save-original need a stamped PDF",
             "name the file instead of its code",
         ));
     }
@@ -58,13 +61,21 @@ pub(super) async fn run(global: &Global, args: VerifyArgs) -> Result<(), Failure
             note!("warning: nothing was saved, because the file does not begin with a stamped one");
             return result.and_then(|()| file.check());
         };
-        save(copy, path, &pdf[..bytes])?;
+        save("--save-stamped", copy, path, &pdf[..bytes])?;
+        note!("saved the file as it was stamped to {}", copy.display());
         if let Err(failure) = &mut result {
             failure.next =
                 format!("verify and read {}, which is the file as it was stamped", copy.display());
         }
     }
-    result
+    result?;
+    if let (Some(copy), Some(path)) = (&save_original, path) {
+        save("--save-original", copy, path, file.original(global, pdf).await?)?;
+        note!("saved the document without labels to {}", copy.display());
+    } else if file.has_stamps() {
+        note!("a label can cover text: --save-original FILE saves the document without labels");
+    }
+    Ok(())
 }
 
 /// Separates the pieces of a code from the names of files, whether those exist or not.
@@ -141,20 +152,17 @@ async fn verify_code(
     Err(Failure::new(Code::VerificationFailed, message, next))
 }
 
-fn save(copy: &Path, input: &Path, revision: &[u8]) -> Result<(), Failure> {
+fn save(flag: &str, copy: &Path, input: &Path, revision: &[u8]) -> Result<(), Failure> {
     let is_the_same = |existing: &[u8]| {
         let message = format!("{} already exists", copy.display());
         let refusal = Failure::new(
             Code::RefusedForSafety,
             message,
-            "give --save-stamped the name of a new file",
+            format!("give {flag} the name of a new file"),
         );
         if existing == revision { Ok(()) } else { Err(refusal) }
     };
-    Destination::reserve("--save-stamped", copy, input, revision.len(), is_the_same)?
-        .write(revision)?;
-    note!("saved the file as it was stamped to {}", copy.display());
-    Ok(())
+    Destination::reserve(flag, copy, input, revision.len(), is_the_same)?.write(revision)
 }
 
 #[cfg(test)]

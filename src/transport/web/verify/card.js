@@ -7,8 +7,16 @@ import { TEXTS } from "./text.js";
 /** @import { Child, Tone } from "../shared/dom.js" */
 /** @import { Finding } from "./check.js" */
 /** @import { Language, Verdict } from "./text.js" */
-/** @typedef {Finding & {download?: {href: string, download: string}}} ShownFinding */
-/** @typedef {{verdict: Verdict, findings: ShownFinding[], fileName?: string}} Result */
+/** @typedef {{href: string, download: string}} Download */
+/** @typedef {Finding & {download?: Download}} ShownFinding */
+/**
+ * @typedef {object} Result
+ * @property {Verdict} verdict
+ * @property {ShownFinding[]} findings
+ * @property {string} [fileName]
+ * @property {boolean} [hasLabels]
+ * @property {Download} [original] The document without labels.
+ */
 
 /**
  * Only a file whose every stamp is valid for it is green.
@@ -53,7 +61,7 @@ const ICONS = {
  * @param {Result} result
  * @param {Language} language
  */
-export function verdictCard({ verdict, findings, fileName }, language) {
+export function verdictCard({ verdict, findings, fileName, hasLabels, original }, language) {
   const text = TEXTS[language];
   const [title, explanation] = text.verdicts[verdict];
   const tone = TONES[verdict];
@@ -65,6 +73,8 @@ export function verdictCard({ verdict, findings, fileName }, language) {
     { class: `verdict ${tone}` },
     el("h2", {}, icon, title),
     explanation && el("p", {}, explanation),
+    hasLabels && el("p", {}, original ? text.labelsCover : text.originalNotFound),
+    original && el("a", original, text.downloadOriginal),
     terms([[text.file, fileName && el("bdi", {}, fileName)], ...(only ? facts(only, language) : [])]),
     only && downloadLink(only, language),
     items.length > 0 && el("ol", {}, ...items),

@@ -2,7 +2,7 @@
 //
 // Only codes and digests are sent. `stampede stamp verify` follows the same rules.
 
-import { findStamps, STAMPS_PER_FILE_MAX, sha256 } from "./file.js";
+import { findStamps, originalLength, STAMPS_PER_FILE_MAX, sha256 } from "./file.js";
 
 /** @import { Stamp } from "../shared/api.d.ts" */
 /** @import { FoundStamp } from "./file.js" */
@@ -17,7 +17,15 @@ import { findStamps, STAMPS_PER_FILE_MAX, sha256 } from "./file.js";
  * @property {boolean} [isTyped]
  * @property {number} [stampedBytes]
  */
-/** @typedef {{verdict: Verdict, findings: Finding[]}} Report */
+/**
+ * `hasLabels` is set for a valid file from a sealer. Its first `originalBytes` are the document
+ * without labels, if the node has confirmed that.
+ * @typedef {object} Report
+ * @property {Verdict} verdict
+ * @property {Finding[]} findings
+ * @property {boolean} [hasLabels]
+ * @property {number} [originalBytes]
+ */
 
 /** Far more than a code with a space after each character. */
 const CODE_CHARS_MAX = 200;
@@ -81,7 +89,23 @@ async function checkFile(typed, bytes, signal) {
     else if (verdict === "matches" || verdict === "noStamp") verdict = finding.verdict;
   }
   if (verdict !== "matches") return { verdict: isPreview ? "preview" : verdict, findings };
-  return { verdict: findings.length > 1 ? "allMatch" : "matches", findings };
+  if (findings.length > 1) verdict = "allMatch";
+  const [first] = found;
+  if (!first) return { verdict, findings };
+  return { verdict, findings, hasLabels: true, originalBytes: await findOriginal(first, bytes, signal) };
+}
+
+/**
+ * Returns the length of the document on which a stamp was put, if the node confirms its digest.
+ * @param {FoundStamp} stamp
+ * @param {Uint8Array<ArrayBuffer>} bytes
+ * @param {AbortSignal} signal
+ */
+async function findOriginal({ code, end }, bytes, signal) {
+  const length = originalLength(bytes.subarray(0, end));
+  if (length === undefined) return undefined;
+  const digest = await sha256(bytes.subarray(0, length));
+  return (await isMadeFrom(code, digest, signal)) ? length : undefined;
 }
 
 /**
@@ -117,8 +141,16 @@ async function checkFound(found, bytes, signal) {
  * @param {AbortSignal} signal
  */
 async function isValidAndMadeFrom(next, digest, signal) {
-  if (next?.verdict !== "matches") return false;
-  const stamp = await ask(next.code, digest, signal);
+  return next?.verdict === "matches" && (await isMadeFrom(next.code, digest, signal));
+}
+
+/**
+ * @param {string} code
+ * @param {string | undefined} digest
+ * @param {AbortSignal} signal
+ */
+async function isMadeFrom(code, digest, signal) {
+  const stamp = await ask(code, digest, signal);
   return stamp.document_matches && !stamp.seal_matches;
 }
 

@@ -22,6 +22,9 @@ const ascii = (text) => new TextEncoder().encode(text);
 
 const CODE_KEY = ascii("/Stampede_Code");
 const PREVIEW_KEY = ascii("/Stampede_Preview");
+const OBJECT_START = ascii(" obj\n");
+const OBJECT_END = ascii("\nendobj");
+const LINE_BREAK = 0x0a;
 const [SLASH, OPEN, CLOSE] = ascii("/()");
 const WHITE_SPACE = new Set(ascii("\0\t\n\f\r "));
 const CODE_ALPHABET = new Set(ascii("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"));
@@ -65,6 +68,20 @@ export function findStamps(bytes) {
     if (stamp && found.push(stamp) > STAMPS_PER_FILE_MAX) break;
   }
   return { found, isPreview };
+}
+
+/**
+ * Returns the length of the file from which a sealer made this one, as `original_length` in src/pdf
+ * does: only the first object of an update does not directly follow another.
+ * @param {Uint8Array} sealed
+ */
+export function originalLength(sealed) {
+  for (let at = sealed.length - 1; at >= 0; at--) {
+    if (!holds(sealed, at, OBJECT_START)) continue;
+    const lineBreak = sealed.lastIndexOf(LINE_BREAK, at);
+    if (lineBreak >= 0 && !holds(sealed, lineBreak - OBJECT_END.length, OBJECT_END)) return lineBreak;
+  }
+  return undefined;
 }
 
 /**

@@ -6,8 +6,8 @@ import { check } from "./check.js";
 import { read } from "./file.js";
 import { TEXTS } from "./text.js";
 
-/** @import { Result, ShownFinding } from "./card.js" */
-/** @import { Finding } from "./check.js" */
+/** @import { Result } from "./card.js" */
+/** @import { Report } from "./check.js" */
 /** @import { FileProblem, Language } from "./text.js" */
 
 const codeField = byId("code", HTMLInputElement);
@@ -49,6 +49,7 @@ function show(next, problem) {
   for (const { download } of result?.findings ?? []) {
     if (download) URL.revokeObjectURL(download.href);
   }
+  if (result?.original) URL.revokeObjectURL(result.original.href);
   [result, fileProblem] = [next, problem];
   render();
 }
@@ -63,22 +64,34 @@ async function verify() {
   const report = typed || bytes ? await check(typed, bytes, signal) : undefined;
   if (signal.aborted) return;
   if (!report || !file || !bytes) show(report, problem);
-  else
-    show({ ...report, findings: report.findings.map((it) => withDownload(it, file)), fileName: file.name });
+  else show(withDownloads(report, file));
   scrollTo(0, 0);
 }
 
 /**
- * Adds a link to the stamped revision, which the browser cuts from the file itself.
- * @param {Finding} finding
+ * Adds links to the earlier revisions, which the browser cuts from the file itself.
+ * @param {Report} report
  * @param {File} file
- * @returns {ShownFinding}
+ * @returns {Result}
  */
-function withDownload(finding, file) {
-  if (finding.stampedBytes === undefined) return finding;
-  const href = URL.createObjectURL(file.slice(0, finding.stampedBytes, "application/pdf"));
-  const download = `${file.name.replace(/\.pdf$/i, "")}-${finding.code}.pdf`;
-  return { ...finding, download: { href, download } };
+function withDownloads(report, file) {
+  const findings = report.findings.map((finding) => ({
+    ...finding,
+    download: linkToStart(file, finding.stampedBytes, finding.code),
+  }));
+  const original = linkToStart(file, report.originalBytes, "original");
+  return { ...report, findings, original, fileName: file.name };
+}
+
+/**
+ * @param {File} file
+ * @param {number | undefined} length
+ * @param {string} suffix Follows the file's name.
+ */
+function linkToStart(file, length, suffix) {
+  if (length === undefined) return undefined;
+  const href = URL.createObjectURL(file.slice(0, length, "application/pdf"));
+  return { href, download: `${file.name.replace(/\.pdf$/i, "")}-${suffix}.pdf` };
 }
 
 function codeInAddress() {
@@ -121,6 +134,8 @@ languageSwitch.addEventListener("click", () => {
   render();
 });
 
+// The host is the one name of the issuer that the browser has authenticated.
+byId("issuer", HTMLElement).textContent = location.hostname;
 codeField.value = codeInAddress();
 if (codeField.value) verify();
 else render();

@@ -3,6 +3,7 @@
 const en = {
   otherLanguage: "Bahasa Indonesia",
   title: "Verify a stamp",
+  issuer: "For stamps issued by",
   codeLabel: "Serial code (optional)",
   codeHint:
     "For paper, or if no stamp is found in the file: the 22 characters on the stamp, or its link. Case, spaces and dashes do not matter.",
@@ -14,6 +15,10 @@ const en = {
   scope:
     "This page compares a stamp with its issuer's records. It does not say whether a document is true or has legal effect.",
   download: "Download the stamped version",
+  labelsCover: "A stamp's label can cover text. To see what is beneath it, read the document without labels.",
+  downloadOriginal: "Download without labels",
+  originalNotFound:
+    "A stamp's label can cover text, and this page cannot show what is beneath it. Ask the sender for the file from before stamping, and check it here with the first stamp's code.",
   stamp: "Stamp",
   typedCode: "Entered code",
   code: "Code",
@@ -54,8 +59,8 @@ const en = {
       "This file only shows where a stamp would go: its specimen label is not a stamp. Use the file that the stamping itself produced.",
     ],
     noStamp: [
-      "No stamp found in this file",
-      "If the document shows a stamp, enter its code below or scan its QR image. Compressing, scanning or printing to PDF can leave only a picture of the stamp, so use the file exactly as it was after stamping.",
+      "No stamp from this issuer in this file",
+      "A stamp from another issuer may still be valid: verify it with that issuer. If the document shows a stamp from this one, enter its code below or scan its QR image. Compressing, scanning or printing to PDF can leave only a picture of the stamp, so use the file exactly as it was after stamping.",
     ],
     tooManyStamps: [
       "Too many stamps to check",
@@ -94,11 +99,11 @@ const en = {
     test: ["Test stamp", "This code was made for testing. It is not valid on any document."],
     forged: [
       "Forged code",
-      "This code was never issued here. Compare it with the stamp once more, and then contact the seller.",
+      "This code was never issued here. Compare it with the stamp once more, check that the stamp is from this issuer, and then contact the seller.",
     ],
     mistyped: [
       "The code is mistyped",
-      "A character is wrong, missing or extra. Compare the code with the stamp, and try again.",
+      "A character is wrong, missing or extra. Compare the code with the stamp, and try again. A code from another issuer cannot be checked here.",
     ],
     busy: [
       "The service is busy",
@@ -115,6 +120,7 @@ const en = {
 const id = {
   otherLanguage: "English",
   title: "Verifikasi meterai",
+  issuer: "Untuk meterai yang diterbitkan oleh",
   codeLabel: "Kode seri (opsional)",
   codeHint:
     "Untuk dokumen cetak, atau jika meterai tidak ditemukan di berkas: 22 karakter pada meterai, atau tautannya. Huruf besar atau kecil, spasi, dan tanda hubung tidak berpengaruh.",
@@ -126,6 +132,10 @@ const id = {
   scope:
     "Halaman ini mencocokkan meterai dengan catatan penerbitnya, dan tidak menilai kebenaran isi maupun kekuatan hukum dokumen.",
   download: "Unduh versi saat dimeteraikan",
+  labelsCover: "Label meterai dapat menutupi teks. Untuk melihat isi di baliknya, baca dokumen tanpa label.",
+  downloadOriginal: "Unduh tanpa label",
+  originalNotFound:
+    "Label meterai dapat menutupi teks, dan halaman ini tidak dapat menampilkan isi di baliknya. Mintalah berkas sebelum pembubuhan kepada pengirim, lalu periksa di sini dengan kode meterai pertama.",
   stamp: "Meterai",
   typedCode: "Kode yang dimasukkan",
   code: "Kode",
@@ -166,8 +176,8 @@ const id = {
       "Berkas ini hanya menunjukkan calon letak meterai. Label contoh di dalamnya bukan meterai. Gunakan berkas hasil pembubuhan.",
     ],
     noStamp: [
-      "Meterai tidak ditemukan di berkas ini",
-      "Jika meterai terlihat pada dokumen, masukkan kodenya di bawah atau pindai kode QR-nya. Berkas yang dikompres, dipindai, atau dicetak ke PDF bisa jadi hanya memuat gambar meterai, jadi gunakan berkas hasil pembubuhan yang belum diubah.",
+      "Tidak ada meterai dari penerbit ini dalam berkas",
+      "Meterai dari penerbit lain mungkin tetap berlaku: verifikasikan kepada penerbitnya. Jika meterai dari penerbit ini terlihat pada dokumen, masukkan kodenya di bawah atau pindai kode QR-nya. Berkas yang dikompres, dipindai, atau dicetak ke PDF bisa jadi hanya memuat gambar meterai, jadi gunakan berkas hasil pembubuhan yang belum diubah.",
     ],
     tooManyStamps: [
       "Terlalu banyak meterai untuk diperiksa",
@@ -206,11 +216,11 @@ const id = {
     test: ["Meterai uji coba", "Kode ini dibuat untuk pengujian dan tidak berlaku pada dokumen apa pun."],
     forged: [
       "Kode palsu",
-      "Kode ini tidak pernah diterbitkan di sini. Cocokkan sekali lagi dengan meterai, lalu hubungi penjual.",
+      "Kode ini tidak pernah diterbitkan di sini. Cocokkan sekali lagi dengan meterai, pastikan meterainya berasal dari penerbit ini, lalu hubungi penjual.",
     ],
     mistyped: [
       "Kode salah ketik",
-      "Ada karakter yang salah, kurang, atau berlebih. Cocokkan kode dengan meterai, lalu coba lagi.",
+      "Ada karakter yang salah, kurang, atau berlebih. Cocokkan kode dengan meterai, lalu coba lagi. Kode dari penerbit lain tidak dapat diperiksa di sini.",
     ],
     busy: [
       "Layanan sedang sibuk",

@@ -1,0 +1,35 @@
+//! Byte search for the start of a stamp's update, where the file without its label ends.
+//!
+//! The public page has the same search. An update repeats text of the original, which can mislead
+//! it, so the result counts only once the ledger has confirmed its digest.
+
+const OBJECT_START: &[u8] = b" obj\n";
+const OBJECT_END: &[u8] = b"\nendobj";
+
+/// The length of the file from which a sealer made `sealed`.
+///
+/// An update is a line break and then a run of objects, so only its first object does not directly
+/// follow another.
+pub fn original_length(sealed: &[u8]) -> Option<usize> {
+    let windows = sealed.windows(OBJECT_START.len()).enumerate().rev();
+    windows
+        .filter(|(_, window)| *window == OBJECT_START)
+        .filter_map(|(at, _)| sealed[..at].iter().rposition(|byte| *byte == b'\n'))
+        .find(|line_break| !sealed[..*line_break].ends_with(OBJECT_END))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn original_is_found_however_it_ends() {
+        let update = "\n1 0 obj\n<<>>\nendobj\n12 0 obj\n<<>>\nendobj\nxref\n%%EOF\n";
+        for end in ["", "\n", "\r\n", "\n\n", "\0\0", "\n<html></html>"] {
+            let original = format!("%PDF-1.4\n1 0 obj\n<<>>\nendobj\n%%EOF{end}");
+            let sealed = format!("{original}{update}");
+            assert_eq!(original_length(sealed.as_bytes()), Some(original.len()), "{end:?}");
+        }
+        assert_eq!(original_length(b"1 0 obj\n"), None);
+    }
+}
