@@ -182,7 +182,7 @@ pub(crate) async fn run(global: &Global, args: UndoArgs, undo: Undo) -> Result<(
     let failed = response.failed.unwrap_or_default();
     let has_money = failed.transfer.as_ref().is_some_and(|transfer| transfer.amount_idr > 0);
     if response.receipt.is_some_and(|receipt| receipt.replayed) {
-        note!("{reference} was already recorded as failed, so nothing more was undone");
+        note!("{reference} is recorded as failed, and repeating the command undoes nothing more");
     } else if !has_money && payment.open_disputes.iter().all(|dispute| dispute != reference) {
         let message = format!(
             "the payment changed meanwhile, so {reference} is recorded as failed, but nothing was \

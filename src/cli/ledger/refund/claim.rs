@@ -79,7 +79,7 @@ fn print(global: &Global, refunds: &[Refund]) {
     output::print_records(global.output, &COLUMNS, records);
 }
 
-/// Returns the refund to pay, and whether the batch had claimed it before.
+/// Returns the refund to pay, and whether the batch may have claimed it before.
 async fn send_claim(
     global: &Global,
     message: &ClaimRefundRequest,
@@ -178,7 +178,7 @@ pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failur
     // In a new batch, only this command's own retries can be repeats.
     if repeats > 0 && args.batch.is_some() {
         note!(
-            "warning: this batch had already claimed {}: check at the bank that none was paid",
+            "warning: an earlier run may have claimed {}: check at the bank that none was paid",
             counted(repeats, "refund")
         );
     }
