@@ -418,7 +418,8 @@ impl Command {
         // No wildcard, so that a new command has to declare its level.
         match self {
             Self::Refund(command) => command.level(),
-            Self::Recovery(_) | Self::Document(_) | Self::Portal(_) => FeatureLevel::TWO,
+            Self::Portal(command) => command.level(),
+            Self::Recovery(_) | Self::Document(_) => FeatureLevel::TWO,
             Self::Attributed(attributed) => {
                 attributed.0.level().at_least(attributed.1.level()).at_least(FeatureLevel::ONE)
             }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use prost::Message as _;
 use stampede_base::clock;
@@ -19,8 +19,8 @@ use stampede_proto::{admin, v1};
 use stampede_storage::access::AccessState;
 use stampede_storage::{RocksView, StorageError};
 use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::events::Reader;
 use stampede_transport::events::service::past_time;
+use stampede_transport::events::{Reader, TYPES};
 use stampede_transport::handler::{Handler, unexpected_reply};
 use stampede_transport::ledger_node::ClusterNode;
 use stampede_transport::metrics::CallMetrics;
@@ -86,7 +86,39 @@ fn target(
     check_ca(&set.ca_pem, destination.url.scheme()).map_err(invalid_ca)?;
     sender::client(destination, &set.ca_pem)
         .map_err(|why| invalid_ca(format!("must have the CAs to trust: {why}")))?;
-    Ok(EndpointTarget { url, account_prefix, allowed_networks, ca_pem: set.ca_pem.clone() })
+    Ok(EndpointTarget {
+        url,
+        account_prefix,
+        allowed_networks,
+        ca_pem: set.ca_pem.clone(),
+        event_types: event_types(&set.event_types)?,
+    })
+}
+
+/// Returns each chosen type once.
+fn event_types(chosen: &[String]) -> Result<Vec<String>, Failure> {
+    if let Some(unknown) = chosen.iter().find(|name| !TYPES.contains(&name.as_str())) {
+        let why = format!("has the unknown type `{unknown:.40}`: choose from {}", TYPES.join(", "));
+        return Err(Failure::invalid("set.event_types", why));
+    }
+    Ok(TYPES.into_iter().map(str::to_owned).filter(|name| chosen.contains(name)).collect())
+}
+
+/// Only two secrets sign, so a second overlap would end the secret that the portal may still use.
+/// The ledger's check of `version` ensures that no other change comes between.
+fn check_no_overlap(endpoint: &Endpoint, version: u32) -> Result<(), Failure> {
+    let Some((_, until)) = endpoint.previous_secret else { return Ok(()) };
+    // With any other version, the ledger replays the request or refuses it.
+    let is_next = endpoint.version.checked_add(1) == Some(version);
+    if !is_next || until.0 <= clock::unix_ms() {
+        return Ok(());
+    }
+    let end = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(until.0));
+    let why = format!(
+        "must be 0 until {end}, because the portal may use its previous secret until then: wait, \
+         or pass --overlap 0s to end both of its secrets at once"
+    );
+    Err(Failure::invalid("rotate_secret_overlap_ms", why))
 }
 
 /// A private key must not reach the log, which is permanent.
@@ -128,7 +160,8 @@ fn describe(endpoint: Endpoint, restored_at_index: u64) -> admin::WebhookEndpoin
         EndpointState::Removed => admin::EndpointState::Removed,
     };
     let exists = endpoint.exists();
-    let EndpointTarget { url, account_prefix, allowed_networks, ca_pem } = endpoint.target;
+    let EndpointTarget { url, account_prefix, allowed_networks, ca_pem, event_types } =
+        endpoint.target;
     admin::WebhookEndpoint {
         portal: endpoint.portal.to_string(),
         version: endpoint.version,
@@ -138,9 +171,10 @@ fn describe(endpoint: Endpoint, restored_at_index: u64) -> admin::WebhookEndpoin
             account_prefix: Some(account_prefix),
             allowed_networks,
             ca_pem,
+            event_types,
         }),
         next_log_index: endpoint.progress.cursor.log_index,
-        failures: endpoint.progress.failures.len().try_into().unwrap_or(u32::MAX),
+        failures: endpoint.progress.failed_events().try_into().unwrap_or(u32::MAX),
         problem: held
             .or(endpoint.progress.problem.map(|problem| problem.to_string()))
             .unwrap_or_default(),
@@ -172,7 +206,13 @@ fn failures(
     reader: &Reader,
     endpoint: &Endpoint,
 ) -> Result<Vec<admin::DeliveryFailure>, StorageError> {
-    let listed = endpoint.progress.failures.iter().map(|failure| {
+    let progress = &endpoint.progress;
+    let singles = progress.failures.iter().map(|failure| (*failure, 0));
+    let ranges =
+        progress.overflow.iter().map(|range| (range.first, range.events.saturating_sub(1)));
+    let mut entries: Vec<_> = singles.chain(ranges).collect();
+    entries.sort_by_key(|(failure, _)| failure.position);
+    let listed = entries.into_iter().map(|(failure, further_events)| {
         let mut event = reader.event_at(failure.position)?.map(|event| event.message.clone());
         // A clerk may read this list, and gets no digests or references.
         event.iter_mut().for_each(|event| event.document = None);
@@ -182,6 +222,7 @@ fn failures(
             problem: failure.problem.to_string(),
             retries: failure.retries,
             next_retry_at_ms,
+            further_events,
         })
     });
     listed.collect()
@@ -305,6 +346,14 @@ impl Endpoints {
             ));
         }
         let change = self.change_of(portal, asked.change.as_ref(), deadline).await?;
+        if matches!(asked.change, Some(Change::RotateSecretOverlapMs(1..))) {
+            let look_up = move |view: &RocksView| view.endpoint(portal);
+            let (_, known) =
+                self.handler.read(Consistency::Linearizable, left(deadline), look_up).await?;
+            if let Some(known) = known {
+                check_no_overlap(&known, version)?;
+            }
+        }
         let request = *blake3::hash(&asked.encode_to_vec())
             .as_bytes()
             .first_chunk()

@@ -8,6 +8,8 @@ pub mod endpoints;
 pub mod limits;
 pub mod metrics;
 mod outbox;
+mod overflow;
+mod schedule;
 pub(crate) mod secret;
 pub(crate) mod sender;
 mod worker;

@@ -23,7 +23,7 @@ pub(crate) const DELIVERY_TIMEOUT: std::time::Duration = std::time::Duration::fr
 pub(crate) const DELIVERY_IDLE_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(4);
 /// Bytes of a response after which its connection is closed. The body has no meaning.
 pub(crate) const DELIVERY_RESPONSE_BYTES_MAX: usize = 16 * 1_024;
-/// Attempts before an event is listed as a failure, or an endpoint is reported as failing.
+/// Attempts before an endpoint is reported as failing, or an event is listed without a refusal.
 pub(crate) const DELIVERY_TRIES: u32 = 3;
 /// The first and the longest pause of an endpoint that is down. The longest delays its recovery.
 pub(crate) const DELIVERY_BACKOFF_MS_MIN: u64 = 1_000;
@@ -37,6 +37,11 @@ pub(crate) const DELIVERY_RETRY_SCHEDULE_MS: [u64; 9] = [
 ];
 /// Events on an endpoint's list of failures, which is about 6 KB of one log entry.
 pub(crate) const DELIVERY_FAILURES_MAX: usize = 256;
+/// Events that a pass over the overflow reads at each poll, which bounds it to 2,560 a second.
+pub(crate) const OVERFLOW_PAGE_EVENTS: usize = 256;
+/// The step of the schedule, 30 minutes, to which a further event takes a range of the overflow
+/// back. An earlier step would send a growing range again without a pause.
+pub(crate) const OVERFLOW_RETRIES_KEPT_MAX: u32 = 2;
 /// How often progress is recorded, and so about how much of it a new leader repeats.
 pub(crate) const DELIVERY_RECORD_INTERVAL: std::time::Duration = std::time::Duration::from_secs(1);
 /// Entries without events for an endpoint after which its cursor is recorded all the same, so that

@@ -14,7 +14,7 @@ pub struct EndpointStats {
     pub(crate) attempts: [u64; 4],
     /// The age of the event at which the cursor waits.
     pub(crate) lag_ms: u64,
-    pub(crate) failures: usize,
+    pub(crate) failures: u64,
     pub(crate) is_gone: bool,
     pub(crate) is_held: bool,
 }
@@ -80,7 +80,7 @@ pub fn publish(metrics: &DeliveryMetrics) {
     publish::gauges(
         "stampede_portal_webhook_failures",
         "Leader only: events on the list of failures of an active endpoint",
-        by_portal.clone().map(|(portal, stats)| ([portal], stats.failures)),
+        by_portal.clone().map(|(portal, stats)| ([portal], as_f64(stats.failures))),
     );
     publish::gauges(
         "stampede_portal_webhook_gone",

@@ -2,19 +2,27 @@
 //! I/O, and times are Unix milliseconds.
 //!
 //! Two kinds of failure are told apart. If the endpoint takes nothing, its events stay before the
-//! cursor, and it is probed with one at a time, with backoff. An event that keeps failing
-//! moves to the list of failures, which has a schedule of its own, and the cursor moves on.
+//! cursor, and it is probed with one at a time, with backoff. An event that it refuses, or that
+//! keeps failing, moves to the list of failures or to its overflow. These have a schedule of their
+//! own, and the cursor moves on.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use stampede_base::planted::PortalBug;
-use stampede_domain::LedgerTime;
 use stampede_domain::portal::{DeliveryProblem, DeliveryProgress, FailedDelivery, FeedPosition};
 
 use crate::limits::{
     DELIVERIES_IN_FLIGHT_MAX, DELIVERIES_PENDING_MAX, DELIVERY_BACKOFF_MS_MAX,
-    DELIVERY_BACKOFF_MS_MIN, DELIVERY_FAILURES_MAX, DELIVERY_RETRY_SCHEDULE_MS, DELIVERY_TRIES,
+    DELIVERY_BACKOFF_MS_MIN, DELIVERY_FAILURES_MAX, DELIVERY_TRIES,
 };
+use crate::overflow::Overflow;
+use crate::schedule;
+
+/// An event, as far as the retry policy knows it.
+pub(super) trait Deliverable: Clone {
+    fn event_type(&self) -> &str;
+}
 
 struct Pending<E> {
     event: E,
@@ -30,12 +38,13 @@ pub(super) struct Outbox<E> {
     pub(super) unread: FeedPosition,
     pending: BTreeMap<FeedPosition, Pending<E>>,
     failures: BTreeMap<FeedPosition, FailedDelivery>,
+    overflow: Overflow<E>,
     in_flight: BTreeSet<FeedPosition>,
     pub(super) delivered: u64,
-    /// Failed attempts at pending events since the last delivery, and the problem of the latest.
+    /// Failed attempts at pending events since the last delivery or refusal, and the last problem.
     streak: usize,
     problem: Option<DeliveryProblem>,
-    /// Pauses since the last delivery.
+    /// Pauses since the last delivery or refusal.
     pauses: u32,
     paused_until: u64,
 }
@@ -45,9 +54,9 @@ pub(super) const fn is_throttling(problem: DeliveryProblem) -> bool {
     matches!(problem, DeliveryProblem::Status(429 | 502 | 503 | 504))
 }
 
-/// Whether the status may be about the event, and not about the URL, the secret or the load.
-const fn is_about_event(problem: DeliveryProblem) -> bool {
-    matches!(problem, DeliveryProblem::Status(400 | 409 | 413 | 422 | 500))
+/// Whether the endpoint has read the event and does not take it, which shows that it is up.
+const fn is_refusal(problem: DeliveryProblem) -> bool {
+    matches!(problem, DeliveryProblem::Status(400 | 409 | 413 | 422))
 }
 
 fn backoff_ms(earlier: u32) -> u64 {
@@ -56,14 +65,14 @@ fn backoff_ms(earlier: u32) -> u64 {
         .min(DELIVERY_BACKOFF_MS_MAX)
 }
 
-/// The jitter, of up to a tenth, comes from the position, so that it differs between events.
-fn retry_at(position: FeedPosition, retries: u32, now: u64) -> Option<LedgerTime> {
-    let delay = DELIVERY_RETRY_SCHEDULE_MS.get(retries as usize)?;
-    let thousandths = (position.log_index % 100 * 37 + u64::from(position.event) * 11) % 100;
-    Some(LedgerTime(now + delay + delay * thousandths / 1_000))
+/// Returns the progress as feature level 2 can record it: the cursor waits at the overflow.
+pub(super) fn without_overflow(progress: DeliveryProgress) -> DeliveryProgress {
+    let starts = progress.overflow.iter().map(|range| range.first.position);
+    let cursor = starts.fold(progress.cursor, FeedPosition::min);
+    DeliveryProgress { cursor, overflow: Vec::new(), ..progress }
 }
 
-impl<E: Clone> Outbox<E> {
+impl<E: Deliverable> Outbox<E> {
     pub(super) fn new(progress: &DeliveryProgress) -> Self {
         Self {
             unread: progress.cursor,
@@ -73,6 +82,7 @@ impl<E: Clone> Outbox<E> {
                 .iter()
                 .map(|failure| (failure.position, *failure))
                 .collect(),
+            overflow: Overflow::new(&progress.overflow),
             in_flight: BTreeSet::new(),
             delivered: 0,
             streak: if progress.problem.is_some() { DELIVERY_TRIES as usize } else { 0 },
@@ -102,13 +112,27 @@ impl<E: Clone> Outbox<E> {
         self.unread = next;
     }
 
+    /// Returns the type and the start of each page that the retries of the overflow need.
+    pub(super) fn advance_overflow(&mut self, now: u64) -> Vec<(String, FeedPosition)> {
+        self.overflow.advance(self.unread, now)
+    }
+
+    /// Takes such a page, apart from the events that have retries of their own.
+    pub(super) fn fill_overflow(
+        &mut self,
+        event_type: &str,
+        events: impl IntoIterator<Item = (FeedPosition, E)>,
+        next: FeedPosition,
+    ) {
+        let others = events.into_iter().filter(|(position, _)| {
+            !self.pending.contains_key(position) && !self.failures.contains_key(position)
+        });
+        self.overflow.fill(event_type, others, next);
+    }
+
     /// The event at which the cursor waits.
     pub(super) fn oldest(&self) -> Option<&E> {
         self.pending.values().next().map(|pending| &pending.event)
-    }
-
-    pub(super) fn failures(&self) -> usize {
-        self.failures.len()
     }
 
     pub(super) fn is_gone(&self) -> bool {
@@ -125,6 +149,7 @@ impl<E: Clone> Outbox<E> {
         DeliveryProgress {
             cursor: oldest.copied().unwrap_or(self.unread),
             failures: self.failures.values().copied().collect(),
+            overflow: self.overflow.ranges(),
             problem: self.problem.filter(|_| is_failing || self.is_gone()),
         }
     }
@@ -139,39 +164,52 @@ impl<E: Clone> Outbox<E> {
         if self.is_gone() || now < self.paused_until || self.in_flight.len() >= in_flight_max {
             return None;
         }
-        let is_idle = |position: &FeedPosition| !self.in_flight.contains(position);
-        // Retries that time out must leave room for the other events.
-        let retrying =
-            self.in_flight.iter().filter(|position| self.failures.contains_key(position)).count();
-        let is_due = |it: &&FailedDelivery| {
-            it.retry_at.is_some_and(|at| at.0 <= now) && is_idle(&it.position)
-        };
-        let may_retry = !self.is_down() || self.pending.is_empty();
-        let listed = self
-            .failures
-            .values()
-            .find(is_due)
-            .filter(|_| may_retry && retrying < DELIVERIES_IN_FLIGHT_MAX / 4);
-        let mut ready = self
-            .pending
-            .iter()
-            .filter(|(position, it)| is_idle(position) && (it.not_before <= now));
-        // Probes take turns, so that one bad event cannot make the endpoint look down.
-        let pending =
-            if self.is_down() { ready.min_by_key(|(_, it)| it.tries) } else { ready.next() };
-        let pending = pending.map(|(position, it)| (*position, Some(it.event.clone())));
-        let next = listed.map(|failure| (failure.position, None)).or(pending)?;
+        let next = self.next_retry(now).or_else(|| self.next_pending(now))?;
         self.in_flight.insert(next.0);
         Some(next)
+    }
+
+    fn next_retry(&mut self, now: u64) -> Option<(FeedPosition, Option<E>)> {
+        let retrying =
+            self.in_flight.iter().filter(|position| !self.pending.contains_key(position)).count();
+        let is_probing = self.is_down() && !self.pending.is_empty();
+        // Retries that time out must leave room for the other events.
+        if is_probing || retrying >= DELIVERIES_IN_FLIGHT_MAX / 4 {
+            return None;
+        }
+        let listed = self.failures.values().find(|failure| {
+            schedule::is_due(failure, now) && !self.in_flight.contains(&failure.position)
+        });
+        if let Some(failure) = listed {
+            return Some((failure.position, None));
+        }
+        self.overflow.start().map(|(position, event)| (position, Some(event)))
+    }
+
+    fn next_pending(&self, now: u64) -> Option<(FeedPosition, Option<E>)> {
+        let mut ready = self.pending.iter().filter(|(position, pending)| {
+            !self.in_flight.contains(position) && pending.not_before <= now
+        });
+        let (position, pending) = if self.is_down() {
+            // Probes take turns, newest first, so that a run of bad events hides no good one.
+            ready.min_by_key(|(position, pending)| (pending.tries, Reverse(**position)))?
+        } else {
+            ready.next()?
+        };
+        Some((*position, Some(pending.event.clone())))
     }
 
     /// Ends an attempt that has delivered its event.
     pub(super) fn succeed(&mut self, position: FeedPosition) {
         self.forget(position);
+        self.delivered += 1;
+        self.mark_up();
+    }
+
+    fn mark_up(&mut self) {
         if self.is_down() {
             self.pending.values_mut().for_each(|pending| pending.not_before = 0);
         }
-        self.delivered += 1;
         self.streak = 0;
         self.pauses = 0;
         self.problem = self.problem.filter(|_| self.is_gone());
@@ -182,6 +220,7 @@ impl<E: Clone> Outbox<E> {
         self.in_flight.remove(&position);
         self.pending.remove(&position);
         self.failures.remove(&position);
+        self.overflow.forget(position);
     }
 
     /// Ends an attempt that has sent nothing, because its event could not be read.
@@ -190,7 +229,7 @@ impl<E: Clone> Outbox<E> {
         self.paused_until = self.paused_until.max(now + DELIVERY_BACKOFF_MS_MIN);
     }
 
-    /// Ends an attempt that has failed. Returns whether that put its event on the list of failures.
+    /// Ends an attempt that has failed. Returns whether the list of failures has a new entry.
     pub(super) fn fail(
         &mut self,
         position: FeedPosition,
@@ -200,6 +239,10 @@ impl<E: Clone> Outbox<E> {
     ) -> bool {
         self.in_flight.remove(&position);
         let is_pending = self.pending.contains_key(&position);
+        if is_pending && is_refusal(problem) {
+            self.mark_up();
+            return self.set_aside(position, problem, now);
+        }
         if !self.is_gone() && (is_pending || problem == DeliveryProblem::GONE) {
             self.streak += 1;
             self.problem = Some(problem);
@@ -213,14 +256,9 @@ impl<E: Clone> Outbox<E> {
             self.paused_until = self.paused_until.max(now + asked_ms);
         }
         if let Some(failure) = self.failures.get_mut(&position) {
-            let retries = failure.retries + 1;
-            *failure = FailedDelivery {
-                position,
-                problem,
-                retries,
-                retry_at: retry_at(position, retries, now),
-            };
+            *failure = schedule::failure(position, problem, failure.retries + 1, now);
         }
+        self.overflow.fail(position, problem, now);
         let Some(pending) = self.pending.get_mut(&position) else { return false };
         if pending.tries == 0 {
             pending.delivered_before = self.delivered;
@@ -229,22 +267,22 @@ impl<E: Clone> Outbox<E> {
         pending.tries = pending.tries.saturating_add(1);
         let takes_others = self.delivered > pending.delivered_before
             && !matches!(problem, DeliveryProblem::Status(410 | 429));
-        let is_listed = pending.tries >= DELIVERY_TRIES
-            && (takes_others || is_about_event(problem) && self.streak < DELIVERIES_IN_FLIGHT_MAX)
-            && self.failures.len() < DELIVERY_FAILURES_MAX;
-        if is_listed {
-            self.pending.remove(&position);
-            self.failures.insert(
-                position,
-                FailedDelivery {
-                    position,
-                    problem,
-                    retries: 0,
-                    retry_at: retry_at(position, 0, now),
-                },
-            );
+        let keeps_failing = pending.tries >= DELIVERY_TRIES;
+        let may_be_about_event = problem == DeliveryProblem::Status(500) && !self.is_down();
+        if keeps_failing && (takes_others || may_be_about_event) {
+            return self.set_aside(position, problem, now);
         }
-        is_listed
+        false
+    }
+
+    /// Lets the cursor pass a pending event. Returns whether the list of failures has a new entry.
+    fn set_aside(&mut self, position: FeedPosition, problem: DeliveryProblem, now: u64) -> bool {
+        let Some(pending) = self.pending.remove(&position) else { return false };
+        if self.failures.len() >= DELIVERY_FAILURES_MAX {
+            return self.overflow.add(pending.event.event_type(), position, problem, now);
+        }
+        self.failures.insert(position, schedule::failure(position, problem, 0, now));
+        true
     }
 }
 
@@ -253,8 +291,19 @@ mod tests {
     use DeliveryProblem::{Status, TimedOut, Unreachable};
 
     use super::*;
+    use crate::limits::{DELIVERY_RETRY_SCHEDULE_MS, OVERFLOW_PAGE_EVENTS};
 
     const HOUR_MS: u64 = 3_600_000;
+
+    impl Deliverable for u64 {
+        fn event_type(&self) -> &str {
+            if self % 1_000 == 999 { "order.paid" } else { "order.expired" }
+        }
+    }
+
+    fn refuse_expired(event: u64) -> Option<DeliveryProblem> {
+        (event.event_type() == "order.expired").then_some(Status(400))
+    }
 
     /// An outbox, with a feed whose event `n` is at log index `n`, and a clock.
     struct Run {
@@ -270,6 +319,7 @@ mod tests {
             let progress = DeliveryProgress {
                 cursor: FeedPosition::start_of(0),
                 failures: Vec::new(),
+                overflow: Vec::new(),
                 problem: None,
             };
             Self {
@@ -296,6 +346,7 @@ mod tests {
                     (from..to).map(|event| (FeedPosition::start_of(event), event)),
                     FeedPosition::start_of(to),
                 );
+                self.fill_overflow();
                 let started: Vec<_> = std::iter::from_fn(|| self.outbox.start(self.now)).collect();
                 assert!(started.len() <= DELIVERIES_IN_FLIGHT_MAX);
                 for (position, _) in started {
@@ -307,17 +358,36 @@ mod tests {
                         self.outbox.succeed(position);
                     }
                 }
-                let (cursor, listed, _) = self.progress();
-                assert!(
-                    (0..cursor)
-                        .all(|event| self.received.contains(&event) || listed.contains(&event))
-                );
+                self.assert_nothing_is_skipped();
                 self.now += step_ms;
             }
         }
 
+        fn fill_overflow(&mut self) {
+            for (event_type, from) in self.outbox.advance_overflow(self.now) {
+                let to = self.events.min(from.log_index + OVERFLOW_PAGE_EVENTS as u64);
+                let page = (from.log_index..to)
+                    .filter(|event| event.event_type() == event_type)
+                    .map(|event| (FeedPosition::start_of(event), event));
+                self.outbox.fill_overflow(&event_type, page, FeedPosition::start_of(to));
+            }
+        }
+
+        fn assert_nothing_is_skipped(&self) {
+            let DeliveryProgress { cursor, failures, overflow, .. } = self.outbox.progress();
+            for event in (0..cursor.log_index).filter(|event| !self.received.contains(event)) {
+                let position = FeedPosition::start_of(event);
+                let is_listed = failures.binary_search_by_key(&position, |it| it.position).is_ok();
+                let has_overflowed = overflow.iter().any(|range| {
+                    range.event_type == event.event_type()
+                        && (range.first.position..=range.last).contains(&position)
+                });
+                assert!(is_listed || has_overflowed, "event {event} is skipped");
+            }
+        }
+
         fn progress(&self) -> (u64, Vec<u64>, Option<DeliveryProblem>) {
-            let DeliveryProgress { cursor, failures, problem } = self.outbox.progress();
+            let DeliveryProgress { cursor, failures, problem, .. } = self.outbox.progress();
             (
                 cursor.log_index,
                 failures.iter().map(|failure| failure.position.log_index).collect(),
@@ -343,7 +413,7 @@ mod tests {
     #[test]
     fn event_that_keeps_failing_is_listed_and_follows_the_schedule() {
         for (events, problem) in
-            [(1, Status(422)), (40, Status(500)), (40, TimedOut), (40, Status(404))]
+            [(1, Status(500)), (40, Status(500)), (40, TimedOut), (40, Status(404))]
         {
             let mut run = Run::of(events);
             let respond = |event| (event == 0).then_some(problem);
@@ -378,16 +448,66 @@ mod tests {
     }
 
     #[test]
-    fn cursor_waits_when_the_list_is_full() {
-        let mut run = Run::of(4 * DELIVERY_FAILURES_MAX as u64);
-        run.run(200_000, 250, |event| (event % 3 == 0).then_some(Status(422)));
-        let (cursor, listed, _) = run.progress();
-        assert!(
-            listed.len() == DELIVERY_FAILURES_MAX && cursor < run.events,
-            "{cursor} {}",
-            listed.len()
-        );
-        assert!((0..run.events).all(|event| event % 3 == 0 || run.received.contains(&event)));
+    fn refused_events_hold_up_no_other_and_are_retried_under_a_new_leader() {
+        let mut run = Run::of(2_000);
+        run.run(2_000, 10, refuse_expired);
+        assert_eq!(run.received, BTreeSet::from([999, 1_999]));
+        assert_eq!(run.attempts.len(), 2_000);
+        let progress = run.outbox.progress();
+        assert_eq!(progress.cursor.log_index, 2_000);
+        assert_eq!(progress.problem, None);
+        assert_eq!(progress.failed_events(), 1_998);
+
+        // The leader changes in the middle of a pass.
+        run.run(100_000, 1_000, refuse_expired);
+        run.outbox = Outbox::new(&run.outbox.progress());
+        run.events = 3_000;
+        run.run(100_000, 1_000, refuse_expired);
+        assert_eq!(run.received, BTreeSet::from([999, 1_999, 2_999]));
+
+        run.run(20 * HOUR_MS, 60_000, |_| None);
+        assert_eq!(run.received.len(), 3_000);
+        assert_eq!(run.outbox.progress().failed_events(), 0);
+    }
+
+    #[test]
+    fn overflow_shrinks_to_what_still_fails_and_a_further_event_renews_its_retries() {
+        let mut run = Run::of(300);
+        run.run(1_000, 10, refuse_expired);
+        let respond = |event| (event < 256 || event == 280).then_some(Status(422));
+        run.run(200 * HOUR_MS, 600_000, respond);
+        let range = run.outbox.progress().overflow.remove(0);
+        assert_eq!([range.first.position.log_index, range.last.log_index], [280, 280]);
+        assert_eq!((range.events, range.first.retry_at), (1, None));
+
+        run.events = 301;
+        run.run(1_000, 1_000, refuse_expired);
+        assert!(!run.received.contains(&300));
+        run.run(HOUR_MS, 60_000, respond);
+        assert!(run.received.contains(&300));
+    }
+
+    #[test]
+    fn level_two_keeps_the_cursor_at_the_overflow_and_still_sends_later_events() {
+        let mut run = Run::of(1_999);
+        run.run(2_000, 10, refuse_expired);
+        let recorded = without_overflow(run.outbox.progress());
+        assert_eq!(recorded.cursor.log_index, DELIVERY_FAILURES_MAX as u64);
+        run.outbox = Outbox::new(&recorded);
+        run.events = 2_000;
+        run.run(2_000, 10, refuse_expired);
+        assert_eq!(run.received, BTreeSet::from([999, 1_999]));
+    }
+
+    #[test]
+    fn endpoint_that_looks_down_is_probed_with_the_newest_event() {
+        let respond = |event| (event < 60).then_some(Status(500));
+        let mut run = Run::of(60);
+        run.run(200_000, 1_000, respond);
+        let before = run.attempts.len();
+        run.events = 61;
+        run.run(61_000, 1_000, respond);
+        assert_eq!(run.attempts[before].0, 60);
     }
 
     #[test]

@@ -10,24 +10,24 @@ use stampede_domain::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointState, EndpointTarget,
     FeedPosition, PortalCommand, PortalName,
 };
-use stampede_domain::{LedgerView as _, Outcome};
+use stampede_domain::{FeatureLevel, LedgerView as _, Outcome};
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
 use stampede_transport::errors::Failure;
-use stampede_transport::events::{Event, Reader};
+use stampede_transport::events::{Event, Page, Reader};
 use stampede_transport::handler::read_pool::Lane;
 use stampede_transport::ledger_node::LedgerNode as _;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::Deliveries;
-use super::outbox::Outbox;
+use super::outbox::{Deliverable, Outbox, without_overflow};
 use super::sender::{Failed, Sender};
 use crate::limits;
 
 enum Attempt {
     /// With the event's id.
     Sent(String, Result<(), Failed>),
-    /// An admin has changed the endpoint's accounts since the event was listed.
+    /// An admin has changed the endpoint's accounts or types since the event was listed.
     NotItsEvent,
     NotRead,
 }
@@ -64,7 +64,14 @@ pub(super) async fn run(node: Deliveries, portal: PortalName, version: u32) {
 
 fn is_for(target: &EndpointTarget, event: &Event) -> bool {
     let covers = |account| target.covers(account) || PortalBug::DeliverToEveryPortal.is_active();
-    event.is_for_all() || event.account.as_ref().is_some_and(covers)
+    let is_own = event.account.as_ref().is_some_and(covers);
+    event.is_for_all() || is_own && target.wants(&event.message.r#type)
+}
+
+impl Deliverable for Arc<Event> {
+    fn event_type(&self) -> &str {
+        &self.message.r#type
+    }
 }
 
 impl Deliveries {
@@ -123,7 +130,12 @@ impl Worker {
             let wants_page = is_behind && self.outbox.room() >= limits::DELIVERIES_PENDING_MAX / 2;
             tokio::select! {
                 () = std::future::ready(()), if wants_page => is_behind = self.fill().await,
-                _ = polls.tick() => is_behind = self.fill().await,
+                _ = polls.tick() => {
+                    is_behind = self.fill().await;
+                    self.fill_overflow().await;
+                    // Slow reads of old history must leave time for the deliveries.
+                    polls.reset();
+                }
                 _ = records.tick() => if !self.record().await {
                     return;
                 },
@@ -140,23 +152,47 @@ impl Worker {
     async fn fill(&mut self) -> bool {
         let from = self.outbox.unread;
         let room = self.outbox.room();
-        let target = Arc::clone(&self.target);
         let has_news = self.node.handler.node().applied_index() >= Some(from.log_index);
         if !has_news || room == 0 {
             return has_news;
         }
+        let Some(page) = self.page(from, room, None).await else { return false };
+        self.outbox.add(page.events, page.next);
+        page.has_more
+    }
+
+    /// Reads the events of the overflow that are due for a retry.
+    async fn fill_overflow(&mut self) {
+        let now = self.now();
+        for (event_type, from) in self.outbox.advance_overflow(now) {
+            let only_type = Some(event_type.clone());
+            if let Some(page) = self.page(from, limits::OVERFLOW_PAGE_EVENTS, only_type).await {
+                self.outbox.fill_overflow(&event_type, page.events, page.next);
+            }
+        }
+    }
+
+    async fn page(
+        &self,
+        from: FeedPosition,
+        size: usize,
+        only_type: Option<String>,
+    ) -> Option<Page> {
+        let target = Arc::clone(&self.target);
+        let is_wanted = move |event: &Event| {
+            let has_type = only_type.as_ref().is_none_or(|only| *only == event.message.r#type);
+            has_type && is_for(&target, event)
+        };
         let portal = self.endpoint.portal;
         let version = self.endpoint.version;
         let page = self.node.read(move |reader| {
             // An event that follows a change must not go out under the earlier URL or secret.
             let is_current =
                 reader.view.endpoint(portal)?.is_some_and(|endpoint| endpoint.version == version);
-            is_current.then(|| reader.page(from, room, |event| is_for(&target, event))).transpose()
+            is_current.then(|| reader.page(from, size, is_wanted)).transpose()
         });
         // A node that sheds reads is asked again at the next poll.
-        let Ok(Some(page)) = page.await else { return false };
-        self.outbox.add(page.events, page.next);
-        page.has_more
+        page.await.ok().flatten()
     }
 
     fn attempt(
@@ -205,7 +241,7 @@ impl Worker {
                 event_id,
                 %problem,
                 cause,
-                "the endpoint keeps failing on one event, which is now retried apart from the others"
+                "the endpoint does not take an event, which is retried apart from the others"
             );
         }
         self.last_cause = cause;
@@ -222,12 +258,17 @@ impl Worker {
         has_delivered
             || is_far
             || progress.failures != recorded.failures
+            || progress.overflow != recorded.overflow
             || progress.problem != recorded.problem
     }
 
     /// Records the progress, if there is any. Returns whether this worker goes on.
     async fn record(&mut self) -> bool {
-        let progress = self.outbox.progress();
+        let mut progress = self.outbox.progress();
+        let failed_events = progress.failed_events();
+        if self.node.handler.node().level() < FeatureLevel::THREE {
+            progress = without_overflow(progress);
+        }
         let Endpoint { portal, version, revision, .. } = &self.endpoint;
         let portal = *portal;
         let version = *version;
@@ -236,15 +277,20 @@ impl Worker {
             clock::unix_ms().saturating_sub(event.message.time_ms.unsigned_abs())
         });
         self.node.metrics.update(portal, |stats| {
-            (stats.lag_ms, stats.failures) = (lag_ms, self.outbox.failures())
+            stats.lag_ms = lag_ms;
+            stats.failures = failed_events;
         });
         if !self.is_news(&progress) {
             return true;
         }
         let failures = (progress.failures != self.endpoint.progress.failures)
             .then(|| progress.failures.clone());
-        let report =
-            DeliveryReport { cursor: progress.cursor, failures, problem: progress.problem };
+        let report = DeliveryReport {
+            cursor: progress.cursor,
+            failures,
+            overflow: progress.overflow.clone(),
+            problem: progress.problem,
+        };
         let command = PortalCommand::RecordDeliveries { portal, revision, report };
         if !matches!(
             self.node.handler.execute(command.into(), CALL_DEADLINE_DEFAULT).await,

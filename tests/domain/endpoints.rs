@@ -6,7 +6,8 @@ use stampede_domain::portal::command::EndpointChange::{
 use stampede_domain::portal::command::{DeliveryReport, PortalCommand};
 use stampede_domain::portal::endpoint::EndpointState::{Active, Disabled, Gone, Removed};
 use stampede_domain::portal::endpoint::{
-    DeliveryProblem, Endpoint, EndpointTarget, FailedDelivery, FeedPosition, SecretSeed,
+    DeliveryProblem, Endpoint, EndpointTarget, FailedDelivery, FailureRange, FeedPosition,
+    SecretSeed,
 };
 use stampede_domain::portal::name::PortalName;
 use stampede_domain::{
@@ -56,7 +57,12 @@ fn record(
     problem: Option<DeliveryProblem>,
 ) -> Command {
     let failures = failures.map(|failures| failures.iter().copied().map(failure).collect());
-    let report = DeliveryReport { cursor: FeedPosition::start_of(cursor), failures, problem };
+    let report = DeliveryReport {
+        cursor: FeedPosition::start_of(cursor),
+        failures,
+        overflow: Vec::new(),
+        problem,
+    };
     PortalCommand::RecordDeliveries { portal: shop(), revision, report }.into()
 }
 
@@ -184,4 +190,47 @@ fn only_an_admin_changes_an_endpoint_and_only_at_level_two() {
     let Ok(decision) =
         apply_at_level(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
     assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
+}
+
+/// Records that the events from log index 10 to 30 have overflowed the list of failures.
+fn record_overflow() -> Command {
+    let range = FailureRange {
+        event_type: "order.expired".to_owned(),
+        first: failure(10),
+        last: FeedPosition::start_of(30),
+        events: 7,
+    };
+    let report = DeliveryReport {
+        cursor: FeedPosition::start_of(50),
+        failures: None,
+        overflow: vec![range],
+        problem: None,
+    };
+    PortalCommand::RecordDeliveries { portal: shop(), revision: 1, report }.into()
+}
+
+#[test]
+fn overflow_is_retried_replayed_and_discarded_with_the_list() {
+    let progress = |then| after([(record_overflow(), DONE), (change(2, then), DONE)]).progress;
+    assert_eq!(progress(RetryFailures).overflow[0].first.retry_at, Some(LedgerTime(5)));
+    for (then, left) in [
+        (SetState(Disabled), 7),
+        (Replay(FeedPosition::start_of(11)), 7),
+        (Replay(FeedPosition::start_of(10)), 0),
+        (DiscardFailures, 0),
+        (SetState(Removed), 0),
+    ] {
+        assert_eq!(progress(then.clone()).failed_events(), left, "{then:?}");
+    }
+}
+
+#[test]
+fn only_chosen_types_and_an_overflow_need_level_three() {
+    let event_types = vec!["order.paid".to_owned()];
+    let target = EndpointTarget { event_types, ..EndpointTarget::default() };
+    let choose = change(1, EndpointChange::Set { target, secret: seed(1) });
+    assert_eq!(choose.level(), FeatureLevel::THREE);
+    assert_eq!(record_overflow().level(), FeatureLevel::THREE);
+    assert_eq!(change(1, set("https://a.example/", 1)).level(), FeatureLevel::TWO);
+    assert_eq!(record(1, 9, Some(&[1]), None).level(), FeatureLevel::TWO);
 }

@@ -1,10 +1,12 @@
 //! Commands that configure portals.
 
 use super::endpoint::{
-    DeliveryProblem, EndpointState, EndpointTarget, FailedDelivery, FeedPosition, SecretSeed,
+    DeliveryProblem, EndpointState, EndpointTarget, FailedDelivery, FailureRange, FeedPosition,
+    SecretSeed,
 };
 use super::name::PortalName;
 use super::quota::QuotaTerms;
+use crate::level::FeatureLevel;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PortalCommand {
@@ -40,10 +42,27 @@ pub struct DeliveryReport {
     pub cursor: FeedPosition,
     /// `None` if the list is unchanged.
     pub failures: Option<Vec<FailedDelivery>>,
+    pub overflow: Vec<FailureRange>,
     pub problem: Option<DeliveryProblem>,
 }
 
 impl PortalCommand {
+    pub(crate) const fn level(&self) -> FeatureLevel {
+        let needs_three = match self {
+            Self::SetQuota { .. } => false,
+            Self::ChangeEndpoint { change, .. } => match change {
+                EndpointChange::Set { target, .. } => !target.event_types.is_empty(),
+                EndpointChange::RotateSecret { .. }
+                | EndpointChange::SetState(_)
+                | EndpointChange::Replay(_)
+                | EndpointChange::RetryFailures
+                | EndpointChange::DiscardFailures => false,
+            },
+            Self::RecordDeliveries { report, .. } => !report.overflow.is_empty(),
+        };
+        if needs_three { FeatureLevel::THREE } else { FeatureLevel::TWO }
+    }
+
     /// Stable: the command's name in the exports of the log and of the audit trail.
     pub const fn name(&self) -> &'static str {
         match self {

@@ -67,11 +67,17 @@ pub struct EndpointTarget {
     pub allowed_networks: Vec<String>,
     /// Empty for the CAs of the node's system.
     pub ca_pem: String,
+    /// The types of event that it gets, or empty for all. Feature level 3.
+    pub event_types: Vec<String>,
 }
 
 impl EndpointTarget {
     pub fn covers(&self, account: &AccountId) -> bool {
         account.as_str().starts_with(&self.account_prefix)
+    }
+
+    pub fn wants(&self, event_type: &str) -> bool {
+        self.event_types.is_empty() || self.event_types.iter().any(|chosen| chosen == event_type)
     }
 }
 
@@ -98,12 +104,33 @@ impl FeedPosition {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeliveryProgress {
-    /// Every earlier event is delivered, or among the failures.
+    /// Every earlier event is delivered, among the failures, or in their overflow.
     pub cursor: FeedPosition,
     /// By position.
     pub failures: Vec<FailedDelivery>,
+    /// At most one range for each type of event. Feature level 3.
+    pub overflow: Vec<FailureRange>,
     /// Set while the endpoint takes no events.
     pub problem: Option<DeliveryProblem>,
+}
+
+impl DeliveryProgress {
+    /// The number of events in the list of failures and in its overflow.
+    pub fn failed_events(&self) -> u64 {
+        let overflowed: u64 = self.overflow.iter().map(|range| range.events).sum();
+        self.failures.len() as u64 + overflowed
+    }
+}
+
+/// The events of one type that failed while the list of failures was full.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FailureRange {
+    pub event_type: String,
+    /// The oldest of them, with the latest problem and the schedule that they share.
+    pub first: FailedDelivery,
+    pub last: FeedPosition,
+    /// An event that was sent again, as by a new leader, may count twice until the next retry.
+    pub events: u64,
 }
 
 /// An event that keeps failing, and is retried apart from the others.

@@ -8,7 +8,7 @@ pub mod quota;
 pub use command::{DeliveryReport, EndpointChange, PortalCommand};
 pub use endpoint::{
     DeliveryProblem, DeliveryProgress, Endpoint, EndpointState, EndpointTarget, FailedDelivery,
-    FeedPosition, SecretSeed,
+    FailureRange, FeedPosition, SecretSeed,
 };
 pub use name::PortalName;
 pub use quota::{Limit, Quota, QuotaHolder, QuotaSetting, QuotaTerms};

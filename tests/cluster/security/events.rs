@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::process::Command;
+use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 
@@ -369,7 +369,13 @@ fn failing_event_is_listed_and_blocks_no_other(cluster: &Cluster, live: &Receive
 fn both_secrets_sign_during_a_rotation(cluster: &Cluster, live: &Receiver) -> Vec<String> {
     let mut secrets = vec![secret(cluster)];
     for (overlap, expected) in [("1h", &[1, 1][..]), ("0s", &[0, 0, 1])] {
-        webhook(cluster, &["rotate-secret", "shop", "--overlap", overlap]);
+        let rotated = webhook(cluster, &["rotate-secret", "shop", "--overlap", overlap]);
+        let has_overlap = overlap != "0s";
+        assert_eq!(rotated["overlap_ends_at_ms"].is_u64(), has_overlap);
+        if has_overlap {
+            let again = cluster.stampede(&["portal", "webhook", "rotate-secret", "shop"]);
+            assert_refused(&again, 2, "pass --overlap 0s");
+        }
         secrets.push(secret(cluster));
         let order = buy(cluster, "shop.e");
         until_all_delivered(cluster, live, "shop.", 0);
@@ -397,4 +403,49 @@ fn redirect_is_not_followed_and_gone_disables(cluster: &Cluster, receiver: &Rece
     assert_eq!(webhook(cluster, &["enable", "rival"])["state"], "active");
     until_all_delivered(cluster, receiver, "rival.", 0);
     assert!(receiver.deliveries().iter().all(|delivery| delivery.path == "/in"));
+}
+
+#[test]
+fn endpoint_chooses_its_types_and_is_compared_with_the_credentials() {
+    let (cluster, ca) = secure(1);
+    let receiver = Receiver::plain(|_| Some(200));
+    let set = |portal: &str, options: &[&str]| {
+        let command = ["portal", "webhook", "set", portal, &receiver.url];
+        cluster.stampede(&[&command[..], &["--allow-network", "127.0.0.1"], options].concat())
+    };
+    let notes = |output: Output| {
+        assert_ok(&output);
+        String::from_utf8(output.stderr).unwrap()
+    };
+    let key = cluster.json(None, &["key", "create", "portal", "shop"]);
+    assert!(notes(set("shpo", &[])).contains("portal shpo has no valid API key"));
+    assert_refused(&set("shop", &["--types", "order.payed"]), 2, "unknown type `order.payed`");
+    assert_ok(&set("shop", &["--types", "refund.due,Order.Paid"]));
+    assert!(!notes(set("shop", &[])).contains("if that is not meant"));
+    assert_eq!(endpoint(&cluster, "shop")["types"], json!(["order.paid", "refund.due"]));
+
+    let order = buy(&cluster, "shop.a");
+    cluster.json(None, &["order", "void", &order, "--yes"]);
+    let events = feed(&cluster, &[]);
+    let voided = events.iter().find(|event| event["type"] == "order.voided").unwrap();
+    until("the cursor has passed the void", || {
+        endpoint(&cluster, "shop")["next_log_index"].as_u64()
+            > voided["position"]["log_index"].as_u64()
+    });
+    let sent: BTreeSet<_> = receiver
+        .deliveries()
+        .iter()
+        .map(|delivery| delivery.json()["type"].as_str().unwrap().to_owned())
+        .collect();
+    assert_eq!(json!(sent), json!(["order.paid", "refund.due"]));
+    assert_ok(&set("shop", &["--types", "all"]));
+    assert_eq!(endpoint(&cluster, "shop")["types"], json!(["all"]));
+
+    let revoke = |what: &[&str]| notes(cluster.stampede(&[&["key", "revoke"], what].concat()));
+    let advice = "stampede portal webhook disable shop";
+    assert!(revoke(&[key["id"].as_str().unwrap()]).contains(advice));
+    assert!(revoke(&["--certificate", &ca.client("portal", "shop")]).contains(advice));
+    assert!(revoke(&["--role", "portal", "--name", "shop"]).contains(advice));
+    webhook(&cluster, &["disable", "shpo"]);
+    assert!(!revoke(&["--role", "portal", "--name", "shpo"]).contains("webhook"));
 }

@@ -1,8 +1,9 @@
-//! Samples of the commands that change a webhook endpoint, which only feature level 2 stores.
+//! Samples of the commands that change a webhook endpoint, from feature level 2 on.
 
 use stampede_domain::portal::command::{DeliveryReport, EndpointChange, PortalCommand};
 use stampede_domain::portal::endpoint::{
-    DeliveryProblem, EndpointState, EndpointTarget, FailedDelivery, FeedPosition, SecretSeed,
+    DeliveryProblem, EndpointState, EndpointTarget, FailedDelivery, FailureRange, FeedPosition,
+    SecretSeed,
 };
 use stampede_domain::portal::name::PortalName;
 use stampede_domain::{Command, LedgerTime};
@@ -18,6 +19,7 @@ pub(crate) fn commands() -> Vec<Command> {
         account_prefix: "shop.".to_owned(),
         allowed_networks: vec!["10.1.0.0/16".to_owned()],
         ca_pem: "PEM".to_owned(),
+        event_types: Vec::new(),
     };
     let problems = [
         DeliveryProblem::Status(500),
@@ -36,8 +38,12 @@ pub(crate) fn commands() -> Vec<Command> {
         }
     };
     let record = |revision, failures, problem| {
-        let report =
-            DeliveryReport { cursor: FeedPosition { log_index: 5, event: 1 }, failures, problem };
+        let report = DeliveryReport {
+            cursor: FeedPosition { log_index: 5, event: 1 },
+            failures,
+            overflow: Vec::new(),
+            problem,
+        };
         PortalCommand::RecordDeliveries { portal, revision, report }.into()
     };
     vec![
@@ -52,5 +58,35 @@ pub(crate) fn commands() -> Vec<Command> {
         change(9, EndpointChange::SetState(EndpointState::Active)),
         record(9, Some((0..).zip(problems).map(failure).collect()), None),
         record(10, None, Some(DeliveryProblem::GONE)),
+    ]
+}
+
+/// The commands that follow [`commands`], with the fields of feature level 3.
+pub(crate) fn level_three_commands() -> Vec<Command> {
+    let portal = PortalName::new("shop").unwrap();
+    let change = |version, change| {
+        PortalCommand::ChangeEndpoint { portal, version, request: [3; 16], change }.into()
+    };
+    let event_type = "order.paid".to_owned();
+    let target =
+        EndpointTarget { event_types: vec![event_type.clone()], ..EndpointTarget::default() };
+    let secret = SecretSeed { key: [7; 8], salt: [4; 16] };
+    let first = FailedDelivery {
+        position: FeedPosition::start_of(5),
+        problem: DeliveryProblem::Status(400),
+        retries: 1,
+        retry_at: Some(LedgerTime(9)),
+    };
+    let range = FailureRange { event_type, first, last: FeedPosition::start_of(6), events: 2 };
+    let report = DeliveryReport {
+        cursor: FeedPosition::start_of(7),
+        failures: None,
+        overflow: vec![range],
+        problem: None,
+    };
+    vec![
+        change(10, EndpointChange::SetState(EndpointState::Active)),
+        change(11, EndpointChange::Set { target, secret }),
+        PortalCommand::RecordDeliveries { portal, revision: 13, report }.into(),
     ]
 }

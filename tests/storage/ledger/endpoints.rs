@@ -6,7 +6,7 @@ use stampede_storage::LedgerStore as _;
 
 use super::contents;
 use crate::audit::raise_level;
-use crate::golden::endpoints::commands;
+use crate::golden::endpoints::{commands, level_three_commands};
 use crate::support::{Twin, assert_sound, entry, open_ledger};
 
 #[tokio::test]
@@ -14,7 +14,7 @@ async fn endpoint_is_stored_whole() {
     let dir = tempfile::tempdir().unwrap();
     let mut twin = Twin::default();
     let shop = PortalName::new("shop").unwrap();
-    let commands = commands();
+    let commands = [commands(), level_three_commands()].concat();
     let entries = (1..)
         .zip(commands.chunks(2))
         .map(|(index, commands)| entry(index, index, commands.to_vec()));
@@ -25,5 +25,5 @@ async fn endpoint_is_stored_whole() {
         assert_eq!(ledger.view().endpoint(shop).ok(), twin.ledger.endpoint(shop).ok());
         assert_sound(&ledger);
     }
-    assert_eq!(twin.ledger.endpoint(shop).unwrap().unwrap().revision, 11);
+    assert_eq!(twin.ledger.endpoint(shop).unwrap().unwrap().revision, 14);
 }

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
+use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_domain::FeatureLevel;
 use stampede_domain::portal::PortalName;
 use stampede_input as input;
 use stampede_input::typed::time::{Time, Zone};
@@ -19,8 +21,9 @@ use stampede_proto::admin::{
 use super::{portal_name, unix_ms};
 use crate::connection::Call;
 use crate::help::examples;
-use crate::ledger::describe_receipt;
+use crate::ledger::{describe_receipt, feature_level};
 use crate::output::{self, Format, Record, note, short_name};
+use crate::security::key::compare_with_keys;
 use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
@@ -30,6 +33,7 @@ pub(crate) enum WebhookCommand {
     /// A new endpoint gets the events from now on. `secret` shows what they are signed with.
     #[command(after_help = examples!(
         "stampede portal webhook set shop https://shop.example/stampede",
+        "stampede portal webhook set shop https://shop.example/stampede \\\n    --types order.paid,refund.due",
         "stampede portal webhook set shop https://shop.internal/stampede \\\n    --allow-network 10.1.0.0/16 --ca-file shop-ca.crt",
     ))]
     Set(SetArgs),
@@ -38,6 +42,8 @@ pub(crate) enum WebhookCommand {
     /// Print the secret with which a portal verifies its webhooks
     Secret(Portal),
     /// Replace the secret; the old one signs too for a while
+    ///
+    /// Until that overlap ends, another rotation needs --overlap 0s, which ends both old secrets.
     RotateSecret {
         #[command(flatten)]
         portal: Portal,
@@ -45,7 +51,7 @@ pub(crate) enum WebhookCommand {
         #[arg(long, value_name = "DURATION", default_value = "24h", value_parser = values::duration)]
         overlap: Duration,
     },
-    /// List the events that an endpoint keeps failing on
+    /// List the events that an endpoint refuses or keeps failing on
     Failures(Portal),
     /// Send the listed failures again, or all events since a time
     #[command(after_help = examples!(
@@ -86,6 +92,9 @@ pub(crate) struct SetArgs {
     /// PEM file of the CAs to trust, or none for those of the node's system
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
+    /// Types of event to send, such as order.paid, or all; ledger.* events are always sent
+    #[arg(long, value_name = "TYPE", value_delimiter = ',')]
+    types: Vec<String>,
 }
 
 #[derive(Debug, Args)]
@@ -156,6 +165,8 @@ async fn list(global: &Global) -> Result<(), Failure> {
         "failures",
         "problem",
         "version",
+        "types",
+        "overlap_ends_at_ms",
     ];
     output::print_records(
         global.output,
@@ -199,10 +210,19 @@ async fn failures(global: &Global, portal: PortalName) -> Result<(), Failure> {
             ("problem", json!(failure.problem)),
             ("retries", json!(failure.retries)),
             ("next_retry_at_ms", json!(Some(failure.next_retry_at_ms).filter(|at| *at > 0))),
+            ("further_events", json!(failure.further_events)),
         ]
     };
-    let columns =
-        ["id", "type", "happened_at_ms", "order_id", "problem", "retries", "next_retry_at_ms"];
+    let columns = [
+        "id",
+        "type",
+        "happened_at_ms",
+        "order_id",
+        "problem",
+        "retries",
+        "next_retry_at_ms",
+        "further_events",
+    ];
     output::print_records(
         global.output,
         &columns,
@@ -232,6 +252,16 @@ async fn set(global: &Global, args: SetArgs) -> Result<(), Failure> {
     let ca_pem = args.ca_file.as_ref().map(read_ca).transpose()?;
     let known = fetch_one(global, args.portal.portal).await?;
     let old = known.target.clone().unwrap_or_default();
+    let types: Vec<_> =
+        args.types.iter().map(|name| input::unquote(name).to_ascii_lowercase()).collect();
+    let event_types = match &types[..] {
+        [] => old.event_types,
+        [only] if only == "all" => Vec::new(),
+        _ => {
+            check_types_are_supported(global).await?;
+            types
+        }
+    };
     let target = EndpointTarget {
         url: input::unquote(&args.url).to_owned(),
         account_prefix: args
@@ -244,8 +274,20 @@ async fn set(global: &Global, args: SetArgs) -> Result<(), Failure> {
             _ => args.allow_network,
         },
         ca_pem: ca_pem.unwrap_or(old.ca_pem),
+        event_types,
     };
     submit(global, &known, Change::Set(target)).await
+}
+
+/// An older node would ignore the types, and send every event.
+async fn check_types_are_supported(global: &Global) -> Result<(), Failure> {
+    feature_level(global).await?.require(FeatureLevel::THREE).map_err(|too_low| {
+        Failure::new(
+            Code::RefusedForSafety,
+            format!("--types: {too_low}"),
+            "see `stampede upgrade status`",
+        )
+    })
 }
 
 /// Changes the endpoint that was read as `known`, and prints the result.
@@ -254,6 +296,7 @@ async fn submit(global: &Global, known: &WebhookEndpoint, change: Change) -> Res
     let has_new_secret =
         known.target.is_none() || matches!(change, Change::RotateSecretOverlapMs(_));
     let sets_state = matches!(change, Change::State(_));
+    let sets_target = matches!(change, Change::Set(_));
     let request = ChangeEndpointRequest {
         portal: portal.clone(),
         version: known.version.saturating_add(1),
@@ -271,6 +314,9 @@ async fn submit(global: &Global, known: &WebhookEndpoint, change: Change) -> Res
     })?;
     let endpoint = endpoint.into_iter().next().unwrap_or_default();
     output::print_record(global.output, [describe(&endpoint), describe_receipt(receipt)].concat());
+    if sets_target && let Some(target) = &endpoint.target {
+        compare_with_keys(global, portal, target.account_prefix()).await;
+    }
     if has_new_secret {
         note!("give the portal its secret: stampede portal webhook secret {portal}");
     }
@@ -282,6 +328,12 @@ async fn submit(global: &Global, known: &WebhookEndpoint, change: Change) -> Res
 
 fn describe(endpoint: &WebhookEndpoint) -> Record {
     let target = endpoint.target.as_ref();
+    let types = target.map(|target| match &target.event_types[..] {
+        [] => json!(["all"]),
+        chosen => json!(chosen),
+    });
+    let overlap_end_ms = endpoint.previous_secret_until_ms;
+    let is_overlapping = overlap_end_ms.unsigned_abs() > clock::unix_ms();
     vec![
         ("portal", json!(endpoint.portal)),
         ("state", short_name(endpoint.state().as_str_name(), "ENDPOINT_STATE_")),
@@ -293,5 +345,7 @@ fn describe(endpoint: &WebhookEndpoint) -> Record {
         ("failures", json!(endpoint.failures)),
         ("problem", json!(Some(&endpoint.problem).filter(|problem| !problem.is_empty()))),
         ("version", json!(endpoint.version)),
+        ("types", json!(types)),
+        ("overlap_ends_at_ms", json!(is_overlapping.then_some(overlap_end_ms))),
     ]
 }

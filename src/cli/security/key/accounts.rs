@@ -1,4 +1,4 @@
-//! Warnings about a prefix that opens other portals' accounts to a key.
+//! Warnings about a prefix that opens other portals' accounts to a key or a webhook endpoint.
 //!
 //! None is a refusal, because two portals may share accounts on purpose.
 
@@ -12,7 +12,7 @@ fn prefix_of(portal: &KeyHolder) -> String {
 }
 
 /// `others` are the holders of all valid keys. Portals that only have certificates are not known.
-pub(super) fn warnings(portal: &KeyHolder, others: &[KeyHolder]) -> Vec<String> {
+pub(super) fn warnings(subject: &str, portal: &KeyHolder, others: &[KeyHolder]) -> Vec<String> {
     let prefix = prefix_of(portal);
     let mut warnings = Vec::new();
     if prefix.ends_with(|last: char| last.is_ascii_alphanumeric()) {
@@ -32,15 +32,33 @@ pub(super) fn warnings(portal: &KeyHolder, others: &[KeyHolder]) -> Vec<String> 
     sharing.remove(portal.name.as_str());
     if !sharing.is_empty() {
         warnings.push(format!(
-            "the key shares accounts with portal {}",
+            "{subject} shares accounts with portal {}",
             Vec::from_iter(sharing).join(", ")
         ));
     } else if let Some(name) = by_default.filter(|name| *name != portal.name) {
-        warnings.push(format!("the key shares accounts with any portal named {name}"));
+        warnings.push(format!("{subject} shares accounts with any portal named {name}"));
     } else if prefix.is_empty() {
-        warnings.push("the key opens the accounts of every portal".to_owned());
+        warnings.push(format!("{subject} opens the accounts of every portal"));
     }
     warnings
+}
+
+/// As [`warnings`], and also compares the endpoint with the keys of its own portal.
+pub(super) fn endpoint_warnings(endpoint: &KeyHolder, holders: &[KeyHolder]) -> Vec<String> {
+    let name = &endpoint.name;
+    let prefix = prefix_of(endpoint);
+    let own = holders.iter().filter(|holder| holder.role == endpoint.role && holder.name == *name);
+    let own_prefixes: Vec<String> = own.map(prefix_of).collect();
+    let mut found = warnings("the endpoint", endpoint, holders);
+    if own_prefixes.is_empty() {
+        found.push(format!(
+            "portal {name} has no valid API key, so check its name against `stampede key list` or \
+             its certificate"
+        ));
+    } else if !own_prefixes.contains(&prefix) {
+        found.push(format!("no key of portal {name} has the accounts {prefix}*"));
+    }
+    found
 }
 
 #[cfg(test)]
@@ -53,6 +71,18 @@ mod tests {
             name: name.to_owned(),
             accounts: accounts.map(str::to_owned),
         }
+    }
+
+    #[test]
+    fn endpoint_is_compared_with_the_keys() {
+        let holders = [portal("shop", None), portal("rival", None)];
+        let said =
+            |name, prefix| endpoint_warnings(&portal(name, Some(prefix)), &holders).join("; ");
+        assert_eq!(said("shop", "shop."), "");
+        assert!(said("shpo", "shpo.").starts_with("portal shpo has no valid API key"));
+        assert_eq!(said("shop", "web-"), "no key of portal shop has the accounts web-*");
+        assert!(said("shop", "shop").contains("no separator"));
+        assert!(said("shop", "rival.").contains("the endpoint shares accounts with portal rival"));
     }
 
     #[test]
@@ -71,13 +101,13 @@ mod tests {
             ("new", Some("kiosk."), &["any portal named kiosk"]),
             ("new", Some(""), &["with portal old, shop, shopfast"]),
         ] {
-            let said = warnings(&portal(name, accounts), &others);
+            let said = warnings("the key", &portal(name, accounts), &others);
             let is_expected = said.len() == expected.len()
                 && said.iter().zip(expected).all(|(said, part)| said.contains(part));
             assert!(is_expected, "{name} {accounts:?}: {said:?}");
         }
         assert_eq!(
-            warnings(&portal("all", Some("")), &[]),
+            warnings("the key", &portal("all", Some("")), &[]),
             ["the key opens the accounts of every portal"]
         );
     }

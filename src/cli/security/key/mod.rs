@@ -1,6 +1,7 @@
 //! `key create|list|revoke`: API keys, and the revocation of any credentials.
 
 mod accounts;
+mod endpoint;
 mod revoke;
 
 use std::path::{Path, PathBuf};
@@ -21,6 +22,7 @@ use stampede_proto::admin::{
 };
 use stampede_transport::security::api_key::SecretKey;
 
+pub(crate) use self::endpoint::compare_with_keys;
 pub(super) use self::revoke::check_name_is_usable;
 use super::{parse_name, parse_role};
 use crate::connection::Call;
@@ -174,13 +176,8 @@ async fn create(
     output::print_record(global.output, record);
     if holder.role == Role::Portal.name() {
         // The key exists, so a failed look-up must not fail the command.
-        let keys = listed(global).await.map(|listed| listed.keys).unwrap_or_default();
-        let valid = keys
-            .into_iter()
-            .filter(|key| key.revoked_at_ms.is_none() && !has_passed(key.expires_at_ms));
-        for warning in
-            accounts::warnings(&holder, &valid.filter_map(|key| key.holder).collect::<Vec<_>>())
-        {
+        let holders = valid_holders(global).await.unwrap_or_default();
+        for warning in accounts::warnings("the key", &holder, &holders) {
             note!("warning: {warning}; if that is not meant, run: stampede key revoke {id}");
         }
     }
@@ -209,6 +206,12 @@ async fn listed(global: &Global) -> Result<ListKeysResponse, Failure> {
         .admins()
         .send(&Call::read("listing the keys"), Client::list_keys, &ListKeysRequest {})
         .await
+}
+
+async fn valid_holders(global: &Global) -> Result<Vec<KeyHolder>, Failure> {
+    let keys = listed(global).await?.keys.into_iter();
+    let valid = keys.filter(|key| key.revoked_at_ms.is_none() && !has_passed(key.expires_at_ms));
+    Ok(valid.filter_map(|key| key.holder).collect())
 }
 
 async fn list(global: &Global) -> Result<(), Failure> {

@@ -20,7 +20,7 @@ use stampede_proto::admin::{
 use stampede_storage::access::KeyId;
 use stampede_transport::security::{Certificate, Holder, Identity, api_key};
 
-use super::listed;
+use super::{endpoint, listed};
 use crate::Global;
 use crate::connection::Call;
 use crate::limits::CLI_OPTIONAL_CALL_TIMEOUT;
@@ -38,7 +38,8 @@ pub(super) async fn key(global: &Global, text: &str, is_confirmed: bool) -> Resu
             "see `stampede key list`, or pass --role and --name",
         )
     })?;
-    if !is_confirmed && global.credentials.key_id() == Some(id) {
+    let is_own = global.credentials.key_id() == Some(id);
+    if !is_confirmed && is_own {
         confirm_own(global, false)?;
     }
     let call = Call::write(
@@ -52,7 +53,23 @@ pub(super) async fn key(global: &Global, text: &str, is_confirmed: bool) -> Resu
         global.output,
         vec![("id", json!(hex::encode(id))), ("revoked", json!(true))],
     );
+    // The caller's own key is not a portal's, and no call succeeds without it.
+    if !is_own {
+        warn_of_endpoint(global, id).await;
+    }
     Ok(())
+}
+
+async fn warn_of_endpoint(global: &Global, id: KeyId) {
+    match listed(global).await {
+        Ok(listed) => {
+            let key = listed.keys.into_iter().find(|key| key.key_id == id);
+            if let Some(holder) = key.and_then(|key| key.holder) {
+                endpoint::warn_if_active(global, &holder.role, &holder.name).await;
+            }
+        }
+        Err(failure) => note!("warning: its holder may still get webhooks: {}", failure.message),
+    }
 }
 
 /// Asks before callers lock themselves out. Without a terminal, only `needs_answer` refuses,
@@ -221,6 +238,7 @@ pub(super) async fn certificates(
             "any other credentials of {holder} stay valid; to end all, use --role {role} --name \
              {name}"
         );
+        endpoint::warn_if_active(global, role, name).await;
     }
     Ok(())
 }
@@ -283,6 +301,7 @@ pub(super) async fn name(
     for other in roles.iter().filter(|other| **other != role.name()) {
         note!("warning: {other} {name} is another holder, and is not revoked by this");
     }
+    endpoint::warn_if_active(global, role.name(), name).await;
     if role == Role::Gateway {
         note!("warning: the gateway's webhook secret stays valid until you replace it");
     }

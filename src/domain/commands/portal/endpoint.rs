@@ -56,6 +56,7 @@ pub(super) fn change<V: LedgerView>(
                 progress: DeliveryProgress {
                     cursor: FeedPosition::start_of(changed.log_index),
                     failures: Vec::new(),
+                    overflow: Vec::new(),
                     problem: None,
                 },
             }
@@ -82,20 +83,26 @@ fn apply(step: Step, mut endpoint: Endpoint, change: &EndpointChange) -> Endpoin
                 endpoint.target = EndpointTarget::default();
                 endpoint.previous_secret = None;
                 progress.failures = Vec::new();
+                progress.overflow = Vec::new();
             }
         }
         EndpointChange::Replay(from) => {
             progress.cursor = progress.cursor.min(*from);
             // The cursor reaches the later ones again.
             progress.failures.retain(|failure| failure.position < *from);
+            progress.overflow.retain(|range| range.first.position < *from);
         }
         EndpointChange::RetryFailures => {
-            progress
-                .failures
-                .iter_mut()
-                .for_each(|failure| (failure.retries, failure.retry_at) = (0, Some(step.now)));
+            let ranges = progress.overflow.iter_mut().map(|range| &mut range.first);
+            for failure in progress.failures.iter_mut().chain(ranges) {
+                failure.retries = 0;
+                failure.retry_at = Some(step.now);
+            }
         }
-        EndpointChange::DiscardFailures => progress.failures.clear(),
+        EndpointChange::DiscardFailures => {
+            progress.failures.clear();
+            progress.overflow.clear();
+        }
     }
     endpoint
 }
@@ -115,8 +122,12 @@ pub(super) fn record<V: LedgerView>(
         return Ok(Decision::refused(step.place, Refusal::EndpointStale));
     };
     let failures = report.failures.clone().unwrap_or(endpoint.progress.failures);
-    endpoint.progress =
-        DeliveryProgress { cursor: report.cursor, failures, problem: report.problem };
+    endpoint.progress = DeliveryProgress {
+        cursor: report.cursor,
+        failures,
+        overflow: report.overflow.clone(),
+        problem: report.problem,
+    };
     endpoint.revision += 1;
     if report.problem == Some(DeliveryProblem::GONE) {
         endpoint.state = EndpointState::Gone;

@@ -5,7 +5,8 @@ use prost::Message;
 use stampede_domain::LedgerTime;
 use stampede_domain::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointChange, EndpointState,
-    EndpointTarget, FailedDelivery, FeedPosition, PortalCommand, PortalName, SecretSeed,
+    EndpointTarget, FailedDelivery, FailureRange, FeedPosition, PortalCommand, PortalName,
+    SecretSeed,
 };
 
 use crate::codec::{checked, corrupt, fixed_bytes, message, place, place_to_proto, required};
@@ -67,6 +68,7 @@ pub(super) fn report_to_proto(revision: u64, report: &DeliveryReport) -> proto::
         revision,
         cursor: Some(position_to_proto(report.cursor)),
         failures: report.failures.as_deref().map(failures_to_proto),
+        overflow: report.overflow.iter().map(range_to_proto).collect(),
         problem: report.problem.map(problem_to_proto),
     }
 }
@@ -79,6 +81,7 @@ pub(super) fn report_from_proto(
     let report = DeliveryReport {
         cursor: position(what, command.cursor)?,
         failures: command.failures.as_ref().map(|list| failures(what, list)).transpose()?,
+        overflow: overflow(what, &command.overflow)?,
         problem: command.problem.map(|code| problem(what, code)).transpose()?,
     };
     Ok(PortalCommand::RecordDeliveries { portal, revision: command.revision, report })
@@ -98,6 +101,7 @@ pub(crate) fn encode_endpoint(endpoint: &Endpoint) -> Vec<u8> {
         previous_secret_until_ms: endpoint.previous_secret.map_or(0, |(_, until)| until.0),
         cursor: Some(position_to_proto(endpoint.progress.cursor)),
         failures: Some(failures_to_proto(&endpoint.progress.failures)),
+        overflow: endpoint.progress.overflow.iter().map(range_to_proto).collect(),
         problem: endpoint.progress.problem.map(problem_to_proto),
     };
     record.encode_to_vec()
@@ -121,6 +125,7 @@ pub(crate) fn decode_endpoint(bytes: &[u8]) -> Result<Endpoint, StorageError> {
         progress: DeliveryProgress {
             cursor: position(what, record.cursor)?,
             failures: failures(what, &required(what, "failures", record.failures)?)?,
+            overflow: overflow(what, &record.overflow)?,
             problem: record.problem.map(|code| problem(what, code)).transpose()?,
         },
     })
@@ -139,14 +144,15 @@ fn state(what: &str, number: u32) -> Result<EndpointState, StorageError> {
 }
 
 fn target_to_proto(target: &EndpointTarget) -> proto::EndpointTarget {
-    let EndpointTarget { url, account_prefix, allowed_networks, ca_pem } = target.clone();
-    proto::EndpointTarget { url, account_prefix, allowed_networks, ca_pem }
+    let EndpointTarget { url, account_prefix, allowed_networks, ca_pem, event_types } =
+        target.clone();
+    proto::EndpointTarget { url, account_prefix, allowed_networks, ca_pem, event_types }
 }
 
-fn target(
-    proto::EndpointTarget { url, account_prefix, allowed_networks, ca_pem }: proto::EndpointTarget,
-) -> EndpointTarget {
-    EndpointTarget { url, account_prefix, allowed_networks, ca_pem }
+fn target(stored: proto::EndpointTarget) -> EndpointTarget {
+    let proto::EndpointTarget { url, account_prefix, allowed_networks, ca_pem, event_types } =
+        stored;
+    EndpointTarget { url, account_prefix, allowed_networks, ca_pem, event_types }
 }
 
 fn seed_to_proto(seed: SecretSeed) -> proto::SecretSeed {
@@ -175,29 +181,54 @@ fn position(
         .map(|proto::FeedPosition { log_index, event }| FeedPosition { log_index, event })
 }
 
-fn failures_to_proto(failures: &[FailedDelivery]) -> proto::FailedDeliveries {
-    let stored = |failure: &FailedDelivery| proto::FailedDelivery {
+fn failure_to_proto(failure: &FailedDelivery) -> proto::FailedDelivery {
+    proto::FailedDelivery {
         position: Some(position_to_proto(failure.position)),
         problem: problem_to_proto(failure.problem),
         retries: failure.retries,
         retry_at_ms: failure.retry_at.map(|at| at.0),
-    };
-    proto::FailedDeliveries { failures: failures.iter().map(stored).collect() }
+    }
+}
+
+fn failure(what: &str, stored: &proto::FailedDelivery) -> Result<FailedDelivery, StorageError> {
+    Ok(FailedDelivery {
+        position: position(what, stored.position)?,
+        problem: problem(what, stored.problem)?,
+        retries: stored.retries,
+        retry_at: stored.retry_at_ms.map(LedgerTime),
+    })
+}
+
+fn failures_to_proto(failures: &[FailedDelivery]) -> proto::FailedDeliveries {
+    proto::FailedDeliveries { failures: failures.iter().map(failure_to_proto).collect() }
 }
 
 fn failures(
     what: &str,
     list: &proto::FailedDeliveries,
 ) -> Result<Vec<FailedDelivery>, StorageError> {
-    let read = |failure: &proto::FailedDelivery| {
-        Ok(FailedDelivery {
-            position: position(what, failure.position)?,
-            problem: problem(what, failure.problem)?,
-            retries: failure.retries,
-            retry_at: failure.retry_at_ms.map(LedgerTime),
+    list.failures.iter().map(|stored| failure(what, stored)).collect()
+}
+
+fn range_to_proto(range: &FailureRange) -> proto::FailureRange {
+    proto::FailureRange {
+        event_type: range.event_type.clone(),
+        first: Some(failure_to_proto(&range.first)),
+        last: Some(position_to_proto(range.last)),
+        events: range.events,
+    }
+}
+
+fn overflow(what: &str, ranges: &[proto::FailureRange]) -> Result<Vec<FailureRange>, StorageError> {
+    let read = |range: &proto::FailureRange| {
+        Ok(FailureRange {
+            event_type: range.event_type.clone(),
+            first: failure(what, required(what, "first", range.first.as_ref())?)?,
+            last: position(what, range.last)?,
+            events: range.events,
         })
     };
-    list.failures.iter().map(read).collect()
+    ranges.iter().map(read).collect()
 }
 
 fn problem_to_proto(problem: DeliveryProblem) -> u32 {
