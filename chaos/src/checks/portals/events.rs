@@ -2,11 +2,12 @@
 //!
 //! Ids are opaque, so an event is recognised by its content. The feed must have each event once and
 //! in order. Webhooks may repeat and overtake each other, but an event counts as delivered only if
-//! its endpoint accepted it.
+//! its endpoint accepted it. An endpoint that has chosen its types gets those and no others.
 
 use std::collections::BTreeMap;
 
 use stampede_chaos_history::wire::portals::{Delivery, Progress, Reaction, Secret, Seen};
+use stampede_chaos_model::REFUNDS_RELEASED;
 use stampede_chaos_proto::v1::Event;
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::stats::{Spread, float};
@@ -26,8 +27,10 @@ struct EventCheck<'a> {
     events: Map<String, Known<'a>>,
     /// By id.
     bodies: Map<&'a str, &'a [u8]>,
-    /// When an endpoint first accepted it.
-    accepted_at_ms: Map<Known<'a>, i64>,
+    /// The events that reached their endpoint, each with whether it was ever accepted.
+    sent: Map<Known<'a>, bool>,
+    /// When an endpoint first accepted or refused it.
+    answered_at_ms: Map<Known<'a>, i64>,
     /// The number of events that each feed has delivered in order.
     read: Map<&'a str, usize>,
 }
@@ -38,6 +41,10 @@ fn log_index(event: &Event) -> u64 {
 
 fn describe(event: &Event) -> String {
     format!("{} of order {}", event.r#type, event.order_id)
+}
+
+fn is_answered(delivery: &Delivery) -> bool {
+    matches!(delivery.reaction(), Reaction::Accepted | Reaction::Refused)
 }
 
 pub(super) fn check(
@@ -88,7 +95,7 @@ pub(super) fn check(
     }
 }
 
-/// The objective: endpoints that fail do not slow down one that accepts everything.
+/// The objective: neither other endpoints nor its own refusals slow down a healthy endpoint.
 pub(super) fn check_delays(
     seen: &[Seen],
     results: &PortalResults,
@@ -96,7 +103,9 @@ pub(super) fn check_delays(
     finding: &mut Finding,
 ) {
     let has_failed = |portal: &str| {
-        seen.iter().any(|seen| matches!(seen, Seen::Delivery(it) if it.portal == portal && it.reaction() != Reaction::Accepted))
+        seen.iter().any(
+            |seen| matches!(seen, Seen::Delivery(it) if it.portal == portal && !is_answered(it)),
+        )
     };
     for (portal, delay) in results.delivery_ms.iter().filter(|(portal, _)| !has_failed(portal)) {
         finding.checked += 1;
@@ -118,8 +127,16 @@ impl<'a> EventCheck<'a> {
                 by_index.entry(log_index(event)).or_default().push((portal, at))
             });
         }
-        let (ids, events, bodies, accepted_at_ms, read) = Default::default();
-        Self { expected, by_index, ids, events, bodies, accepted_at_ms, read }
+        Self {
+            expected,
+            by_index,
+            ids: Map::default(),
+            events: Map::default(),
+            bodies: Map::default(),
+            sent: Map::default(),
+            answered_at_ms: Map::default(),
+            read: Map::default(),
+        }
     }
 
     fn events_of(&self, portal: &str) -> &'a [Event] {
@@ -144,6 +161,8 @@ impl<'a> EventCheck<'a> {
         let mut there = self.by_index.get(&index).into_iter().flatten().copied();
         let fault = match there.find(|(owner, at)| self.events_of(owner)[*at] == content) {
             None => "that the log does not have",
+            // It belongs to no portal, and every portal may get it.
+            Some(_) if event.r#type == REFUNDS_RELEASED => return None,
             Some((owner, _)) if owner != portal => "of another portal",
             Some(_) if event.id.is_empty() => "without an id",
             Some(known)
@@ -207,9 +226,10 @@ impl<'a> EventCheck<'a> {
                 format!("{portal} got webhook {id}, which {fault}")
             });
         }
-        let known = self.recognise(portal, "as a webhook", &event, finding);
-        if let Some(known) = known.filter(|_| delivery.reaction() == Reaction::Accepted) {
-            self.accepted_at_ms.entry(known).or_insert(delivery.received_at_ms);
+        let Some(known) = self.recognise(portal, "as a webhook", &event, finding) else { return };
+        *self.sent.entry(known).or_default() |= delivery.reaction() == Reaction::Accepted;
+        if is_answered(delivery) {
+            self.answered_at_ms.entry(known).or_insert(delivery.received_at_ms);
         }
     }
 
@@ -259,7 +279,14 @@ impl<'a> EventCheck<'a> {
             let known = (portal.as_str(), at);
             let index = log_index(event);
             finding.checked += 1;
-            if self.accepted_at_ms.contains_key(&known) {
+            let types = &progress.event_types;
+            let is_chosen = types.is_empty() || types.contains(&event.r#type);
+            if !is_chosen && self.sent.contains_key(&known) {
+                finding.violated(&[], Some(index), || {
+                    format!("{portal} got a type that it did not choose: {}", describe(event))
+                });
+            }
+            if !is_chosen || self.sent.get(&known) == Some(&true) {
                 continue;
             }
             let is_listed = self.ids.get(&known).is_some_and(|id| progress.failures.contains(id));
@@ -278,10 +305,10 @@ impl<'a> EventCheck<'a> {
     }
 
     fn delays(&self, portal: &str) -> Option<Spread> {
-        let accepted = self.accepted_at_ms.iter().filter(|((owner, _), _)| *owner == portal);
+        let answered = self.answered_at_ms.iter().filter(|((owner, _), _)| *owner == portal);
         let delay_ms = |at: usize, at_ms: i64| {
             (at_ms - self.events_of(portal)[at].time_ms).max(0).cast_unsigned()
         };
-        Spread::of(accepted.map(|((_, at), at_ms)| float(delay_ms(*at, *at_ms))))
+        Spread::of(answered.map(|((_, at), at_ms)| float(delay_ms(*at, *at_ms))))
     }
 }

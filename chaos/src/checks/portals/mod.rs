@@ -6,6 +6,7 @@
 
 mod events;
 mod fairness;
+mod feed_order;
 mod quotas;
 mod results;
 mod signature;
@@ -83,6 +84,9 @@ impl Expected {
                 expected.states.insert(log_index, (ledger.now_ms, ledger.listed_quotas()));
             }
             expected.last_index = log_index;
+        }
+        for events in expected.events.values_mut() {
+            feed_order::arrange(events, seen);
         }
         Ok(expected)
     }

@@ -10,7 +10,7 @@ use stampede_chaos_util::stats::{Spread, grouped};
 pub struct PortalResults {
     /// The number of each quota's refusals, of `events`, and of the deliveries with each reaction.
     pub(crate) counts: BTreeMap<String, u64>,
-    /// By portal, the time from an event to its first accepted delivery.
+    /// By portal, the time from an event to its first delivery that was accepted or refused.
     pub(crate) delivery_ms: BTreeMap<String, Spread>,
     pub flood: Option<FloodResult>,
 }

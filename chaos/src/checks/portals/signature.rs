@@ -41,6 +41,8 @@ pub(super) fn event_in(body: &[u8]) -> Option<Event> {
         payment: data.get("payment").and_then(payment),
         amount_idr: data["amount_idr"].as_i64()?,
         document: data.get("document").and_then(document),
+        sequence: count(data.get("sequence"))?,
+        stamps_voided: count(data.get("stamps_voided"))?,
     };
     let time = humantime::parse_rfc3339(body["timestamp"].as_str()?)
         .ok()?
@@ -48,6 +50,12 @@ pub(super) fn event_in(body: &[u8]) -> Option<Event> {
         .ok()?;
     (body["type"] == event.r#type.as_str() && time.as_secs().cast_signed() == event.time_ms / 1_000)
         .then_some(event)
+}
+
+/// Reads a field that release 0.3.0 leaves out.
+fn count(value: Option<&Value>) -> Option<u32> {
+    let Some(value) = value else { return Some(0) };
+    value.as_u64()?.try_into().ok()
 }
 
 fn text(value: &Value) -> Option<String> {

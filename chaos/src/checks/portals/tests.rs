@@ -87,6 +87,7 @@ fn delivery(portal: &str, event: &Event, secrets: &[&str]) -> Delivery {
         "id": event.id, "type": event.r#type, "time_ms": event.time_ms, "account_id": event.account_id,
         "position": { "log_index": position.log_index, "offset": position.offset },
         "order_id": event.order_id, "amount_idr": event.amount_idr,
+        "sequence": event.sequence, "stamps_voided": event.stamps_voided,
     });
     if let Some(payment) = &event.payment {
         data["payment"] = json!({ "gateway": payment.gateway, "payment_id": payment.payment_id });
@@ -156,7 +157,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     seen.extend(
         [Delivery { reaction: Reaction::Silence.into(), ..late.clone() }, late].map(Seen::Delivery),
     );
-    let dead = Progress { portal: "b".into(), next_log_index: 11, failures: Vec::new() };
+    let dead = Progress { portal: "b".into(), next_log_index: 11, ..Progress::default() };
     seen.extend([
         Seen::FeedsReadThrough(10),
         Seen::Progress(record.progress),
@@ -305,6 +306,31 @@ fn event_that_was_never_accepted_must_still_be_pending() {
         &unaccepted(|progress| progress.failures = vec!["a3".into()]),
         "? 1 events were still to be delivered",
     );
+}
+
+#[test]
+fn endpoint_gets_its_chosen_types_and_no_others() {
+    let with_first = |deliveries| {
+        faults_after(|it| {
+            it.progress.event_types = vec!["order.paid".into()];
+            it.deliveries.truncate(deliveries);
+        })
+    };
+    assert_only(&with_first(0), "never accepted order.paid");
+    assert_eq!(with_first(1), [""; 0]);
+    assert_only(&with_first(2), "a type that it did not choose: order.voided");
+}
+
+#[test]
+fn refusal_is_no_delivery_and_excuses_no_delay() {
+    let lost = faults_after(|it| it.deliveries[0].reaction = Reaction::Refused.into());
+    assert_only(&lost, "never accepted order.paid");
+    let held_up = faults_after(|it| {
+        let refused = Delivery { reaction: Reaction::Refused.into(), ..it.deliveries[0].clone() };
+        it.deliveries.iter_mut().for_each(|delivery| delivery.received_at_ms += 1_000);
+        it.deliveries.insert(0, refused);
+    });
+    assert_only(&held_up, "the p95 of the webhooks' delay is 1005 ms for a");
 }
 
 #[test]

@@ -108,6 +108,8 @@ pub enum Reaction {
     Error = 2,
     /// It closed the connection without a response.
     LostResponse = 3,
+    /// It answered 400, as it does to every event of that type.
+    Refused = 4,
 }
 
 impl Reaction {
@@ -118,6 +120,7 @@ impl Reaction {
             Self::Accepted => "accepted",
             Self::Error => "errors",
             Self::LostResponse => "lost_responses",
+            Self::Refused => "refused",
         }
     }
 }
@@ -141,4 +144,7 @@ pub struct Progress {
     /// The ids of the events in its list of failures.
     #[prost(string, repeated, tag = "3")]
     pub failures: Vec<String>,
+    /// The types that the operator chose for it, or empty for all.
+    #[prost(string, repeated, tag = "4")]
+    pub event_types: Vec<String>,
 }

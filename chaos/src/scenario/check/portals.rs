@@ -25,6 +25,10 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             "portals.webhooks needs a portals.count of at least 3: a healthy, a flaky and a dead \
              one"
         );
+        ensure!(
+            !webhooks.selective || portals.count >= 4,
+            "portals.webhooks.selective needs a portals.count of at least 4"
+        );
         let failing = webhooks.errors.ppm() + webhooks.lost_responses.ppm();
         ensure!(
             failing < Share::WHOLE,

@@ -51,6 +51,9 @@ pub struct Webhooks {
     pub lost_responses: Share,
     /// The objective: the 95th percentile of the time from an event to a healthy endpoint.
     pub(crate) delivered_within: Span,
+    /// The fourth endpoint chooses its types, and refuses one of them until the drain.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub selective: bool,
 }
 
 impl Portals {
@@ -101,6 +104,7 @@ impl Scenario {
             let names =
                 reactions.map(Reaction::name).into_iter().chain(["events", "after_rotation"]);
             required.extend(names.chain(kills.then_some("leader_kills")).map(|name| (name, 1)));
+            required.extend(webhooks.selective.then_some((Reaction::Refused.name(), 1)));
         }
         required.into_iter().map(|(name, least)| (name.to_owned(), least.into())).collect()
     }

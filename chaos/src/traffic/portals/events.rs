@@ -19,7 +19,7 @@ use stampede_chaos_proto::v1::event_service_client::EventServiceClient;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::PortalTraffic;
-use super::receiver::{DEAD, Receiver};
+use super::receiver::{DEAD, Receiver, chosen_types};
 use crate::limits;
 
 /// One portal's position in its feed.
@@ -27,7 +27,7 @@ pub(super) struct Feed {
     index: u32,
     portal: String,
     cursor: Mutex<String>,
-    /// The log index of its latest event.
+    /// The log index of the latest event for its endpoint.
     latest: AtomicU64,
 }
 
@@ -59,7 +59,9 @@ impl PortalTraffic {
         for feed in &self.feeds {
             let url = Receiver::start(self, feed.index).await?;
             let allowed_networks = vec![std::net::Ipv4Addr::LOCALHOST.to_string()];
-            let target = EndpointTarget { url, allowed_networks, ..EndpointTarget::default() };
+            let event_types = chosen_types(self.terms.webhooks, feed.index);
+            let target =
+                EndpointTarget { url, allowed_networks, event_types, ..EndpointTarget::default() };
             self.make_secret(feed, Change::Set(target), 0).await?;
         }
         Ok(())
@@ -113,9 +115,14 @@ impl PortalTraffic {
                 list_delivery_failures,
                 ListDeliveryFailuresRequest { portal: portal.clone() }
             )?;
+            // An entry does not name its further events, so any later event may be among them.
+            let ranges = listed.failures.iter().filter(|failure| failure.further_events > 0);
+            let starts = ranges.filter_map(|failure| failure.event.as_ref()?.position);
+            let next_log_index = starts.map(|start| start.log_index).fold(next_log_index, u64::min);
             let failures =
                 listed.failures.into_iter().filter_map(|failure| Some(failure.event?.id)).collect();
-            self.record(Seen::Progress(Progress { portal, next_log_index, failures }));
+            let event_types = chosen_types(self.terms.webhooks, feed.index);
+            self.record(Seen::Progress(Progress { portal, next_log_index, failures, event_types }));
         }
         delivered.map(drop)
     }
@@ -137,16 +144,23 @@ impl PortalTraffic {
             feed.portal
         );
         *feed.cursor.lock() = page.next_cursor;
-        if let Some(last) = page.events.last() {
+        let types = chosen_types(self.terms.webhooks, feed.index);
+        let last =
+            page.events.iter().rfind(|event| types.is_empty() || types.contains(&event.r#type));
+        if let Some(last) = last {
             feed.latest.fetch_max(last.position.unwrap_or_default().log_index, Ordering::Relaxed);
+        }
+        if !page.events.is_empty() {
             self.record(Seen::Page(Page { portal: feed.portal.clone(), events: page.events }));
         }
         Ok(page.has_more)
     }
 
     /// The retry schedule of a listed failure takes hours, so the operator starts it again.
+    /// It does so only once, because each change drops the progress that is not yet recorded.
     async fn wait_delivered(&self, feed: &Feed) -> anyhow::Result<()> {
         let end = Instant::now() + limits::DELIVERY_DEADLINE;
+        let mut has_retried = false;
         loop {
             let WebhookEndpoint { next_log_index, failures, problem, .. } =
                 self.endpoint(feed).await?;
@@ -159,8 +173,9 @@ impl PortalTraffic {
                  failures: {problem}",
                 feed.portal
             );
-            if failures > 0 {
+            if failures > 0 && !has_retried {
                 self.change(feed, Change::Failures(FailureAction::Retry.into())).await?;
+                has_retried = true;
             }
             sleep(limits::DELIVERY_POLL_INTERVAL).await;
         }

@@ -24,6 +24,22 @@ use crate::limits;
 /// The indexes of the portals whose endpoints fail until the drain.
 const FLAKY: u32 = 1;
 pub(super) const DEAD: u32 = 2;
+const SELECTIVE: u32 = 3;
+
+/// The most frequent type, so that the refusals overflow the list of failures.
+const REFUSED_TYPE: &str = "order.paid";
+const CHOSEN_TYPES: [&str; 3] = [REFUSED_TYPE, "order.expired", "refund.due"];
+
+/// Returns the types of a portal's endpoint, or none if it gets all.
+pub(super) fn chosen_types(terms: Option<Webhooks>, portal: u32) -> Vec<String> {
+    let is_selective = portal == SELECTIVE && terms.is_some_and(|terms| terms.selective);
+    if is_selective { CHOSEN_TYPES.map(str::to_owned).into() } else { Vec::new() }
+}
+
+/// The checker reports a body that is not an event.
+fn has_refused_type(body: &[u8]) -> bool {
+    serde_json::from_slice::<serde_json::Value>(body).is_ok_and(|body| body["type"] == REFUSED_TYPE)
+}
 
 pub(super) struct Receiver {
     traffic: Arc<PortalTraffic>,
@@ -83,7 +99,8 @@ impl Receiver {
         let body = Limited::new(body, WEBHOOK_RESPONSE_BYTES_MAX)
             .collect()
             .await
-            .map_err(io::Error::other)?;
+            .map_err(io::Error::other)?
+            .to_bytes();
         let header = |name| {
             head.headers
                 .get(name)
@@ -97,6 +114,9 @@ impl Receiver {
             _ if traffic.is_healed.load(Ordering::Relaxed) => Reaction::Accepted,
             (DEAD, _) => Reaction::Silence,
             (FLAKY, Some(terms)) => flaky_reaction(terms, traffic.seed, nth),
+            (SELECTIVE, Some(terms)) if terms.selective && has_refused_type(&body) => {
+                Reaction::Refused
+            }
             _ => Reaction::Accepted,
         };
         traffic.record(Seen::Delivery(Delivery {
@@ -104,13 +124,14 @@ impl Receiver {
             id: header("webhook-id"),
             timestamp: header("webhook-timestamp"),
             signatures: header("webhook-signature"),
-            body: body.to_bytes().into(),
+            body: body.into(),
             received_at_ms: traffic.now_ms().cast_signed(),
             reaction: reaction.into(),
         }));
         let status = match reaction {
             Reaction::Accepted => StatusCode::NO_CONTENT,
             Reaction::Error => StatusCode::INTERNAL_SERVER_ERROR,
+            Reaction::Refused => StatusCode::BAD_REQUEST,
             Reaction::LostResponse => return Err(io::ErrorKind::ConnectionAborted.into()),
             Reaction::Silence => std::future::pending().await,
         };
