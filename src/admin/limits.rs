@@ -61,6 +61,16 @@ pub(crate) const CONSOLE_SALES_PORTALS_MAX: usize = 200;
 pub(crate) const SEARCH_ORDER_DIGITS_MIN: usize = 8;
 /// Accounts, orders and mentions of each kind in one page of a search: a screenful.
 pub(crate) const SEARCH_MATCHES_MAX: usize = 20;
+/// Seeks with which a search looks for the portals' prefixes in the index of accounts. Each portal
+/// takes one, and so does each account without a dot.
+pub(crate) const SEARCH_PREFIX_SEEKS_MAX: usize = 200;
+/// Seeks with which a search looks for other spellings of an account: tens of milliseconds.
+pub(crate) const SEARCH_SPELLING_SEEKS_MAX: usize = 4_000;
+/// Commands of the audit trail that are decoded to name the callers in one order's history. In a
+/// rush, each of its events may lie in another full batch.
+pub(crate) const SEARCH_CALLER_COMMANDS_MAX: usize = 50_000;
+/// Disputed payments that the console lists with their count: a screenful.
+pub(crate) const CONSOLE_DISPUTES_LISTED_MAX: usize = 20;
 /// Time between two samples of a node's load.
 pub(crate) const CONSOLE_LOAD_INTERVAL: Duration = Duration::from_secs(5);
 /// Samples that a node keeps for the charts: ten minutes, in about 5 KiB.

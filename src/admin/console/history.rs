@@ -15,6 +15,7 @@ use stampede_proto::v1;
 use stampede_storage::{RocksView, StorageError};
 use stampede_transport::wire;
 
+use super::callers;
 use crate::limits;
 
 pub(super) struct History {
@@ -63,11 +64,16 @@ pub(super) fn read(
     for correction in &corrections.records {
         events.extend(of_correction(view, correction)?);
     }
+    // An order may have too many documents to look up every caller, so those come last.
+    events.sort_by_key(|(_, _, event)| matches!(event, Event::Stamping(_) | Event::Seal(_)));
+    let places: Vec<Place> = events.iter().map(|(place, ..)| *place).collect();
+    let callers = callers::read(view, &places)?;
     events.sort_by_key(|(place, _, event)| (*place, rank(event)));
     let to_wire = |(place, at, event): Timed| OrderEvent {
         position: Some(wire::position(place)),
         at_ms: wire::ms(at.0),
         event: Some(event),
+        caller: callers.get(&place).cloned(),
     };
     let history = History {
         id,

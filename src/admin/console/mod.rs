@@ -2,6 +2,7 @@
 //!
 //! The pages are in `transport::web`, and reach this service through the REST transcoder.
 
+mod callers;
 mod cluster;
 mod history;
 mod load;

@@ -74,7 +74,7 @@ pub(super) fn shows_documents(rights: &Rights) -> bool {
     rights.caller().is_none_or(|caller| may_scan(caller.role))
 }
 
-fn payment_of(text: &str) -> Option<(Option<Gateway>, PaymentId)> {
+pub(super) fn payment_of(text: &str) -> Option<(Option<Gateway>, PaymentId)> {
     let parts: Vec<_> = text
         .split(|c: char| c == '/' || c == ':' || c.is_whitespace())
         .filter(|it| !it.is_empty())

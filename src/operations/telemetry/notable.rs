@@ -16,7 +16,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
 /// Events at level info that are kept. All warnings and errors are.
-const NOTABLE: [&str; 20] = [
+const NOTABLE: [&str; 21] = [
     "admitted",
     "archive_repaired",
     "backup_created",
@@ -32,6 +32,7 @@ const NOTABLE: [&str; 20] = [
     "node_ready",
     "peer_back",
     "peer_problem_ended",
+    "portal_webhook_recovered",
     "recovery_finished",
     "reloaded",
     "repair_finished",
@@ -53,6 +54,8 @@ const KEPT_FIELDS: [&str; 13] = [
     "term",
     "to",
 ];
+/// Fields that only the events of a portal's endpoint keep. Another `problem` could name an order.
+const ENDPOINT_FIELDS: [&str; 2] = ["portal", "problem"];
 
 /// A process has one log, so it has one list.
 static EVENTS: Mutex<VecDeque<NodeEvent>> = Mutex::new(VecDeque::new());
@@ -105,13 +108,15 @@ impl Visit for Seen {
     fn record_str(&mut self, field: &Field, value: &str) {
         if field.name() == "event" {
             value.clone_into(&mut self.name);
-        } else {
+        } else if !value.is_empty() {
             self.record_debug(field, &format_args!("{value}"));
         }
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        if KEPT_FIELDS.contains(&field.name()) {
+        let describes_endpoint =
+            self.name.starts_with("portal_webhook_") && ENDPOINT_FIELDS.contains(&field.name());
+        if describes_endpoint || KEPT_FIELDS.contains(&field.name()) {
             self.fields.push(
                 format!("{field}={value:?}").chars().take(CONSOLE_EVENT_FIELD_CHARS_MAX).collect(),
             );
@@ -135,19 +140,29 @@ mod tests {
                         event = "webhook_notice",
                         gateway = "bank",
                         order,
+                        problem = order,
                         "order {order} is unknown"
                     );
                 }
                 tracing::info!(event = "snapshot", index = 7);
+                tracing::warn!(
+                    event = "portal_webhook_failing",
+                    portal = "shop",
+                    problem = "400",
+                    cause = ""
+                );
             },
         );
         let kept: Vec<_> = notable_events()
             .into_iter()
-            .map(|it| (it.name, it.level, it.fields, it.times))
+            .map(|it| format!("{} {} {} x{}", it.level, it.name, it.fields.join(" "), it.times))
             .collect();
         assert_eq!(
             kept,
-            [("webhook_notice".to_owned(), "warn".to_owned(), vec!["gateway=bank".to_owned()], 2)]
+            [
+                "warn webhook_notice gateway=bank x2",
+                "warn portal_webhook_failing portal=shop problem=400 x1"
+            ]
         );
     }
 

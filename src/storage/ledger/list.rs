@@ -188,19 +188,48 @@ impl RocksView {
         let mut from = [&Table::PlacedOrders.start(), prefix.as_str().as_bytes()].concat();
         let end = [&from[..], &[u8::MAX]].concat();
         let mut found = Vec::new();
-        let account_of = |key: &[u8], _: &[u8]| {
-            let id = key[1..].split(|byte| *byte == b'/').next().unwrap_or_default();
-            AccountId::new(&String::from_utf8_lossy(id))
-                .map_err(|error| corrupt("account index", format_args!("an id {error}")))
-        };
         while found.len() < limit
-            && let Some(account) =
-                self.records().range(from, end.clone()).read_first(account_of)?.transpose()?
+            && let Some(account) = self.first_account(from, end.clone())?
         {
             (_, from) = keys::of_account(Table::PlacedOrders, &account);
             found.push(account);
         }
         Ok(found)
+    }
+
+    /// Returns the distinct starts of the accounts' ids, up to and with their first dot. Each costs
+    /// one of the `seeks`, and so does each account without a dot.
+    pub fn account_prefixes(&self, seeks: usize) -> Result<Vec<String>, StorageError> {
+        let table = Table::PlacedOrders.start();
+        let mut from = table.to_vec();
+        let mut found = Vec::new();
+        for _ in 0..seeks {
+            let Some(account) = self.first_account(from, Table::PlacedOrders.end().to_vec())?
+            else {
+                break;
+            };
+            if let Some((portal, _)) = account.as_str().split_once('.') {
+                let prefix = format!("{portal}.");
+                from = [&table[..], prefix.as_bytes(), &[u8::MAX]].concat();
+                found.push(prefix);
+            } else {
+                (_, from) = keys::of_account(Table::PlacedOrders, &account);
+            }
+        }
+        Ok(found)
+    }
+
+    fn first_account(
+        &self,
+        from: Vec<u8>,
+        end: Vec<u8>,
+    ) -> Result<Option<AccountId>, StorageError> {
+        let account_of = |key: &[u8], _: &[u8]| {
+            let id = key[1..].split(|byte| *byte == b'/').next().unwrap_or_default();
+            AccountId::new(&String::from_utf8_lossy(id))
+                .map_err(|error| corrupt("account index", format_args!("an id {error}")))
+        };
+        self.records().range(from, end).read_first(account_of)?.transpose()
     }
 
     /// Returns the webhook endpoints that are not removed, by portal.

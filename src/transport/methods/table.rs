@@ -186,7 +186,8 @@ methods! {
     }
     "stampede.admin.v1.EndpointService" {
         pub change_endpoint: admin("ChangeEndpoint", ADMIN);
-        pub list_endpoints: admin("ListEndpoints", Roles(&[Clerk, Auditor, Operator]));
+        pub list_endpoints: admin("ListEndpoints", Roles(&[Clerk, Auditor, Operator]))
+            .get("/console/api/endpoints");
         pub get_endpoint_secret: admin("GetEndpointSecret", ADMIN);
         pub list_delivery_failures: admin("ListDeliveryFailures", Roles(&[Clerk, Auditor]));
     }

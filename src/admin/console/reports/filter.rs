@@ -4,13 +4,18 @@ use std::fmt::Display;
 use std::ops::RangeInclusive;
 
 use stampede_domain::portal::PortalName;
-use stampede_domain::{AccountId, Gateway, LedgerTime, Order, SeriesCode};
+use stampede_domain::{AccountId, Gateway, LedgerTime, Order, Payment, Rupiah, SeriesCode};
 use stampede_proto::admin::{ListNewestRequest, PaymentState};
 use stampede_proto::v1::{OrderState, RefundState};
 use stampede_transport::errors::Failure;
+use stampede_transport::wire;
 
 use super::days::{self, Day};
-use super::portal_of;
+use super::{disputes, portal_of};
+
+// A payment has these beside its `PaymentState`, so their numbers are outside that enum.
+const DISPUTED: i32 = -1;
+const CHARGED_BACK: i32 = -2;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum List {
@@ -27,21 +32,27 @@ impl List {
             Self::Payments => PaymentState::try_from(number).ok().map(|state| state.as_str_name()),
             Self::Refunds => RefundState::try_from(number).ok().map(|state| state.as_str_name()),
         };
-        (1..)
+        let mut states: Vec<(i32, String)> = (1..)
             .map_while(|number| {
                 Some((number, name(number)?.split_once("_STATE_")?.1.to_ascii_lowercase()))
             })
-            .collect()
+            .collect();
+        if self == Self::Payments {
+            states.push((DISPUTED, "disputed".to_owned()));
+            states.push((CHARGED_BACK, "charged_back".to_owned()));
+        }
+        states
     }
 }
 
 pub(super) struct Filter {
     pub(super) days: RangeInclusive<Day>,
-    /// Numbers of the list's enum. Empty matches all.
+    /// Numbers of the list's states. Empty matches all.
     states: Vec<i32>,
     gateway: Option<Gateway>,
     portal: Option<PortalName>,
     series: Option<SeriesCode>,
+    amount_idr: Option<i64>,
     pub(super) account: Option<AccountId>,
 }
 
@@ -70,7 +81,11 @@ impl Filter {
             let names: Vec<_> = known.iter().map(|(_, name)| name.as_str()).collect();
             return Err(Failure::invalid("states", format!("must be among {}", names.join(", "))));
         }
+        if request.amount_idr.is_some_and(i64::is_negative) {
+            return Err(Failure::invalid("amount_idr", "must not be negative"));
+        }
         Ok(Self {
+            amount_idr: request.amount_idr,
             days: days::period(&request.first_day, &request.last_day)?,
             states: known
                 .iter()
@@ -94,6 +109,16 @@ impl Filter {
 
     pub(super) fn has_state(&self, state: impl Into<i32>) -> bool {
         self.states.is_empty() || self.states.contains(&state.into())
+    }
+
+    pub(super) fn has_payment_state(&self, payment: &Payment, state: PaymentState) -> bool {
+        self.has_state(state)
+            || (self.has_state(DISPUTED) && payment.is_disputed())
+            || (self.has_state(CHARGED_BACK) && disputes::charged_back(payment) > Rupiah::ZERO)
+    }
+
+    pub(super) fn has_amount(&self, amount: Rupiah) -> bool {
+        self.amount_idr.is_none_or(|wanted| wanted == wire::idr(amount))
     }
 
     pub(super) fn has_gateway(&self, gateway: Option<&Gateway>) -> bool {

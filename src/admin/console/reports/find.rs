@@ -1,13 +1,14 @@
 //! Search by the start of an id, by the reference of a transfer and by the digest of a document.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use stampede_domain::recovery::RecoveryCommand;
 use stampede_domain::refund::command::{RefundCommand, RefundStep};
 use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, LedgerTime, LedgerView as _, OrderId, Outcome,
-    SettlementReference,
+    AccountId, Command, DocumentDigest, Gateway, LedgerTime, LedgerView as _, OrderId, Outcome,
+    PaymentId, PaymentName, Place, SettlementReference,
 };
 use stampede_proto::admin::{FindRequest, FindResponse, Mention, MentionKind};
 use stampede_storage::{RocksView, StorageError, keys};
@@ -16,8 +17,9 @@ use stampede_transport::security::Rights;
 use stampede_transport::wire::{self, validate};
 use tokio::time::Instant;
 
-use super::super::search::{cleaned, shows_documents};
+use super::super::search::{cleaned, payment_of, shows_documents};
 use super::pacer::Pacer;
+use super::similar;
 use super::trail::{self, Executed};
 use crate::limits;
 
@@ -29,6 +31,7 @@ struct Query {
     order_prefix: Option<String>,
     reference: Option<SettlementReference>,
     digest: Option<DocumentDigest>,
+    payment: Option<(Option<Gateway>, PaymentId)>,
 }
 
 impl Query {
@@ -42,7 +45,40 @@ impl Query {
             reference: SettlementReference::new(text).ok(),
             digest: hex::decode(&digits).ok().and_then(|bytes| DocumentDigest::new(&bytes).ok()),
             order_prefix: is_prefix.then_some(digits),
+            payment: payment_of(text),
         }
+    }
+
+    fn needs_trail(&self) -> bool {
+        self.account.is_some()
+            || self.reference.is_some()
+            || self.digest.is_some()
+            || self.payment.is_some()
+    }
+
+    fn is_reference(&self, reference: &SettlementReference) -> bool {
+        let quoted = self.reference.as_ref();
+        quoted.is_some_and(|quoted| quoted.as_str().eq_ignore_ascii_case(reference.as_str()))
+    }
+
+    /// The account for which the command placed an order, if the query names it.
+    fn quoted_account<'a>(&self, command: &'a Command) -> Option<&'a AccountId> {
+        let Command::PlaceOrder { account, .. } = command else { return None };
+        similar::is_quoted_as(account, self.account.as_ref()?).then_some(account)
+    }
+
+    /// The payment that the command recorded, if the query is one of its ids in any case.
+    fn quoted_payment<'a>(&self, executed: &'a Executed<'_>) -> Option<&'a PaymentName> {
+        let (gateway, quoted) = self.payment.as_ref()?;
+        let (name, ..) = executed.recorded()?;
+        if gateway.as_ref().is_some_and(|gateway| *gateway != name.gateway) {
+            return None;
+        }
+        let mut ids = vec![&name.payment_id];
+        if let Some((.., Some(details))) = executed.command.as_payment() {
+            ids.extend(details.other_ids.iter().chain(&details.exclusive_id));
+        }
+        ids.iter().any(|id| id.as_str().eq_ignore_ascii_case(quoted.as_str())).then_some(name)
     }
 }
 
@@ -56,43 +92,56 @@ pub(super) async fn page(
     let from = validate::page_after(&request.page_token)?;
     let digest_withheld = query.digest.take_if(|_| !shows_documents(rights)).is_some();
     let (mark, view) = pacer.view(deadline).await?;
-    let read = move || {
-        let found =
-            if from.is_none() { by_prefix(&view, &query)? } else { FindResponse::default() };
-        let mut mentions = Vec::new();
-        let mut next = None;
-        if query.reference.is_some() || query.digest.is_some() {
-            next = trail::walk_back(
-                &view,
-                from.unwrap_or(trail::end_of(u64::MAX)),
-                LedgerTime(0),
-                |command| {
-                    let Some((kind, order)) = mention(&view, &query, command)? else {
-                        return Ok(ControlFlow::Continue(()));
-                    };
-                    if mentions.len() == limits::SEARCH_MATCHES_MAX {
-                        return Ok(ControlFlow::Break(()));
-                    }
-                    mentions.push(Mention {
-                        kind: kind.into(),
-                        order_id: order.to_string(),
-                        at_ms: wire::ms(command.at.0),
-                    });
-                    Ok(ControlFlow::Continue(()))
-                },
-            )?;
+    let found = pacer.read(deadline, move || search(&view, &query, from)).await?;
+    Ok(FindResponse { mark: Some(mark), digest_withheld, ..found })
+}
+
+fn search(
+    view: &RocksView,
+    query: &Query,
+    from: Option<Place>,
+) -> Result<FindResponse, StorageError> {
+    let mut found = FindResponse::default();
+    let mut accounts = BTreeSet::new();
+    if from.is_none() {
+        found = by_prefix(view, query)?;
+        if let Some(quoted) = &query.account {
+            accounts = similar::in_index(view, quoted)?;
         }
-        let (next_page_token, next_at_ms) = trail::to_wire(next);
-        Ok(FindResponse {
-            mark: Some(mark),
-            mentions,
-            next_page_token,
-            next_at_ms,
-            digest_withheld,
-            ..found
-        })
-    };
-    pacer.read(deadline, read).await
+    }
+    if query.needs_trail() {
+        let from = from.unwrap_or(trail::end_of(u64::MAX));
+        let next = trail::walk_back(view, from, LedgerTime(0), |executed| {
+            if found.mentions.len() + found.payments.len() >= limits::SEARCH_MATCHES_MAX {
+                return Ok(ControlFlow::Break(()));
+            }
+            if let Some((kind, order)) = mention(view, query, executed)? {
+                found.mentions.push(Mention {
+                    kind: kind.into(),
+                    order_id: order.to_string(),
+                    at_ms: wire::ms(executed.at.0),
+                });
+            }
+            found.payments.extend(query.quoted_payment(executed).map(wire::payment_name));
+            accounts.extend(query.quoted_account(executed.command).cloned());
+            Ok(ControlFlow::Continue(()))
+        })?;
+        (found.next_page_token, found.next_at_ms) = trail::to_wire(next);
+    }
+    if let Some(quoted) = &query.account {
+        add_similar(&mut found, accounts, quoted);
+    }
+    Ok(found)
+}
+
+/// Adds the accounts that do not start with the query as it was typed. Whole matches come first.
+fn add_similar(found: &mut FindResponse, accounts: BTreeSet<AccountId>, quoted: &AccountId) {
+    let mut others = Vec::from_iter(accounts);
+    others.retain(|account| !account.as_str().starts_with(quoted.as_str()));
+    others.sort_by_key(|account| !similar::is_quoted_as(account, quoted));
+    found.has_more_ids |= others.len() > limits::SEARCH_MATCHES_MAX;
+    others.truncate(limits::SEARCH_MATCHES_MAX);
+    found.similar_account_ids = others.iter().map(ToString::to_string).collect();
 }
 
 fn by_prefix(view: &RocksView, query: &Query) -> Result<FindResponse, StorageError> {
@@ -131,8 +180,7 @@ fn mention(
     query: &Query,
     executed: &Executed<'_>,
 ) -> Result<Option<(MentionKind, OrderId)>, StorageError> {
-    if let Some((kind, _)) =
-        reference_of(executed.command).filter(|(_, it)| query.reference.as_ref() == Some(*it))
+    if let Some((kind, _)) = reference_of(executed.command).filter(|(_, it)| query.is_reference(it))
     {
         return Ok(executed.affected_order(view)?.map(|order| (kind, order)));
     }

@@ -139,6 +139,7 @@ impl Reader<'_> {
 
     fn is_wanted(&self, order: &Order) -> bool {
         self.filter.has_time(order.placed_at)
+            && self.filter.has_amount(order.amount)
             && self.filter.has_state(wire::order_state(&order.state))
             && self.filter.has_gateway(order.issue().map(|issue| &issue.paid_by.gateway))
             && self.filter.has_order(Some(order))
@@ -199,8 +200,10 @@ impl Reader<'_> {
 
     fn payment_record(&self, payment: Payment) -> Result<Option<ListedRecord>, StorageError> {
         let refund = self.view.refund(&payment.name)?;
+        let state = wire::payment_state_of(&payment, refund.as_ref());
         if !self.filter.has_time(payment.recorded_at)
-            || !self.filter.has_state(wire::payment_state_of(&payment, refund.as_ref()))
+            || !self.filter.has_amount(payment.amount)
+            || !self.filter.has_payment_state(&payment, state)
         {
             return Ok(None);
         }
@@ -216,6 +219,9 @@ impl Reader<'_> {
         refund: Refund,
         payment: Payment,
     ) -> Result<Option<(Place, ListedRecord)>, StorageError> {
+        if !self.filter.has_amount(refund.amount) && !self.filter.has_amount(refund.total()) {
+            return Ok(None);
+        }
         let state = wire::refund_state(self.context.status(&refund, &payment).state);
         if !self.filter.has_state(state) || !self.filter.has_gateway(Some(&payment.name.gateway)) {
             return Ok(None);

@@ -7,11 +7,13 @@
 mod account;
 mod books;
 mod days;
+mod disputes;
 mod filter;
 mod find;
 mod lists;
 mod pacer;
 mod sales;
+mod similar;
 mod tally;
 mod trail;
 

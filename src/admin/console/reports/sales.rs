@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use stampede_domain::portal::PortalName;
 use stampede_domain::{LedgerView as _, Totals};
 use stampede_proto::admin::{
-    GetSalesRequest, GetSalesResponse, Sales, SalesOfDay, SalesOfPortal, SalesReport,
+    Disputes, GetSalesRequest, GetSalesResponse, Sales, SalesOfDay, SalesOfPortal, SalesReport,
 };
 use stampede_proto::v1::ReadMark;
 use stampede_storage::{LedgerStore as _, StorageError};
@@ -46,6 +46,7 @@ struct Complete {
     sums: Sums,
     log_index: u64,
     totals: Totals,
+    disputes: Disputes,
 }
 
 impl SalesCounter {
@@ -110,6 +111,7 @@ impl SalesCounter {
                 sums: tally.sums.clone(),
                 log_index: view.index().unwrap_or(0),
                 totals,
+                disputes: tally.disputes.summary(),
             });
         }
         count.tally = Some(tally);
@@ -154,6 +156,7 @@ impl Complete {
             portals: portals.into_iter().map(of_portal).collect(),
             all: to_wire(all),
             totals: Some(wire::totals(&self.totals)),
+            disputes: Some(self.disputes.clone()),
         }
     }
 }

@@ -14,6 +14,7 @@ use stampede_storage::codec::decode_audit_record;
 use stampede_storage::{RocksView, StorageError};
 
 use super::days::Day;
+use super::disputes::DisputeCount;
 use super::{portal_of, trail};
 use crate::limits;
 
@@ -43,6 +44,8 @@ pub(super) type Sums = BTreeMap<(Day, Option<PortalName>), Sum>;
 pub(super) struct Tally {
     pub(super) sums: Sums,
     pub(super) orders_read: u64,
+    /// It shares the reading of the audit trail.
+    pub(super) disputes: DisputeCount,
     /// The key at which the scan continues, until it has ended.
     scan: Option<Vec<u8>>,
     /// The first audit record that is not counted. It stays the same during the scan.
@@ -57,6 +60,7 @@ impl Tally {
         Self {
             sums: Sums::new(),
             orders_read: 0,
+            disputes: DisputeCount::new(),
             scan: Some(Vec::new()),
             next_index: view.index().map_or(0, |applied| applied + 1),
             portals: BTreeSet::new(),
@@ -64,8 +68,8 @@ impl Tally {
         }
     }
 
-    /// Reads about `work` orders and as many commands. Returns whether the sums are now those of
-    /// `view`, which must not be older than that of any earlier step.
+    /// Reads about `work` each of orders, payments and commands. Returns whether the sums are now
+    /// those of `view`, which must not be older than that of any earlier step.
     pub(super) fn step(&mut self, view: &RocksView, work: usize) -> Result<bool, StorageError> {
         if let Some(from) = &self.scan {
             let page = view.orders_page(from, work, |_| true)?;
@@ -77,6 +81,7 @@ impl Tally {
             self.orders_read += page.records.len() as u64;
             self.scan = page.next;
         }
+        let has_all_payments = self.disputes.scan(view, work)?;
         let mut examined = 0;
         while self.scan.is_none() && examined < work {
             let page = view.audit_page(self.next_index)?;
@@ -87,12 +92,13 @@ impl Tally {
                 let record = decode_audit_record(&bytes)?;
                 for command in trail::executed(&record) {
                     self.count_command(view, &command)?;
+                    self.disputes.follow(view, &command)?;
                 }
                 examined += trail::cost(&record);
                 self.next_index += 1;
             }
         }
-        Ok(self.scan.is_none() && view.index() < Some(self.next_index))
+        Ok(self.scan.is_none() && has_all_payments && view.index() < Some(self.next_index))
     }
 
     fn count_command(

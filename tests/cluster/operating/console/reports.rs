@@ -69,6 +69,7 @@ fn page(
         portal: of("portal"),
         series_code: of("series"),
         account_id: of("account"),
+        amount_idr: of("amount").parse().ok(),
         page_size,
         page_token: page_token.to_owned(),
     });
@@ -219,6 +220,9 @@ fn assert_search_and_account(cluster: &Cluster) {
     assert_eq!(mentions("trf-9"), [(MentionKind::Settlement, order_id(99))]);
     assert_eq!(mentions(&"07".repeat(32)), [(MentionKind::Document, order_id(1))]);
     assert_eq!(mentions("cb"), []);
+    assert_eq!(mentions("TRF-9"), mentions("trf-9"));
+    let payments = |query: &str| find(cluster, query, "").payments.len();
+    assert_eq!(["FIVE", "Card/Five", "bank/FIVE", "FIV"].map(payments), [1, 1, 0, 0]);
     assert_eq!(find(cluster, "shop.a", "").account_ids, ["shop.ani", "shop.ani-2"]);
     let orders = |query: &str| find(cluster, query, "").orders.len();
     assert_eq!(
@@ -248,8 +252,12 @@ fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
         .iter()
         .for_each(|(query, expected)| assert_eq!(list(&cluster, query), *expected, "{query}"));
     assert_search_and_account(&cluster);
+    let by_amount = ["orders amount=20000", "payments amount=30000", "refunds amount=9"];
+    assert_eq!(by_amount.map(|query| list(&cluster, query)), ["4", "one", "stray"]);
     for query in [
         "orders states=paid",
+        "orders states=disputed",
+        "payments amount=-1",
         "refunds from=2024-02-30",
         "payments portal=a.b",
         "orders from=2025-01-02 to=2025-01-01",
@@ -306,12 +314,63 @@ fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
         find(&cluster, "rf-5", &unfinished.next_page_token).mentions[0].order_id,
         order_id(5)
     );
+    // These accounts are beyond the first part of the trail, so only the index has them.
+    let similar = |query: &str| find(&cluster, query, "").similar_account_ids.join(" ");
+    assert_eq!(
+        ["ANI", "budi", "Kiosk.B", "PLAIN", "shop.ani", "udi"].map(similar),
+        ["shop.ani shop.ani-2", "kiosk.budi", "kiosk.budi", "plain", "", ""]
+    );
     let many = find(&cluster, "bulk.", "");
     let whole = find(&cluster, "bulk.100", "");
     assert_eq!(
         (many.account_ids.len(), many.has_more_ids, whole.account_ids[0].as_str()),
         (20, true, "bulk.100")
     );
+}
+
+#[test]
+fn disputes_and_chargebacks_are_counted_and_listed_until_they_are_won() {
+    let cluster = one_node();
+    submit(
+        &cluster,
+        [
+            place(1, "shop.ani", "CPN", 3),
+            pay("card/lost", 1, 30_000),
+            pay("card/won", 1, 5),
+            pay("card/open", 1, 7),
+        ],
+    );
+    let sums = || {
+        let disputes = counted(&cluster).disputes.unwrap();
+        assert_eq!(disputes.oldest_open.len() as u64, disputes.open_payments);
+        [
+            (disputes.open_payments, disputes.open_idr),
+            (disputes.charged_back_payments, disputes.charged_back_idr),
+        ]
+    };
+    let listed = || {
+        ["payments states=disputed", "payments states=charged_back"].map(|it| list(&cluster, it))
+    };
+
+    // The first count finds these by its scan, and later ones follow the audit trail.
+    run(&cluster, "payment dispute card/lost --reference d-1");
+    run(&cluster, "payment dispute card/won --reference d-2");
+    assert_eq!(sums(), [(2, 30_005), (0, 0)]);
+    assert_eq!(listed(), ["won lost", ""]);
+
+    run(&cluster, "payment dispute card/open --reference d-3");
+    run(
+        &cluster,
+        "payment reverse card/lost --kind chargeback --reference d-1 --amount-idr 10000 --yes",
+    );
+    run(&cluster, "payment reinstate card/won --reference d-2 --yes");
+    correct(&cluster, "card/won", "mistyped");
+    assert_eq!(sums(), [(1, 7), (1, 10_000)]);
+    assert_eq!(listed(), ["open", "lost"]);
+
+    run(&cluster, "payment reinstate card/lost --reference d-1 --yes");
+    assert_eq!(sums(), [(1, 7), (0, 0)]);
+    assert_eq!(listed(), ["open", ""]);
 }
 
 #[cfg(feature = "drill-controls")]
