@@ -65,6 +65,9 @@ def test_list_keeps_its_filters_in_the_address_and_exports_all_pages(cluster: Cl
     expect(rows.first).to_contain_text(everything[58]["order_id"])
     expect(page.get_by_label("State")).to_have_value("awaiting_payment")
     assert len(export(page)) == BULK
+    expect(page.locator(".total")).to_contain_text("This page: 50 rows, Rp500,000")
+    page.get_by_role("button", name="Count all").click()
+    expect(page.locator(".total")).to_contain_text("In all: 1,010 rows, Rp10,100,000")
 
     tabs.expects_failed_requests = True
     page.route("**/api/orders?*page_size=1000&page_token=*", lambda route: route.fulfill(status=403, json={"detail": "no"}))
@@ -95,8 +98,8 @@ def test_reference_leads_to_the_order_and_its_account(cluster: Cluster, tabs: Ta
     expect(region(page, "This period")).to_contain_text("Rp40,0004 stamps, 2 orders")
     expect(region(page, "All time")).to_contain_text("All portals, as in the ledger")
     expect(region(page, "Sales per day, in rupiah").locator("rect")).to_have_count(30)
-    page.get_by_role("link", name="Quotas").click()
-    expect(region(page, "Portals").get_by_role("row").nth(1)).to_contain_text("bulkAt its limit1,0101,010")
+    page.get_by_role("link", name="Portals").click()
+    expect(region(page, "Quotas").get_by_role("row").nth(1)).to_contain_text("bulkAt its limit1,0101,010")
 
 
 def test_unfinished_search_and_count_say_so(cluster: Cluster, tabs: Tabs) -> None:

@@ -82,6 +82,7 @@ def test_attempt_window_and_dry_run_are_shown(cluster: Cluster, tabs: Tabs) -> N
         automatic | {"state": "needs_destination", "payer": "portal", "refundable_until_ms": now_ms},
         automatic | {"state": "of_a_newer_node", "payer": "clerk"},
     ]
+    money["oldest_others"].append(money["oldest_others"][0] | {"payer": "clerk", "obstacle": "outcome_unknown"})
     money["oldest_due"][0]["obstacle"] = "books_differ"
     money["refund_policy"] |= {"dry_run": True, "second_clerk_above_idr": 0}
     money["spent_today_idr"] = 1_250_000
@@ -89,6 +90,8 @@ def test_attempt_window_and_dry_run_are_shown(cluster: Cluster, tabs: Tabs) -> N
     expect(others).to_contain_text(["Sent to the gateway", "5 hours left", "The portal asks the buyer", "Of a newer node"])
     for text in ("Attempt 2 by the gateway's API: open", "3 requests", "Key stp-0123-2", MARKUP):
         expect(others.first).to_contain_text(text)
+    expect(others.last).to_contain_text("In flight Ask the gateway")
+    expect(others.locator(".step code")).to_have_text(["stampede refund abandon xendit/automatic --attempt 2"])
     expect(others.first).not_to_contain_text("Refund window")
     expect(others.nth(2)).to_contain_text("The refund window closed")
     expect(others.filter(has_text="Pay by hand")).to_have_count(0)

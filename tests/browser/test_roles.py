@@ -76,6 +76,9 @@ def test_role_sees_its_views_and_is_told_of_the_others(secure: Secure, tabs: Tab
     page = secure.open(tabs, "admin", "/console/")
     sign_in(page, f" {key} ")
     view = page.locator("#view")
+    if "ledger" in sees:
+        expect(view.get_by_role("heading", level=1)).to_have_text("Sales")
+        page.get_by_role("link", name="Cluster").click()
     expect(view).to_contain_text("2 of 2" if "cluster" in sees else DENIED)
     page.get_by_role("link", name="Money").click()
     expect(view).to_contain_text("Rp10,000" if "ledger" in sees else "may not call GetMoney")
@@ -121,6 +124,14 @@ def test_client_certificate_needs_no_key(secure: Secure, tabs: Tabs) -> None:
     expect(page.get_by_role("region", name="Received")).to_contain_text("Rp10,000")
     expect(page.get_by_text("clerk desk")).to_be_visible()
     expect(page.get_by_label("API key")).to_be_hidden()
+
+
+def test_history_names_who_acted(secure: Secure, tabs: Tabs) -> None:
+    tabs.expects_failed_requests = True
+    page = secure.open(tabs, "admin", f"/console/#search?query={secure.order}")
+    sign_in(page, secure.key("clerk", "reader"))
+    expect(page.locator(".what > .note")).to_have_text(["By admin ops"] * 4 + ["By sealer sealer-1"])
+    picture(page, "history-callers")
 
 
 def test_verification_page_needs_no_credentials(secure: Secure, tabs: Tabs) -> None:

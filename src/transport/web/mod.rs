@@ -22,6 +22,7 @@ const SHARED: &[File] =
     files!["shared/base.css", "shared/dom.js", "shared/icon.svg", "shared/time.js"];
 const CONSOLE: &[File] = files![
     "console/chart.js",
+    "console/cluster/endpoints.js",
     "console/cluster/events.js",
     "console/cluster/health.js",
     "console/cluster/indonesian.js",
@@ -29,6 +30,7 @@ const CONSOLE: &[File] = files![
     "console/cluster/overview.js",
     "console/cluster/quotas.js",
     "console/cluster/repairs.js",
+    "console/commands.js",
     "console/console.css",
     "console/feed.js",
     "console/format.js",
@@ -36,6 +38,7 @@ const CONSOLE: &[File] = files![
     "console/ledger/account.js",
     "console/ledger/books.js",
     "console/ledger/csv.js",
+    "console/ledger/disputes.js",
     "console/ledger/filters.js",
     "console/ledger/indonesian.js",
     "console/ledger/lists.js",
@@ -48,6 +51,7 @@ const CONSOLE: &[File] = files![
     "console/ledger/search.js",
     "console/ledger/standing.js",
     "console/ledger/timeline.js",
+    "console/ledger/total.js",
     "console/main.js",
     "console/terms.js",
     "console/text.js",

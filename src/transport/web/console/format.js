@@ -25,6 +25,17 @@ export function rupiah(idr) {
   return Number.isSafeInteger(idr) ? amount : t("about {amount}", { amount });
 }
 
+/**
+ * Returns the digits of an amount in whole rupiah as people write it, such as `Rp 30.000,00`.
+ * @param {string} text
+ */
+export function parseRupiah(text) {
+  const number = text.trim().replace(/^(rp\.?|idr)\s*/i, "");
+  const whole = number.replace(/[.,](00|-)$/, "");
+  const isAmount = /^(0|[1-9]\d{0,12}|[1-9]\d{0,2}([.,\s]\d{3}){1,4})$/.test(whole);
+  return isAmount ? whole.replace(/\D/g, "") : undefined;
+}
+
 /** @param {number} number */
 export function stamps(number) {
   return counted(number, "1 stamp", "{count} stamps");

@@ -28,7 +28,7 @@ const TABS = {
   refunds: t("Refunds"),
   money: t("Money"),
   books: t("Books"),
-  quotas: t("Quotas"),
+  quotas: t("Portals"),
   cluster: t("Cluster"),
 };
 /** @type {Map<string, (context: Context) => View>} */
@@ -44,6 +44,7 @@ const VIEWS = new Map([
   ["account", accountView],
   ["search", searchView],
   ["node", nodeView],
+  ["cluster", clusterView],
 ]);
 
 const content = byId("view", HTMLElement);
@@ -59,6 +60,11 @@ const languageSwitch = byId("language", HTMLButtonElement);
  * @type {Feed<Cluster>}
  */
 const cluster = new Feed({ path: "cluster", everyMs: CLUSTER_EVERY_MS }, render);
+/**
+ * It stands in for the first view until the caller's role is known.
+ * @type {View}
+ */
+const undecided = { tab: "", feeds: [cluster], draw: () => [] };
 let view = openView();
 /**
  * The data of the view's feeds that is on the page.
@@ -82,16 +88,26 @@ function translateFrame() {
   };
   for (const [id, text] of Object.entries(words)) byId(id, HTMLElement).textContent = text;
   languageSwitch.lang = LANGUAGE === "id" ? "en" : "id";
-  queryField.placeholder = t("Order, account, code or reference");
+  queryField.placeholder = t("Order, account, code, reference or amount");
   queryField.ariaLabel = queryField.placeholder;
   byId("views", HTMLElement).ariaLabel = t("Views");
+}
+
+/**
+ * The view of an address that names none.
+ * @param {Context} context
+ */
+function homeView(context) {
+  if (!cluster.data) return undecided;
+  const [role] = cluster.data.caller.split(" ");
+  return role === "clerk" || role === "auditor" ? salesView(context) : clusterView(context);
 }
 
 function openView() {
   const [, name = "", query] = location.hash.match(/^#(\w+)\??(.*)$/s) ?? [];
   const parameters = Object.fromEntries(new URLSearchParams(query));
   if (name === "search") queryField.value = parameters.query ?? "";
-  return (VIEWS.get(name) ?? clusterView)({ parameters, cluster, render });
+  return (VIEWS.get(name) ?? homeView)({ parameters, cluster, render });
 }
 
 function closeView() {
@@ -134,9 +150,10 @@ function refusal({ status, reason, detail }) {
     return [notice("bad", t("This cluster requires TLS."), t("Open this address with https://."))];
   }
   if (status === 403) {
-    const needed = ["cluster", "quotas"].includes(view.tab)
-      ? rich("It needs the role clerk, auditor or operator ({detail}).", { detail: diagnostic(detail) })
-      : rich("It needs the role clerk or auditor ({detail}).", { detail: diagnostic(detail) });
+    const needed =
+      view === undecided || ["cluster", "quotas"].includes(view.tab)
+        ? rich("It needs the role clerk, auditor or operator ({detail}).", { detail: diagnostic(detail) })
+        : rich("It needs the role clerk or auditor ({detail}).", { detail: diagnostic(detail) });
     return [notice("info", t("Your role may not see this."), ...needed)];
   }
   return [...(view.top?.() ?? []), notice("warn", t("The request was refused:"), diagnostic(`${detail}.`))];
@@ -153,6 +170,7 @@ function askForKey({ detail }) {
 }
 
 function render() {
+  if (view === undecided && cluster.data) view = openView();
   const problems = [cluster, ...view.feeds].flatMap((feed) => feed.problem ?? []);
   const denial = problems.find((it) => it.status === 401 && it.reason !== "TLS_REQUIRED");
   if (denial) askForKey(denial);

@@ -146,6 +146,15 @@ export function code(text) {
 }
 
 /**
+ * An advised action, with its line from commands.js. One click selects the whole line.
+ * @param {string} advice
+ * @param {string} command
+ */
+export function step(advice, command) {
+  return el("span", { class: "step" }, el("span", { class: "note" }, advice), " ", code(command));
+}
+
+/**
  * A diagnostic that a node wrote, which is in English.
  * @param {string} text
  */

@@ -1,5 +1,5 @@
 // The JSON that the pages read: the fields they use of console.proto, reports.proto,
-// books.proto, quotas.proto and issuance.proto.
+// books.proto, endpoints.proto, quotas.proto and issuance.proto.
 
 export type SerialStatus = "forged" | "unknown" | "issued" | "stamped" | "voided" | "gap" | "test";
 
@@ -160,7 +160,7 @@ export interface Refund extends RefundStatus {
   method: string;
   refundable_until_ms: number;
   attempt?: Attempt;
-  claim?: { batch: string; clerk: string; claimed_at_ms: number };
+  claim?: { batch: string; clerk: string; claimed_at_ms: number; amount_idr: number };
 }
 
 export interface Found {
@@ -201,6 +201,7 @@ export interface Order {
 export interface OrderEvent {
   position: Position;
   at_ms: number;
+  caller?: string;
   change?: string;
   payment?: Payment;
   stamping?: { series_code: string; number: number; document_sha256: string; document_ref: string };
@@ -294,6 +295,8 @@ export interface UsedStamp {
 
 export interface Matches {
   account_ids: string[];
+  similar_account_ids: string[];
+  payments: PaymentName[];
   orders: Order[];
   has_more_ids: boolean;
   mentions: { kind: string; order_id: string; at_ms: number }[];
@@ -317,6 +320,15 @@ export interface SalesReport {
   portals: { portal: string; sales: Sales }[];
   all: Sales;
   totals: Totals;
+  disputes: Disputes;
+}
+
+export interface Disputes {
+  open_payments: number;
+  open_idr: number;
+  oldest_open: Payment[];
+  charged_back_payments: number;
+  charged_back_idr: number;
 }
 
 export interface Sales {
@@ -386,6 +398,14 @@ export interface PortalQuota {
   portal_stamps_max?: number;
   account_stamps_max?: number;
   unpaid_stamps: number;
+}
+
+export interface Endpoint {
+  portal: string;
+  state: string;
+  target: { url: string };
+  failures: number;
+  problem: string;
 }
 
 export interface BookAmounts {

@@ -54,6 +54,11 @@ fn refunds() {
 }
 
 #[test]
+fn desk() {
+    pytest("test_desk.py");
+}
+
+#[test]
 fn failures() {
     pytest("test_failures.py");
 }

@@ -18,6 +18,10 @@ export const CLUSTER = {
   "A new leader was elected": "Leader baru terpilih",
   "A node repairs itself when its disk has lost or damaged data.":
     "Node memperbaiki dirinya sendiri jika data di disknya hilang atau rusak.",
+  "A portal's webhook answered 410, and is disabled": "Webhook portal menjawab 410 dan dinonaktifkan",
+  "A portal's webhook keeps refusing an event": "Webhook portal terus menolak sebuah event",
+  "A portal's webhook takes events again": "Webhook portal kembali menerima event",
+  "A portal's webhook takes no events": "Webhook portal tidak menerima event",
   "A quota limits the stamps that unpaid orders reserve. Quotas need feature level 2.":
     "Kuota membatasi jumlah meterai yang ditahan oleh pesanan yang belum dibayar. Kuota memerlukan level fitur 2.",
   "A repair finished": "Perbaikan selesai",
@@ -25,6 +29,7 @@ export const CLUSTER = {
   "A restore would lose the writes of this time": "Data dalam selang ini akan hilang jika klaster dipulihkan",
   "A setting deserves attention": "Ada pengaturan yang perlu diperhatikan",
   "A snapshot is being sent": "Snapshot sedang dikirim",
+  Active: "Aktif",
   Address: "Alamat",
   "All nodes up": "Semua node aktif",
   "Applied index": "Indeks diterapkan",
@@ -56,6 +61,8 @@ export const CLUSTER = {
   default: "bawaan",
   "Details are missing for {nodes}: an older version does not report them.":
     "Rincian {nodes} tidak tersedia: versi lama tidak melaporkannya.",
+  Disabled: "Dinonaktifkan",
+  "Disabled after a 410": "Dinonaktifkan setelah 410",
   Disk: "Disk",
   "Disks are nearly full": "Disk hampir penuh",
   Divergence: "Data menyimpang",
@@ -65,11 +72,14 @@ export const CLUSTER = {
   Error: "Kesalahan",
   Event: "Peristiwa",
   Expired: "Kedaluwarsa",
+  "Failed events": "Event gagal",
   "feature level {level}": "level fitur {level}",
   Finished: "Selesai",
   Forked: "Bercabang",
   "{free} free of {size}": "Sisa {free} dari {size}",
   "History is lost.": "Riwayat hilang.",
+  "If the portal should get events again, an admin runs:":
+    "Jika portal perlu menerima event lagi, admin menjalankan:",
   "In repair": "Dalam perbaikan",
   "It cannot finish": "Tidak dapat diselesaikan",
   "It has no contact with a leader": "Tidak terhubung dengan leader",
@@ -94,6 +104,7 @@ export const CLUSTER = {
   "Last verified": "Terakhir diverifikasi",
   "Leadership was transferred": "Peran leader dialihkan",
   "Limit per account": "Batas per akun",
+  "List the failed events:": "Tampilkan event yang gagal:",
   "Lost writes": "Data tertulis hilang",
   "Measuring…": "Mengukur…",
   "Near its limit": "Mendekati batas",
@@ -110,12 +121,14 @@ export const CLUSTER = {
   "No limit": "Tanpa batas",
   "No node has all writes that may have been acknowledged. Keep every node's data, and run {command}.":
     "Tidak ada node yang memiliki semua data yang mungkin sudah dikonfirmasi. Jangan hapus data node mana pun. Jalankan {command}.",
+  "No portal has a webhook.": "Belum ada portal yang memiliki webhook.",
   "No portal has unpaid stamps or limits of its own.":
     "Tidak ada portal yang memiliki meterai belum dibayar atau batas sendiri.",
   "No reachable node has seen one": "Tidak ditemukan oleh node mana pun yang terjangkau",
   "No reachable node is in contact with a leader, so they accept no orders or payments.":
     "Tidak ada node terjangkau yang terhubung dengan leader, sehingga pesanan dan pembayaran tidak diterima.",
   "No TLS": "Tanpa TLS",
+  "No webhook": "Tanpa webhook",
   "Node certificate": "Sertifikat node",
   "Node {node} found another history in the backup target. Keep every node's data and the target, and run {command} for the cause and the next step.":
     "Node {node} menemukan riwayat lain di lokasi cadangan. Jangan hapus data node mana pun maupun cadangannya. Jalankan {command} untuk melihat penyebab dan langkah berikutnya.",
@@ -132,6 +145,7 @@ export const CLUSTER = {
   Number: "Jumlah",
   "Of the portals below": "Dari portal di bawah ini",
   "Old copy": "Salinan lama",
+  "Once the portal is fixed, an admin runs:": "Setelah portal diperbaiki, admin menjalankan:",
   "Order rate, per second": "Laju pesanan, per detik",
   "Orders per second": "Pesanan per detik",
   "Over the last {seconds}": "Dalam {seconds} terakhir",
@@ -148,6 +162,7 @@ export const CLUSTER = {
   Ready: "Siap",
   "Recent events": "Peristiwa terbaru",
   "Recent repairs": "Perbaikan terbaru",
+  "Refuses some events": "Menolak sebagian event",
   "Repair {number}": "Perbaikan ke-{number}",
   Resources: "Sumber daya",
   "Response time, p99": "Waktu respons, p99",
@@ -168,6 +183,9 @@ export const CLUSTER = {
   State: "Status",
   Status: "Status",
   Stopped: "Berhenti",
+  Stuck: "Macet",
+  "Tell the portal. Its events wait, and are sent once its server takes them.":
+    "Beri tahu portal. Event menunggu dan akan dikirim begitu servernya dapat menerima.",
   "The archive was repaired": "Arsip telah diperbaiki",
   "The backup target has a problem": "Lokasi cadangan bermasalah",
   "The backups are on the same disk as the data": "Cadangan berada di disk yang sama dengan data",
@@ -214,6 +232,8 @@ export const CLUSTER = {
   Waiting: "Menunggu",
   "Waiting for {nodes}": "Menunggu {nodes}",
   Warning: "Peringatan",
+  Webhook: "Webhook",
   "Webhook certificate": "Sertifikat webhook",
+  Webhooks: "Webhook",
   "Within its limit": "Di bawah batas",
 };

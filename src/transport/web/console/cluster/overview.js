@@ -1,6 +1,7 @@
 // The cluster view: health, load, the nodes and their resources, backups and recent events.
 
 import { el } from "../../shared/dom.js";
+import * as commands from "../commands.js";
 import { ago, count, dateTime, duration, measured, UNKNOWN } from "../format.js";
 import { counted, rich, t } from "../text.js";
 import {
@@ -75,7 +76,7 @@ function warnings(cluster, nodes, nowMs) {
   const failing = named((node) => node.details?.backup.has_problem);
   const hasNoTarget = cluster.backup.interval_ms === 0 && nodes.every((node) => node.details);
   const risk = t("Sales can be lost with the disks. Set backup.target on every node.");
-  const advice = rich("Run {command} for the cause.", { command: code("stampede health") });
+  const advice = rich("Run {command} for the cause.", { command: code(commands.HEALTH) });
   return [
     Boolean(expiring) && notice("bad", t("A certificate expires soon, or has expired."), `${expiring}.`),
     Boolean(failing) && notice("warn", t("Backups have a problem."), `${failing}. `, ...advice),

@@ -1,4 +1,4 @@
-// The quotas view: each portal's unpaid stamps, and its limits.
+// The portals view: each portal's unpaid stamps, its limits and its webhook.
 
 import { el } from "../../shared/dom.js";
 import { Feed } from "../feed.js";
@@ -6,8 +6,9 @@ import { count } from "../format.js";
 import { portalName } from "../terms.js";
 import { t } from "../text.js";
 import { badge, figure, group, heading, meter, note, notice, numeric, panel, table } from "../widgets.js";
+import { endpointBadge, endpointPanel } from "./endpoints.js";
 
-/** @import { PortalQuota, Quotas } from "../../shared/api.d.ts" */
+/** @import { Endpoint, PortalQuota, Quotas } from "../../shared/api.d.ts" */
 /** @import { Context, View } from "../view.d.ts" */
 
 const EVERY_MS = 5_000;
@@ -19,8 +20,14 @@ function limit(stamps) {
   return stamps === undefined ? t("No limit") : count(stamps);
 }
 
-/** @param {PortalQuota} quota */
-function row({ portal, terms, portal_stamps_max: max, account_stamps_max, unpaid_stamps: unpaid }) {
+/**
+ * @param {PortalQuota} quota
+ * @param {Endpoint[]} endpoints
+ */
+function row(
+  { portal, terms, portal_stamps_max: max, account_stamps_max, unpaid_stamps: unpaid },
+  endpoints,
+) {
   let state = badge("good", t("Within its limit"));
   if (max === undefined) state = badge("plain", t("No limit"));
   else if (unpaid >= max) state = badge("bad", t("At its limit"));
@@ -33,11 +40,15 @@ function row({ portal, terms, portal_stamps_max: max, account_stamps_max, unpaid
     [count(unpaid), max !== undefined && meter(Math.min(unpaid, max), max)],
     [limit(max), inherited(terms.portal_limit)],
     [limit(account_stamps_max), inherited(terms.account_limit)],
+    endpointBadge(endpoints.find((endpoint) => endpoint.portal === portal)),
   ];
 }
 
-/** @param {Quotas} quotas */
-function draw({ default_terms: defaults, portals, incomplete }) {
+/**
+ * @param {Quotas} quotas
+ * @param {Endpoint[]} endpoints
+ */
+function draw({ default_terms: defaults, portals, incomplete }, endpoints) {
   const busiestFirst = [...portals].sort((one, other) => other.unpaid_stamps - one.unpaid_stamps);
   const unpaid = portals.reduce((sum, it) => sum + it.unpaid_stamps, 0);
   const titles = [
@@ -45,11 +56,13 @@ function draw({ default_terms: defaults, portals, incomplete }) {
     t("State"),
     t("Unpaid stamps"),
     ...[t("Portal's limit"), t("Limit per account")].map(numeric),
+    t("Webhook"),
   ];
+  const rows = busiestFirst.map((quota) => row(quota, endpoints));
   const none = t("No portal has unpaid stamps or limits of its own.");
   return [
     heading(
-      t("Quotas"),
+      t("Portals"),
       null,
       t("A quota limits the stamps that unpaid orders reserve. Quotas need feature level 2."),
     ),
@@ -60,7 +73,8 @@ function draw({ default_terms: defaults, portals, incomplete }) {
       figure(t("Portal's limit"), limit(defaults.portal_limit?.stamps), t("Unless a portal has its own")),
       figure(t("Limit per account"), limit(defaults.account_limit?.stamps), t("Unless a portal has its own")),
     ),
-    panel(t("Portals"), "", table(titles, busiestFirst.map(row), none)),
+    panel(t("Quotas"), "", table(titles, rows, none)),
+    endpointPanel(endpoints),
   ];
 }
 
@@ -71,5 +85,11 @@ function draw({ default_terms: defaults, portals, incomplete }) {
 export function quotasView({ render }) {
   /** @type {Feed<Quotas>} */
   const feed = new Feed({ path: "quotas", everyMs: EVERY_MS }, render);
-  return { tab: "quotas", feeds: [feed], draw: () => (feed.data ? draw(feed.data) : []) };
+  /** @type {Feed<{endpoints: Endpoint[]}>} */
+  const webhooks = new Feed({ path: "endpoints", everyMs: EVERY_MS }, render);
+  return {
+    tab: "quotas",
+    feeds: [feed, webhooks],
+    draw: () => (feed.data && webhooks.data ? draw(feed.data, webhooks.data.endpoints) : []),
+  };
 }

@@ -1,6 +1,7 @@
 // Parts of the cluster view for disk repairs, lost history and forks.
 
 import { el } from "../../shared/dom.js";
+import * as commands from "../commands.js";
 import { count, dateTime } from "../format.js";
 import { namer } from "../terms.js";
 import { rich, t } from "../text.js";
@@ -27,7 +28,7 @@ export function historyNotice({ members }) {
   if (fork && !fork.other_node_id) {
     const advice = rich(
       "Node {node} found another history in the backup target. Keep every node's data and the target, and run {command} for the cause and the next step.",
-      { node: `${fork.node_id}`, command: code("stampede status") },
+      { node: `${fork.node_id}`, command: code(commands.STATUS) },
     );
     return notice("bad", t("The cluster has halted."), ...advice);
   }
@@ -35,14 +36,14 @@ export function historyNotice({ members }) {
     const nodes = { node: `${fork.node_id}`, other: `${fork.other_node_id}` };
     const advice = rich(
       "Nodes {node} and {other} have committed different entries by log index {index}, so serials may have been issued twice. Keep every node's data, and run {command} to list the orders of each history.",
-      { ...nodes, index: count(fork.log_index), command: code("stampede recover compare") },
+      { ...nodes, index: count(fork.log_index), command: code(commands.COMPARE_HISTORIES) },
     );
     return notice("bad", t("The history has forked."), ...advice);
   }
   if (!members.some((member) => member.report?.repair?.history_lost)) return undefined;
   const advice = rich(
     "No node has all writes that may have been acknowledged. Keep every node's data, and run {command}.",
-    { command: code("stampede recover") },
+    { command: code(commands.PLAN_RECOVERY) },
   );
   return notice("bad", t("History is lost."), ...advice);
 }
@@ -59,7 +60,7 @@ export function repairStatus(repair) {
   const why = note(causeName(repair.cause), repair.detail && ": ", diagnostic(repair.detail));
   const parts = [badge("warn", t("In repair")), note(progress(repair)), why];
   if (repair.waits_for.length === 0) return parts;
-  const advice = rich("Run {command} for the next step.", { command: code("stampede status") });
+  const advice = rich("Run {command} for the next step.", { command: code(commands.STATUS) });
   return [...parts, note(...advice)];
 }
 

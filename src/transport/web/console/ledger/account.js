@@ -80,7 +80,12 @@ export function accountView({ parameters, render }) {
     address("account", { id, orders: ordersToken, stamps: stampsToken, ...tokens });
   const draw = () => {
     if (!account.data?.portal || !used.data) {
-      return [title, notice("info", t("This account has no orders."), t("Case matters in an account id."))];
+      const similar = el(
+        "a",
+        { href: address("search", { query: account_id }) },
+        t("Search for similar ids"),
+      );
+      return [title, notice("info", t("This account has no orders."), similar)];
     }
     const stampPage = [
       stampTable(used.data.stamps),

@@ -1,10 +1,11 @@
 // The books of a period: opening balance, movements and closing balance, by gateway and by series.
 
 import { el } from "../../shared/dom.js";
+import * as commands from "../commands.js";
 import { Feed, withQuery } from "../feed.js";
 import { count, DAY_MS, dayOf } from "../format.js";
 import { t } from "../text.js";
-import { address, group, heading, notice, numeric, panel, table, wide } from "../widgets.js";
+import { address, group, heading, notice, numeric, panel, step, table, wide } from "../widgets.js";
 import { download, lines } from "./csv.js";
 import { filterForm, lastDays, pick } from "./filters.js";
 import { AMOUNTS_CSV, lineName, MONEY, STAMPS } from "./movements.js";
@@ -120,7 +121,11 @@ function panels(books) {
 /** @param {Books} books */
 function status({ ended, matches_totals }) {
   if (!matches_totals) {
-    return notice("bad", t("These books differ from the ledger's totals."), t("Tell an operator now."));
+    return notice(
+      "bad",
+      t("These books differ from the ledger's totals."),
+      step(t("Tell an operator now."), commands.CHECK_INVARIANTS),
+    );
   }
   if (ended) return notice("good", t("This period has ended."), t("Its figures are final."));
   return notice("info", t("This period has not ended."), t("Its figures may still change."));

@@ -15,7 +15,7 @@ import { diagnostic, group } from "../widgets.js";
 /** Where the comma is the decimal mark, spreadsheets expect semicolons. */
 const SEPARATOR = LANGUAGE === "id" ? ";" : ",";
 /** The most that the node allows. */
-const PAGE_SIZE = "1000";
+export const PAGE_SIZE = "1000";
 /** Failures of one page in a row: enough to outlast an election. */
 const FAILURES_MAX = 5;
 /** With its header, this fills a sheet of Excel or LibreOffice. */
@@ -134,7 +134,7 @@ export class Export {
 }
 
 /** @param {number} rows */
-function rowCount(rows) {
+export function rowCount(rows) {
   return counted(rows, "1 row", "{count} rows");
 }
 

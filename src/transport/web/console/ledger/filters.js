@@ -1,7 +1,7 @@
 // The filters above a list or a report. They live in the address, so that it can be shared.
 
 import { el } from "../../shared/dom.js";
-import { DAY_MS, dayOf } from "../format.js";
+import { DAY_MS, dayOf, parseRupiah } from "../format.js";
 import { t } from "../text.js";
 import { address, go, group } from "../widgets.js";
 
@@ -58,6 +58,34 @@ export function choiceField(filters, name, title, choices) {
   return field(title, el("select", { name }, ...options));
 }
 
+/** @param {Filters} filters */
+export function amountField(filters) {
+  const value = filters.amount_idr ?? "";
+  const input = el("input", {
+    name: "amount_idr",
+    value,
+    placeholder: t("All"),
+    inputmode: "numeric",
+    autocomplete: "off",
+  });
+  input.addEventListener("input", () => {
+    const isValid = input.value.trim() === "" || parseRupiah(input.value);
+    input.setCustomValidity(isValid ? "" : t("Enter whole rupiah, such as 30,000."));
+  });
+  return field(t("Amount"), input);
+}
+
+/**
+ * The switch that unfolds the fields on a phone. A checkbox keeps its state out of its attributes,
+ * so a refresh does not take the form for a changed one.
+ * @param {Filters} filters
+ */
+function unfolder(filters) {
+  const set = Object.values(filters).filter(Boolean).length;
+  const title = set > 0 ? `${t("Filters")} (${set})` : t("Filters");
+  return el("label", { class: "unfold" }, el("input", { type: "checkbox" }), title);
+}
+
 /** @returns {[string, Filters][]} */
 function recentPeriods() {
   return [
@@ -89,6 +117,7 @@ export function filterForm(view, filters, fields, always = {}, periods = recentP
     "form",
     { class: "card filters", "aria-label": t("Filters") },
     group("periods", ...shortcuts, el("span", { class: "note" }, t("A day ends at midnight in Jakarta."))),
+    unfolder(filters),
     field(t("From"), first),
     field(t("To"), last),
     ...fields,

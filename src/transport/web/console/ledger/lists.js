@@ -2,18 +2,28 @@
 
 import { el } from "../../shared/dom.js";
 import { Feed, withQuery } from "../feed.js";
-import { dateTime } from "../format.js";
+import { dateTime, parseRupiah } from "../format.js";
 import { t } from "../text.js";
 import { address, group, heading, note, table } from "../widgets.js";
 import { Export } from "./csv.js";
-import { choiceField, filterForm, pick, textField } from "./filters.js";
+import { amountField, choiceField, filterForm, pick, textField } from "./filters.js";
 import { KINDS } from "./records.js";
-import { heldNotice } from "./refunds.js";
+import { claimNotice, heldNotice } from "./refunds.js";
+import { Total } from "./total.js";
 
 /** @import { ListPage } from "../../shared/api.d.ts" */
 /** @import { Context, View } from "../view.d.ts" */
 
-const FILTERS = ["first_day", "last_day", "states", "portal", "gateway", "series_code", "account_id"];
+const FILTERS = [
+  "first_day",
+  "last_day",
+  "states",
+  "portal",
+  "gateway",
+  "series_code",
+  "account_id",
+  "amount_idr",
+];
 const ROWS = 50;
 /** A call may find nothing. So many in a row search half a million commands, and then the reader decides. */
 const CALLS_MAX = 50;
@@ -82,7 +92,13 @@ export function pageOf({ titles, cells, none }, { data, isContinuing }, rows, ad
  * @returns {View}
  */
 export function listView(name, { parameters, render }) {
-  const [kind, filters, token] = [KINDS[name], pick(parameters, FILTERS), parameters.page_token ?? ""];
+  const kind = KINDS[name];
+  const filters = pick(parameters, FILTERS);
+  const typedAmount = filters.amount_idr ?? "";
+  // The node explains why it refuses anything else.
+  filters.amount_idr = parseRupiah(typedAmount) ?? typedAmount;
+  const token = parameters.page_token ?? "";
+  const total = new Total(name, filters, kind.amount);
   const feed = pageFeed(name, { ...filters, page_token: token }, ROWS, render);
   const exporter = new Export(name, filters, kind.csv);
   const title = group("titled", heading(kind.title, null, ""), exporter.element);
@@ -97,6 +113,7 @@ export function listView(name, { parameters, render }) {
     choiceField(filters, "gateway", t("Gateway"), asChoices(feed.data?.gateways)),
     choiceField(filters, "series_code", t("Series"), asChoices(feed.data?.series_codes)),
     textField(filters, "account_id", t("Account")),
+    amountField(filters),
   ];
   /** @param {string} page_token */
   const addressOf = (page_token) => address(name, { ...filters, page_token });
@@ -105,13 +122,17 @@ export function listView(name, { parameters, render }) {
     feeds: [feed],
     top: () => [title, filterForm(name, filters, fields())],
     draw: () => [
-      name === "refunds" && feed.data?.refunds_held && heldNotice(),
+      name === "refunds" && (feed.data?.refunds_held ? heldNotice() : claimNotice()),
+      feed.data && total.draw(feed.data, !token),
       el(
         "section",
         { class: "card list", "aria-label": kind.title },
         ...pageOf(kind, feed, ROWS, addressOf, token),
       ),
     ],
-    close: () => exporter.stop(),
+    close() {
+      exporter.stop();
+      total.stop();
+    },
   };
 }

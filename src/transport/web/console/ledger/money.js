@@ -1,6 +1,7 @@
-// The money view: totals, payments without stamps, refunds and stock.
+// The money view: totals, payments without stamps, refunds, disputes and stock.
 
 import { el } from "../../shared/dom.js";
+import * as commands from "../commands.js";
 import { Feed } from "../feed.js";
 import { count, duration, rupiah } from "../format.js";
 import { why } from "../terms.js";
@@ -16,11 +17,13 @@ import {
   notice,
   numeric,
   panel,
+  step,
   table,
 } from "../widgets.js";
+import { disputePanels } from "./disputes.js";
 import { byStatus, dueCells, groupedNote, heldNotice, policy, refundList } from "./refunds.js";
 
-/** @import { Money } from "../../shared/api.d.ts" */
+/** @import { Money, SalesCount } from "../../shared/api.d.ts" */
 /** @import { Context, View } from "../view.d.ts" */
 
 const EVERY_MS = 5_000;
@@ -142,8 +145,11 @@ function balance({ totals }) {
   return panel(t("Where the money is"), "", table([t("Part"), numeric(t("Amount"))], rows));
 }
 
-/** @param {Money} money */
-function draw(money) {
+/**
+ * @param {Money} money
+ * @param {SalesCount} sales
+ */
+function draw(money, sales) {
   const payments = counted(money.paid_not_issued, "1 payment", "{count} payments");
   return [
     heading(t("Money"), null, ""),
@@ -151,7 +157,7 @@ function draw(money) {
       notice(
         "bad",
         t("{payments} got neither stamps nor a refund.", { payments }),
-        t("Tell an operator now."),
+        step(t("Tell an operator now."), commands.CHECK_INVARIANTS),
       ),
     money.refunds_held && heldNotice(),
     stats(money),
@@ -159,6 +165,7 @@ function draw(money) {
     group("columns", byReason(money), byAge(money)),
     !money.refunds_held && toPayByHand(money),
     notToPayByHand(money),
+    ...disputePanels(sales),
     group("columns", stock(money), balance(money)),
   ];
 }
@@ -170,5 +177,11 @@ function draw(money) {
 export function moneyView({ render }) {
   /** @type {Feed<Money>} */
   const feed = new Feed({ path: "money", everyMs: EVERY_MS }, render);
-  return { tab: "money", feeds: [feed], draw: () => (feed.data ? draw(feed.data) : []) };
+  /** @type {Feed<SalesCount>} */
+  const sales = new Feed({ path: "sales", everyMs: EVERY_MS }, render);
+  return {
+    tab: "money",
+    feeds: [feed, sales],
+    draw: () => (feed.data && sales.data ? draw(feed.data, sales.data) : []),
+  };
 }

@@ -15,6 +15,7 @@ import {
   panel,
   paymentLink,
 } from "../widgets.js";
+import { disputeSteps } from "./disputes.js";
 import { refundList } from "./refunds.js";
 import { standing } from "./standing.js";
 import { timeline } from "./timeline.js";
@@ -78,7 +79,7 @@ function disputeNotice({ payment }) {
       dispute: code(payment.open_disputes.join(", ")),
     },
   );
-  return notice("warn", t("A payment is disputed."), ...text);
+  return notice("warn", t("A payment is disputed."), ...text, ...disputeSteps(payment));
 }
 
 /**

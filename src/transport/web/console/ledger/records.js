@@ -15,7 +15,7 @@ import {
   stateBadge,
   wide,
 } from "../widgets.js";
-import { whereabouts } from "./refunds.js";
+import { refundSteps, whereabouts } from "./refunds.js";
 import { standing } from "./standing.js";
 
 /** @import { Child } from "../../shared/dom.js" */
@@ -30,6 +30,7 @@ import { standing } from "./standing.js";
  * @property {States} states
  * @property {(string | Column)[]} titles
  * @property {(record: ListedRecord) => (Child | Child[])[]} cells
+ * @property {(record: ListedRecord) => number} amount The one in its first cell.
  * @property {Columns<ListedRecord>} csv
  */
 
@@ -77,6 +78,7 @@ const orders = {
   title: t("Orders"),
   none: t("No order matches."),
   states: ORDER_STATES,
+  amount: (it) => it.order?.amount_idr ?? 0,
   titles: [t("Amount"), t("State"), wide(t("Order")), t("Account"), t("Placed")],
   cells(record) {
     const { order, payment, at_ms } = record;
@@ -109,7 +111,8 @@ const orders = {
 const payments = {
   title: t("Payments"),
   none: t("No payment matches."),
-  states: PAYMENT_STATES,
+  states: { ...PAYMENT_STATES, disputed: ["bad", t("Disputed")], charged_back: ["bad", t("Charged back")] },
+  amount: (it) => it.payment?.amount_idr ?? 0,
   titles: [t("Amount"), t("State"), wide(t("Payment")), t("Account"), t("Recorded")],
   cells(record) {
     const { payment, payment_state, at_ms } = record;
@@ -118,6 +121,7 @@ const payments = {
       stateBadge(PAYMENT_STATES, payment_state),
       payment.open_disputes.length > 0 && " ",
       payment.open_disputes.length > 0 && badge("bad", t("Disputed")),
+      payment.reversals.some(({ kind }) => kind === "chargeback") && note(t("Chargeback at the gateway")),
       payment.refund && note(why(payment.refund.reason)),
       payment.reversals.length > 0 &&
         note(t("{amount} went back", { amount: rupiah(reversed(payment) ?? 0) })),
@@ -141,6 +145,7 @@ const refunds = {
   title: t("Refunds"),
   none: t("No refund matches."),
   states: REFUND_STATES,
+  amount: (it) => it.payment?.refund?.amount_idr ?? 0,
   titles: [wide(t("Amount")), wide(t("State")), wide(t("Payment")), t("Account"), t("Fell due")],
   cells(record) {
     const { payment, at_ms } = record;
@@ -153,6 +158,7 @@ const refunds = {
     ];
     const state = [
       ...whereabouts(payment.refund),
+      ...refundSteps(payment.refund),
       settled && note(dateTime(settled.settled_at_ms)),
       settled && note(t("Reference"), " ", code(settled.reference)),
     ];

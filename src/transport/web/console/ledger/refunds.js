@@ -1,6 +1,7 @@
 // Refunds as a clerk needs them: where each is, who pays it, and the policy that decides that.
 
 import { el } from "../../shared/dom.js";
+import * as commands from "../commands.js";
 import { count, DAY_MS, dateTime, duration, rupiah } from "../format.js";
 import { label, method, namer, obstacleText, REFUND_STATES, why } from "../terms.js";
 import { rich, t } from "../text.js";
@@ -14,7 +15,9 @@ import {
   numeric,
   panel,
   paymentLink,
+  paymentText,
   stateBadge,
+  step,
   table,
 } from "../widgets.js";
 
@@ -47,12 +50,20 @@ const attemptState = namer({
  * Only one case invites a payment by hand, so a state or payer of a newer node never does.
  * @param {RefundStatus} status
  */
-function nextStep({ state, payer, obstacle }) {
+function isForClerk({ state, payer }) {
+  return payer === "clerk" && (state === "due" || state === "bounced");
+}
+
+/** @param {RefundStatus} status */
+function nextStep(status) {
+  const { state, payer, obstacle } = status;
   if (state === "paid") return "";
-  if (payer === "clerk" && (state === "due" || state === "bounced")) {
+  if (isForClerk(status)) {
     return DOUBTFUL.includes(obstacle) ? t("Check before you pay") : t("Pay by hand");
   }
-  if (payer === "clerk" && state === "in_flight") return t("Claimed by a clerk");
+  if (payer === "clerk" && state === "in_flight") {
+    return obstacle === "claimed" ? t("Claimed by a clerk") : t("Ask the gateway");
+  }
   if (payer === "automatic")
     return state === "in_flight" ? t("Sent to the gateway") : t("Will be paid automatically");
   if (payer === "portal") return t("The portal asks the buyer");
@@ -67,8 +78,47 @@ export function whereabouts(status) {
   ];
 }
 
+/**
+ * The commands that may come next. A refund is offered for settling only once it is claimed.
+ * @param {Refund} refund
+ */
+export function refundSteps(refund) {
+  const { state, payer, obstacle, claim, attempt } = refund;
+  const payment = paymentText(refund.payment);
+  if (isForClerk(refund)) {
+    const advice = DOUBTFUL.includes(obstacle)
+      ? t("Only if the gateway confirms that this money is ours and has not gone back, claim it:")
+      : t("Claim it before you pay:");
+    return [step(advice, commands.claim(payment))];
+  }
+  if (payer !== "clerk" || state !== "in_flight") return [];
+  if (attempt?.state === "open") {
+    return [
+      step(
+        t("Only if the gateway confirms that it has not paid this attempt, and never will:"),
+        commands.abandon(payment, attempt.number),
+      ),
+    ];
+  }
+  if (!claim) return [];
+  return [
+    step(t("If the claim is yours and you have paid:"), commands.settle(payment, claim.amount_idr)),
+    step(t("Only if no transfer was or will be made:"), commands.unclaim(payment, claim.batch)),
+  ];
+}
+
+export function claimNotice() {
+  return notice(
+    "info",
+    t("Do not pay from this list or its CSV."),
+    t("Without a claim, two payers can both send the money."),
+    step(t("Claim a batch, and pay exactly the rows that this prints:"), commands.CLAIM_BATCH),
+    step(t("Then settle with the bank's file:"), commands.SETTLE_BATCH),
+  );
+}
+
 export function heldNotice() {
-  const command = code("stampede recover status");
+  const command = code(commands.RECOVERY_STATUS);
   const cause = rich("A restore may have lost their payouts, so they are held. See {command}.", { command });
   return notice("warn", t("Pay out no refunds."), ...cause);
 }
@@ -133,6 +183,7 @@ function item(refund, nowMs, showsOrder) {
       settled && note(t("Reference"), " ", code(settled.reference)),
       claim && ofClaim(claim),
       ...(attempt ? ofAttempt(attempt) : []),
+      ...refundSteps(refund),
     ],
   ];
   return el("li", {}, ...columns.map((children) => el("div", {}, ...children)));

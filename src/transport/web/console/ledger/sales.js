@@ -110,6 +110,20 @@ function tables({ days, portals, period }, filters) {
   );
 }
 
+/**
+ * A clerk starts here, so the view points to what is open.
+ * @param {SalesReport} report
+ */
+function openWork({ totals, disputes }) {
+  const items = [
+    totals.refunds_due > 0 && counted(totals.refunds_due, "1 refund due", "{count} refunds due"),
+    disputes.open_payments > 0 &&
+      counted(disputes.open_payments, "1 disputed payment", "{count} disputed payments"),
+  ];
+  const text = items.filter(Boolean).join(", ");
+  return text ? notice("warn", t("Still open:"), el("a", { href: "#money" }, text)) : null;
+}
+
 /** @param {SalesCount} sales */
 function progress({ counting, orders_read, orders, report }) {
   if (!counting) return null;
@@ -145,7 +159,9 @@ export function salesView({ parameters, render }) {
   };
   const draw = () => {
     const report = feed.data?.report;
-    const parts = report ? [stats(report), chart(report, filters), tables(report, filters)] : [];
+    const parts = report
+      ? [openWork(report), stats(report), chart(report, filters), tables(report, filters)]
+      : [];
     return [feed.data && progress(feed.data), ...parts];
   };
   return { tab: "sales", feeds: [feed], top, draw };

@@ -2,7 +2,7 @@
 
 import { el } from "../../shared/dom.js";
 import { Feed, withQuery } from "../feed.js";
-import { dateTime, rupiah } from "../format.js";
+import { dateTime, parseRupiah, rupiah } from "../format.js";
 import { label, namer } from "../terms.js";
 import { rich, t } from "../text.js";
 import {
@@ -17,15 +17,18 @@ import {
   table,
   wide,
 } from "../widgets.js";
+import { pageFeed, pageOf } from "./lists.js";
 import { orderPage } from "./order.js";
+import { KINDS } from "./records.js";
 
-/** @import { Found, Matches, Stamp } from "../../shared/api.d.ts" */
+/** @import { Found, ListPage, Matches, Stamp } from "../../shared/api.d.ts" */
 /** @import { AnyFeed, Context, View } from "../view.d.ts" */
 
 /** Keeps a pasted page out of the address. The node has the exact limit, in bytes. */
 export const QUERY_CHARS_MAX = 512;
 /** So many calls search the last half a million commands, and then the reader decides. */
 const CALLS_MAX = 50;
+const PAYMENT_ROWS = 20;
 
 const mentionName = namer({
   reversal: t("Reference of a reversal"),
@@ -80,8 +83,8 @@ function stampNotice(stamp) {
 }
 
 /** @param {Matches} matches */
-function hasMatches({ account_ids, orders, mentions }) {
-  return account_ids.length + orders.length + mentions.length > 0;
+function hasMatches({ account_ids, similar_account_ids, orders, payments, mentions }) {
+  return [account_ids, similar_account_ids, orders, payments, mentions].some((found) => found.length > 0);
 }
 
 /**
@@ -111,7 +114,8 @@ function matchesOf({ data, isContinuing }, query, isFirstPage) {
   if (!data) return [];
   const time = dateTime(data.next_at_ms);
   const href = address("search", { query, page_token: data.next_page_token });
-  const accounts = data.account_ids.map((id) => [accountLink(id)]);
+  const accounts = [...data.account_ids, ...data.similar_account_ids].map((id) => [accountLink(id)]);
+  const payments = data.payments.map((name) => [paymentLink(name)]);
   const orders = data.orders.map((it) => [
     link(it.order_id),
     accountLink(it.account_id),
@@ -120,19 +124,21 @@ function matchesOf({ data, isContinuing }, query, isFirstPage) {
   ]);
   const mentions = data.mentions.map((it) => [link(it.order_id), mentionName(it.kind), dateTime(it.at_ms)]);
   let title = isFirstPage && !data.next_page_token ? t("Nothing found") : t("Nothing found in this part");
-  if (hasMatches(data)) title = t("Search results");
+  const hasResults = hasMatches(data) || parseRupiah(query) !== undefined;
+  if (hasResults) title = t("Search results");
   else if (isContinuing) title = t("Searching… now at {time}", { time });
   const hint = t(
-    "Enter an account, 8 or more characters of an order id, a payment id, a serial code, a reference or a document's SHA-256. Case matters in accounts, payment ids and references.",
+    "Enter an account, 8 or more characters of an order id, a payment id, a serial code, a reference, an amount or a document's SHA-256.",
   );
   return [
     heading(title, null, ""),
     el("p", {}, ...rich("You searched for {query}", { query: el("code", {}, el("bdi", {}, query)) })),
-    !hasMatches(data) && !isContinuing && note(hint),
+    !hasResults && !isContinuing && note(hint),
     data.digest_withheld &&
       notice("info", t("Your role may not search for documents."), t("An auditor can.")),
     data.has_more_ids && notice("warn", t("More ids start like this."), t("Type more characters.")),
     accounts.length > 0 && panel(t("Accounts"), "", table([t("Account")], accounts)),
+    payments.length > 0 && panel(t("Payments"), "", table([t("Payment")], payments)),
     orders.length > 0 &&
       panel(t("Orders"), "", table([wide(t("Order")), t("Account"), t("Amount"), wide(t("Placed"))], orders)),
     mentions.length > 0 &&
@@ -146,11 +152,22 @@ function matchesOf({ data, isContinuing }, query, isFirstPage) {
       notice(
         hasMatches(data) ? "info" : "warn",
         t("This search is incomplete."),
-        t("References and documents were searched back to {time}.", { time }),
+        t("References, documents and other spellings were searched back to {time}.", { time }),
         " ",
         el("a", { href }, t("Search further back")),
       ),
   ];
+}
+
+/**
+ * @param {Feed<ListPage>} feed
+ * @param {string} amount_idr
+ */
+function amountPanel(feed, amount_idr) {
+  /** @param {string} page_token */
+  const addressOf = (page_token) => address("payments", { amount_idr, page_token });
+  const title = t("Payments of {amount}", { amount: rupiah(Number(amount_idr)) });
+  return panel(title, "", ...pageOf(KINDS.payments, feed, PAYMENT_ROWS, addressOf, ""));
 }
 
 /**
@@ -176,6 +193,10 @@ export function searchView({ parameters, render }) {
     render();
   });
   feeds.push(found);
+  const amount_idr = parseRupiah(query) ?? "";
+  /** @type {Feed<ListPage> | undefined} */
+  const byAmount = amount_idr ? pageFeed("payments", { amount_idr }, PAYMENT_ROWS, render) : undefined;
+  if (byAmount) feeds.push(byAmount);
   const draw = () => {
     if (!found.data) return [];
     const { stamp, payments, history, incomplete } = found.data;
@@ -195,6 +216,7 @@ export function searchView({ parameters, render }) {
         ),
       ...(history ? orderPage(history) : []),
       ...(matches ? matchesOf(matches, query, !token) : []),
+      byAmount && amountPanel(byAmount, amount_idr),
     ];
   };
   return { tab: "", feeds, draw };

@@ -200,16 +200,26 @@ function describe(event, order) {
   return ["plain", t("Other event"), t("Reload the page to see its details.")];
 }
 
+/** @param {OrderEvent[]} events */
+function callerNotes(events) {
+  const callers = new Set(events.map(({ caller }) => caller));
+  return [...callers].map((caller) => {
+    if (caller === undefined) return note(t("The audit export shows who acted."));
+    return caller && note(t("By {caller}", { caller }));
+  });
+}
+
 /**
- * @param {OrderEvent} event
+ * @param {[OrderEvent, ...OrderEvent[]]} events
  * @param {Description} description
  */
-function item({ at_ms, position }, [tone, title, ...details]) {
+function item(events, [tone, title, ...details]) {
+  const [{ at_ms, position }] = events;
   const when = [
     el("p", {}, dateTime(at_ms)),
     note(t("Log position {position}", { position: `${position.log_index}.${position.offset}` })),
   ];
-  const what = [el("strong", {}, title), el("div", {}, ...details)];
+  const what = [el("strong", {}, title), el("div", {}, ...details), ...callerNotes(events)];
   return el("li", { class: `event ${tone}` }, el("div", {}, ...when), el("div", { class: "what" }, ...what));
 }
 
@@ -223,7 +233,7 @@ function folded(run, order) {
   const unfold = () => {
     for (const event of run) {
       const when = `${dateTime(event.at_ms)}${event.seal ? `, ${t("file sealed")}` : ""}: `;
-      details.append(el("div", {}, when, ...ofStamp(event, order)));
+      details.append(el("div", {}, when, ...ofStamp(event, order), ...callerNotes([event])));
     }
   };
   details.addEventListener("toggle", unfold, { once: true });
@@ -259,8 +269,8 @@ export function timeline(events, order) {
   }
   const items = runs.flatMap((run) =>
     run.length > RUN_UNFOLDED_MAX
-      ? item(run[0], ["good", titleOfRun(run), folded(run, order)])
-      : run.map((event) => item(event, describe(event, order))),
+      ? item(run, ["good", titleOfRun(run), folded(run, order)])
+      : run.map((event) => item([event], describe(event, order))),
   );
   return el("ol", { class: "timeline" }, ...items);
 }
