@@ -1,8 +1,8 @@
 //! Loading of a PDF within limits, and look-ups of its objects.
 //!
-//! A file that lopdf would have to repair is refused: readers repair files in different ways, so an
-//! update could show in one and not in another. The contents of streams are dropped as they are
-//! read, and only object streams are decompressed.
+//! Readers repair files in different ways, so an update could show in one and not in another.
+//! lopdf's own repairs are therefore refused, and only those of `repair` are tried. The contents of
+//! streams are dropped as they are read, and only object streams are decompressed.
 
 use std::collections::BTreeMap;
 
@@ -12,16 +12,22 @@ use lopdf::{
     Stream,
 };
 
-use super::rejection::PRINT_AGAIN;
-use super::sections::{self, Linearized, broken_index, without_padding};
-use super::syntax::{Cursor, contains, unreadable};
-use super::{Rejection, RejectionKind};
+use super::encryption::Cipher;
+use super::repair::{Index, Source};
+use super::sections::{self, Linearized, broken_index, data_after_end, without_padding};
+use super::syntax::{Cursor, contains, map_strings, occurrences, offset_in, unreadable};
+use super::update::{Format, Row};
+use super::{Rejection, RejectionKind, search};
 use crate::limits::{
     PDF_OBJECT_NUMBER_MAX, PDF_PADDING_BYTES_MAX, PDF_STREAM_BYTES_MAX, PDF_STREAMS_BYTES_MAX,
+    RELISTED_OBJECTS_MAX,
 };
 
 /// The type under which an object stream passes lopdf, which has no limit for all of them together.
-const UNOPENED: &str = "UnopenedObjStm";
+pub(super) const UNOPENED: &str = "UnopenedObjStm";
+/// The key under which `Encrypt` passes lopdf. Its loader for encrypted files would open every
+/// object stream, and does not find a dictionary that the trailer holds directly.
+const HIDDEN_ENCRYPT: &str = "encrypt";
 /// Readers look for `%PDF-` in this many bytes.
 const HEADER_WINDOW_BYTES: usize = 1024;
 /// Entries of a trailer that describe only its own cross-reference section.
@@ -42,48 +48,106 @@ const SECTION_KEYS: [&str; 12] = [
 
 /// A parsed PDF.
 pub(super) struct File<'a> {
-    bytes: &'a [u8],
+    source: Source<'a>,
+    /// The offset of the header in the original.
+    header: usize,
     document: Document,
+    cipher: Option<Cipher>,
     /// The number of references to each object number.
     references: BTreeMap<u32, usize>,
 }
 
 impl<'a> File<'a> {
     pub(super) fn load(original: &'a [u8]) -> Result<Self, Rejection> {
-        check_header(original)?;
-        let bytes = without_padding(original)?;
+        let header = find_header(original)?;
+        let body = without_padding(&original[header..])?;
+        let whole = &original[..header + body.len()];
+        check_prefix(whole, header)?;
+        let read = |source: Source<'a>| -> Result<Self, Rejection> {
+            let file = Self::read(source, header)?;
+            file.check_one_reading(original, original.len() - whole.len())?;
+            Ok(file)
+        };
+        let damage = match read(Source::as_written(body)) {
+            Err(rejection) if rejection.kind == RejectionKind::Damaged => rejection,
+            result => return result,
+        };
+        // Offsets count from the header, but some programs count from the file's first byte.
+        let origins = [Some((body, 0)), (header > 0).then_some((whole, header))];
+        for (bytes, shift) in origins.into_iter().flatten() {
+            let Some(source) = Source::repaired(bytes, shift) else { continue };
+            match read(source) {
+                Err(rejection) if rejection.kind == RejectionKind::Damaged => {}
+                result => return result,
+            }
+        }
+        Err(damage)
+    }
+
+    fn read(source: Source<'a>, header: usize) -> Result<Self, Rejection> {
         let options = LoadOptions {
             filter: Some(lighten),
             max_decompressed_size: Some(PDF_STREAM_BYTES_MAX),
             ..LoadOptions::default()
         };
+        let hidden = hide_encryption(&source.bytes);
+        let bytes = hidden.as_deref().unwrap_or(&source.bytes[..]);
         let document =
             Document::load_mem_with_options(bytes, options).map_err(|error| match error {
                 Error::Decompress(DecompressError::MemoryLimitExceeded { .. }) => too_compressed(),
-                _ if contains(bytes, b"/Encrypt") => encrypted(),
                 _ => broken_index(),
             })?;
-        if document.trailer.has(b"Encrypt") || document.encryption_state.is_some() {
-            return Err(encrypted());
-        }
-        if document.xref_recovery.is_some() {
+        // lopdf sees `Encrypt` only if the newest section is malformed, or repeats the key.
+        let saw_encryption = document.trailer.has(b"Encrypt") || document.was_encrypted();
+        if saw_encryption || document.xref_recovery.is_some() {
             return Err(broken_index());
         }
-        let mut file = Self { bytes, document, references: BTreeMap::new() };
+        let mut file = Self { source, header, document, cipher: None, references: BTreeMap::new() };
+        if hidden.is_some() {
+            file.cipher = Some(file.decrypt()?);
+        }
         file.open_object_streams()?;
-        file.check_objects()?;
         let values = file
             .document
             .objects
             .values()
             .chain(file.document.trailer.iter().map(|(_, value)| value));
         values.for_each(|object| count_references(object, &mut file.references));
-        file.check_one_reading(original)?;
+        file.drop_repeated_rows();
+        file.check_objects()?;
         Ok(file)
     }
 
+    /// Decrypts the strings and the object streams, whose members are not encrypted again.
+    fn decrypt(&mut self) -> Result<Cipher, Rejection> {
+        let trailer = &self.document.trailer;
+        let handler = self.dictionary(trailer, HIDDEN_ENCRYPT).ok_or_else(unreadable)?;
+        let cipher = Cipher::open(handler, self.get(trailer, "ID").unwrap_or(&Object::Null))?;
+        for (&id, object) in &mut self.document.objects {
+            match object {
+                Object::Stream(stream) if stream.dict.has_type(UNOPENED.as_bytes()) => {
+                    stream.content = cipher.decrypt(id, &stream.content).ok_or_else(unreadable)?;
+                }
+                other => cipher.decrypt_strings(id, other),
+            }
+        }
+        Ok(cipher)
+    }
+
     /// Refuses a file that some readers would show differently once it has an update.
-    fn check_one_reading(&self, original: &[u8]) -> Result<(), Rejection> {
+    fn check_one_reading(&self, original: &[u8], padding_bytes: usize) -> Result<(), Rejection> {
+        let is_sound = self.source.index == Index::Sound;
+        let may_be_searched = !is_sound || self.header > 0;
+        if may_be_searched && !search::agrees(&self.source.bytes, &self.document, &self.references)
+        {
+            return Err(if is_sound { data_before_header() } else { broken_index() });
+        }
+        // Validators find what was signed through the link that the update would leave out.
+        if self.source.index == Index::Faulty
+            && self.dictionaries().any(|dictionary| dictionary.has(b"ByteRange"))
+        {
+            return Err(broken_index());
+        }
         let listed = self
             .document
             .reference_table
@@ -91,10 +155,10 @@ impl<'a> File<'a> {
             .values()
             .filter(|entry| entry.is_normal())
             .count();
-        if original.len() - self.bytes.len() > PDF_PADDING_BYTES_MAX
-            && !sections::has_no_leftovers(self.bytes, listed)
+        if padding_bytes > PDF_PADDING_BYTES_MAX
+            && !sections::has_no_leftovers(&self.source.bytes, listed)
         {
-            return Err(Rejection::damaged("it has other data after its end"));
+            return Err(data_after_end());
         }
         // A reader may ignore objects beyond the size, unless that leaves it no catalogue at all,
         // as in the files of `pdfunite`.
@@ -103,7 +167,7 @@ impl<'a> File<'a> {
         let is_ignored = |(number, _): &ObjectId| {
             *number > size && catalog <= size && self.references.contains_key(number)
         };
-        let linearized = Linearized::of(original)?;
+        let linearized = Linearized::read(original, self.header)?;
         if self.document.objects.keys().any(is_ignored)
             || linearized.is_some_and(|it| !self.agrees_with(&it))
         {
@@ -122,10 +186,16 @@ impl<'a> File<'a> {
         &self,
         &Linearized { first_section, pages, first_page: (index, number) }: &Linearized,
     ) -> bool {
-        let mut start = Cursor(&self.bytes[self.document.xref_start..]);
-        self.bytes.len() - start.skip_space().0.len() == first_section
+        self.exact_offset(self.document.xref_start) == first_section
             && pages == Some(self.document.page_iter().count())
             && number == self.document.page_iter().nth(index).map(|(number, _)| number as usize)
+    }
+
+    /// The distance from the header to the first token at one of the file's offsets.
+    fn exact_offset(&self, offset: usize) -> usize {
+        let bytes = &self.source.bytes[..];
+        let token = Cursor(&bytes[offset..]).skip_space().0;
+        offset_in(bytes, token).saturating_sub(self.source.shift)
     }
 
     fn open_object_streams(&mut self) -> Result<(), Rejection> {
@@ -160,14 +230,35 @@ impl<'a> File<'a> {
         Ok(())
     }
 
-    /// Checks that each object in the index was loaded from the place that the index names.
+    /// Drops the row of an unused number that repeats the row of another object. pdf-lib has listed
+    /// its cross-reference stream so.
+    fn drop_repeated_rows(&mut self) {
+        let table = &self.document.reference_table;
+        let offset = |number: u32| {
+            let XrefEntry::Normal { offset, .. } = *table.get(number)? else { return None };
+            (offset > 0).then_some(offset as usize)
+        };
+        let is_repeated = |number: &u32| {
+            let found =
+                offset(*number).and_then(|at| Cursor(self.source.bytes.get(at..)?).header());
+            found.is_some_and(|(other, _)| other != *number && offset(other) == offset(*number))
+        };
+        let unused = table.entries.keys().filter(|number| !self.references.contains_key(*number));
+        let repeated: Vec<u32> = unused.copied().filter(is_repeated).collect();
+        for number in repeated {
+            self.document.reference_table.entries.remove(&number);
+        }
+    }
+
+    /// Checks that each object in the index was loaded from the place that the index names. One
+    /// that nothing refers to may be unreadable, because no reader shows it.
     fn check_objects(&self) -> Result<(), Rejection> {
         for (&number, entry) in &self.document.reference_table.entries {
             let id = match *entry {
                 // macOS lists unused numbers at offset 0, where lopdf reads the file's first object
                 // again. That must not bring back an object that an update has replaced.
                 XrefEntry::Normal { offset: 0, .. } => {
-                    let mut first = Cursor(self.bytes);
+                    let mut first = Cursor(&self.source.bytes);
                     let Some(id) = first.header() else { continue };
                     match self.text_from(id) {
                         Some(current) if current.0.len() == first.0.len() => continue,
@@ -191,7 +282,11 @@ impl<'a> File<'a> {
             };
             if !self.document.objects.contains_key(&id) {
                 // lopdf does not say why it skipped an object.
-                return Err(self.text(id).err().unwrap_or_else(unreadable));
+                let cause = self.spelling(id).err().unwrap_or_else(unreadable);
+                if cause.kind == RejectionKind::TooComplex || self.references.contains_key(&number)
+                {
+                    return Err(cause);
+                }
             }
         }
         Ok(())
@@ -201,7 +296,7 @@ impl<'a> File<'a> {
     fn text_from(&self, id: ObjectId) -> Option<Cursor<'_>> {
         match *self.document.reference_table.get(id.0)? {
             XrefEntry::Normal { offset, .. } => {
-                let mut text = Cursor(self.bytes.get(offset as usize..)?);
+                let mut text = Cursor(self.source.bytes.get(offset as usize..)?);
                 (text.header()? == id).then_some(text)
             }
             XrefEntry::Compressed { container, index } => {
@@ -212,8 +307,29 @@ impl<'a> File<'a> {
     }
 
     /// An array or a dictionary as the file spells it.
-    pub(super) fn text(&self, id: ObjectId) -> Result<&[u8], Rejection> {
+    fn spelling(&self, id: ObjectId) -> Result<&[u8], Rejection> {
         self.text_from(id).ok_or_else(unreadable)?.object()
+    }
+
+    /// An array or a dictionary, for an update to repeat under the same number.
+    pub(super) fn text(&self, id: ObjectId) -> Result<Vec<u8>, Rejection> {
+        self.text_within(id, id)
+    }
+
+    /// An array or a dictionary, for an update to repeat within object `owner`. In an encrypted
+    /// file, the key of a string depends on the object that holds it.
+    pub(super) fn text_within(&self, id: ObjectId, owner: ObjectId) -> Result<Vec<u8>, Rejection> {
+        let text = self.spelling(id)?;
+        let entry = self.document.reference_table.get(id.0);
+        let is_member = matches!(entry, Some(XrefEntry::Compressed { .. }));
+        let repeated = match &self.cipher {
+            Some(cipher) if is_member => cipher.encrypt_strings(owner, text),
+            Some(cipher) if id != owner => map_strings(text, |encrypted| {
+                cipher.decrypt(id, encrypted).map(|plain| cipher.encrypt(owner, &plain))
+            }),
+            Some(_) | None => Some(text.to_vec()),
+        };
+        repeated.ok_or_else(unreadable)
     }
 
     /// Follows references. Returns the object with its number, if it has one. A reference to a
@@ -286,21 +402,58 @@ impl<'a> File<'a> {
         Ok(first)
     }
 
-    /// Whether the last cross-reference section is a stream. Readers reject an update of the other
-    /// kind. A hybrid file counts as a table.
-    pub(super) fn has_xref_stream(&self) -> bool {
-        matches!(self.document.reference_table.cross_reference_type, XrefType::CrossReferenceStream)
+    /// The way to write an update whose new objects are numbered from `first_new`.
+    pub(super) fn format(&self, first_new: u32) -> Result<Format, Rejection> {
+        let relisted = match self.source.index {
+            Index::Sound | Index::Misplaced => Vec::new(),
+            Index::Faulty if first_new as usize > RELISTED_OBJECTS_MAX => {
+                return Err(broken_index());
+            }
+            Index::Faulty => (0..first_new).map(|number| self.row(number)).collect(),
+        };
+        // Readers reject an update of the other kind. A hybrid file counts as a table.
+        let kind = &self.document.reference_table.cross_reference_type;
+        let has_xref_stream = matches!(kind, XrefType::CrossReferenceStream)
+            || relisted.iter().any(|row| matches!(row, Row::In(..)));
+        Ok(Format { header: self.header, has_xref_stream, relisted, cipher: self.cipher.clone() })
+    }
+
+    fn row(&self, number: u32) -> Row {
+        let Some(entry) = self.document.reference_table.get(number) else { return Row::Free };
+        match *entry {
+            XrefEntry::Free | XrefEntry::UnusableFree | XrefEntry::Normal { offset: 0, .. } => {
+                Row::Free
+            }
+            XrefEntry::Normal { offset, generation } => {
+                Row::At(self.exact_offset(offset as usize), generation)
+            }
+            XrefEntry::Compressed { container, index } => Row::In(container, index),
+        }
     }
 
     /// The entries that the next trailer takes over, and its link to this one.
     pub(super) fn next_trailer(&self) -> Result<Vec<u8>, Rejection> {
         let start = self.document.xref_start;
-        Ok([
-            sections::trailer(self.bytes, start)?.without(&SECTION_KEYS),
-            format!("/Prev {start}").into_bytes(),
-        ]
-        .concat())
+        let mut entries = sections::trailer(&self.source.bytes, start)?.without(&SECTION_KEYS);
+        if self.source.index != Index::Faulty {
+            entries.extend_from_slice(format!("/Prev {start}").as_bytes());
+        }
+        Ok(entries)
     }
+}
+
+/// A copy of an encrypted file with [`HIDDEN_ENCRYPT`] in its trailer. `None` for any other file.
+fn hide_encryption(file: &[u8]) -> Option<Vec<u8>> {
+    let start = sections::declared_start(file)?;
+    let trailer = sections::section(Cursor(&file[start..]))?;
+    // A second key of that name could give us another cipher than readers use.
+    if trailer.find(HIDDEN_ENCRYPT) != Ok(None) {
+        return None;
+    }
+    let name = trailer.place_in(file, "Encrypt")?.start + 1;
+    let mut copy = file.to_vec();
+    copy[name..name + HIDDEN_ENCRYPT.len()].copy_from_slice(HIDDEN_ENCRYPT.as_bytes());
+    Some(copy)
 }
 
 /// lopdf's load filter. It keeps the changed `object`, and ignores the one that is returned.
@@ -315,19 +468,25 @@ fn lighten(id: ObjectId, object: &mut Object) -> Option<(ObjectId, Object)> {
     Some((id, Object::Null))
 }
 
+/// The number and the offset of each object in a decompressed object stream.
+pub(super) fn members(stream: &Stream) -> Option<impl Iterator<Item = (u32, usize)>> {
+    let first = usize::try_from(stream.dict.get(b"First").and_then(Object::as_i64).ok()?).ok()?;
+    let mut index = Cursor(stream.content.get(..first)?);
+    Some(std::iter::from_fn(move || {
+        let number: u32 = index.skip_space().digits()?;
+        let offset: usize = index.skip_space().digits()?;
+        Some((number, first.saturating_add(offset)))
+    }))
+}
+
 /// The text of object `number` in a decompressed object stream. Some readers go by its `position`
 /// there and others by its number, so that must be listed once.
 fn member(stream: &Stream, number: u32, position: u16) -> Option<Cursor<'_>> {
-    let first = usize::try_from(stream.dict.get(b"First").and_then(Object::as_i64).ok()?).ok()?;
-    let (index, objects) = stream.content.split_at_checked(first)?;
-    let mut index = Cursor(index);
-    let pairs = std::iter::from_fn(|| {
-        Some((index.skip_space().digits::<u32>()?, index.skip_space().digits::<usize>()?))
-    });
-    let listed: Vec<_> = pairs.enumerate().filter(|(_, (listed, _))| *listed == number).collect();
+    let listed: Vec<_> =
+        members(stream)?.enumerate().filter(|(_, (listed, _))| *listed == number).collect();
     let [(at, (_, offset))] = listed[..] else { return None };
     // lopdf keeps only 16 bits of a position.
-    objects.get(offset..).map(Cursor).filter(|_| at % (1 << 16) == usize::from(position))
+    stream.content.get(offset..).map(Cursor).filter(|_| at % (1 << 16) == usize::from(position))
 }
 
 fn count_references(object: &Object, counts: &mut BTreeMap<u32, usize>) {
@@ -341,10 +500,11 @@ fn count_references(object: &Object, counts: &mut BTreeMap<u32, usize>) {
     }
 }
 
-fn check_header(bytes: &[u8]) -> Result<(), Rejection> {
+/// The offset of `%PDF-`.
+fn find_header(bytes: &[u8]) -> Result<usize, Rejection> {
     let start = &bytes[..bytes.len().min(HEADER_WINDOW_BYTES)];
     let message = match start {
-        [b'%', b'P', b'D', b'F', b'-', ..] => return Ok(()),
+        [b'%', b'P', b'D', b'F', b'-', ..] => return Ok(0),
         [] => "the file is empty: choose the PDF again",
         [0xFF, 0xD8, ..] | [0x89, b'P', b'N', b'G', ..] => {
             "the file is a picture, not a PDF: print it to a PDF, and stamp that file"
@@ -359,13 +519,27 @@ fn check_header(bytes: &[u8]) -> Result<(), Rejection> {
         _ if contains(start, b"JVBERi0") => {
             "the file is a PDF in base64: decode it, and send its bytes"
         }
-        // Readers disagree on where such a file's offsets count from.
-        _ if contains(start, b"%PDF-") => {
-            return Err(Rejection::damaged("it has other data before its header"));
+        _ if contains(bytes, b"%PDF-") => {
+            return occurrences(start, b"%PDF-", b'%').next().ok_or_else(data_before_header);
         }
         _ => "the file is not a PDF: save or print the document as a PDF, and stamp that file",
     };
     Err(RejectionKind::NotAPdf.because(message))
+}
+
+/// Refuses bytes before the header that could lead a reader to other objects.
+fn check_prefix(file: &[u8], header: usize) -> Result<(), Rejection> {
+    let from_header = sections::declared_start(&file[header..]).map(|start| header + start);
+    let from_first_byte = sections::declared_start(file);
+    let has_two_indexes = from_header.zip(from_first_byte).is_some_and(|(one, other)| one != other);
+    if has_two_indexes || sections::has_keywords(&file[..header]) {
+        return Err(data_before_header());
+    }
+    Ok(())
+}
+
+fn data_before_header() -> Rejection {
+    Rejection::damaged("it has other data before its header")
 }
 
 fn too_compressed() -> Rejection {
@@ -374,12 +548,4 @@ fn too_compressed() -> Rejection {
     Rejection::too_complex(format_args!(
         "its structure decompresses to more than {one} MiB in one stream or {all} MiB in all"
     ))
-}
-
-fn encrypted() -> Rejection {
-    let message = format!(
-        "the PDF is encrypted, even if it opens without a password: save it without protection, \
-         or {PRINT_AGAIN}"
-    );
-    RejectionKind::Encrypted.because(message)
 }

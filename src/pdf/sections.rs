@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::syntax::{Cursor, Entries, contains, is_space, occurrences};
+use super::syntax::{Cursor, Entries, contains, headers, is_space, occurrences, offset_in};
 use super::{Rejection, RejectionKind};
 
 /// The file up to its last `%%EOF`. Downloads often add zeros or a web page after that.
@@ -18,12 +18,63 @@ pub(super) fn without_padding(bytes: &[u8]) -> Result<&[u8], Rejection> {
     };
     let end = bytes.windows(END.len()).rposition(|window| window == END).ok_or_else(cut_off)?;
     let (file, padding) = bytes.split_at(end + END.len());
-    let has_object =
-        occurrences(padding, b"obj", b'j').any(|at| !padding[at..].starts_with(b"object"));
-    if has_object || contains(padding, b"xref") || contains(padding, b"trailer") {
-        return Err(cut_off());
+    if !has_keywords(padding) {
+        return Ok(file);
     }
-    Ok(file)
+    let mut next = Cursor(padding);
+    let is_update = next.skip_space().0.starts_with(b"xref") || next.header().is_some();
+    Err(if is_update { cut_off() } else { data_after_end() })
+}
+
+/// Whether a reader could take some of `text` for an object or a cross-reference section.
+pub(super) fn has_keywords(text: &[u8]) -> bool {
+    let has_object = occurrences(text, b"obj", b'j').any(|at| !text[at..].starts_with(b"object"));
+    has_object || contains(text, b"xref") || contains(text, b"trailer")
+}
+
+/// The start of the section to which the last `startxref` leads, past white space and comments.
+pub(super) fn declared_start(file: &[u8]) -> Option<usize> {
+    const KEYWORD: &[u8] = b"startxref";
+    let keyword = file.windows(KEYWORD.len()).rposition(|window| window == KEYWORD)?;
+    let offset: usize = Cursor(&file[keyword + KEYWORD.len()..]).skip_space().digits()?;
+    let text = Cursor(file.get(offset..)?).skip_space().0;
+    let is_section = text.starts_with(b"xref") || stream_trailer(text).is_some();
+    // An offset that is a little too high leads into the number of a stream.
+    let before = &file[..offset_in(file, text)];
+    let digits = before.iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
+    is_section.then_some(before.len() - digits)
+}
+
+/// The start of the last section that names a catalogue.
+pub(super) fn searched_start(file: &[u8]) -> Option<usize> {
+    let with_root = all_trailers(file).filter(|(_, trailer)| trailer.find("Root") != Ok(None));
+    let last = with_root.map(|(offset, _)| offset).max()?;
+    if !file[last..].starts_with(b"trailer") {
+        return Some(last);
+    }
+    file[..last].windows(4).rposition(|window| window == b"xref")
+}
+
+/// Each trailer that a search finds, with the offset of its keyword or of its stream's header.
+pub(super) fn all_trailers(file: &[u8]) -> impl Iterator<Item = (usize, Entries<'_>)> {
+    const KEYWORD: &[u8] = b"trailer";
+    let tables = occurrences(file, KEYWORD, b'l').filter_map(move |offset| {
+        let dictionary = Cursor(&file[offset + KEYWORD.len()..]).skip_space().0;
+        Some((offset, Entries::of(dictionary).ok()?))
+    });
+    let streams = headers(file)
+        .filter_map(move |(offset, _)| Some((offset, stream_trailer(&file[offset..])?)));
+    tables.chain(streams)
+}
+
+/// The dictionary of the cross-reference stream that `text` opens with. Not every reader asks for
+/// its type.
+pub(super) fn stream_trailer(text: &[u8]) -> Option<Entries<'_>> {
+    let mut text = Cursor(text);
+    text.header()?;
+    let entries = Entries::of(text.skip_space().0).ok()?;
+    let has_rows = ["W", "Size"].iter().all(|key| entries.find(key) != Ok(None));
+    has_rows.then_some(entries)
 }
 
 /// Whether a reader that searches for the objects and the trailer can find only the listed ones.
@@ -56,7 +107,7 @@ pub(super) fn trailer(file: &[u8], start: usize) -> Result<Entries<'_>, Rejectio
 }
 
 /// The trailer of a table or a stream, unless it miscounts its rows or lists an object twice.
-fn section(mut text: Cursor<'_>) -> Option<Entries<'_>> {
+pub(super) fn section(mut text: Cursor<'_>) -> Option<Entries<'_>> {
     let mut ranges = Vec::new();
     let read_range = |text: &mut Cursor<'_>| {
         Some((text.skip_space().digits::<u64>()?, text.skip_space().digits::<u64>()?))
@@ -97,18 +148,20 @@ pub(super) struct Linearized {
 }
 
 impl Linearized {
-    pub(super) fn of(original: &[u8]) -> Result<Option<Self>, Rejection> {
-        let mut text = Cursor(original);
+    pub(super) fn read(original: &[u8], header: usize) -> Result<Option<Self>, Rejection> {
+        let body = &original[header..];
+        let mut text = Cursor(body);
         let first = text.header().and_then(|_| Entries::of(text.object().ok()?).ok());
         let Some(parameters) = first.filter(|first| first.find("Linearized") != Ok(None)) else {
             return Ok(None);
         };
-        if parameters.integer("L")? != Some(original.len()) {
+        let length = parameters.integer("L")?;
+        if length != Some(body.len()) && length != Some(original.len()) {
             return Ok(None);
         }
         text.skip_space().expect(b"endobj").ok_or_else(broken_index)?;
         Ok(Some(Self {
-            first_section: original.len() - text.skip_space().0.len(),
+            first_section: body.len() - text.skip_space().0.len(),
             pages: parameters.integer("N")?,
             first_page: (parameters.integer("P")?.unwrap_or(0), parameters.integer("O")?),
         }))
@@ -117,4 +170,8 @@ impl Linearized {
 
 pub(super) fn broken_index() -> Rejection {
     Rejection::damaged("its cross-reference table is wrong")
+}
+
+pub(super) fn data_after_end() -> Rejection {
+    Rejection::damaged("it has other data after its end")
 }

@@ -49,6 +49,7 @@ pub struct Signer {
     /// From the key's own certificate towards the root.
     chain: Vec<Certificate>,
     subject: String,
+    name: String,
     valid_ms: Range<u64>,
     signature_bytes_max: usize,
 }
@@ -89,8 +90,11 @@ impl Signer {
         let chain = chain.ok_or(
             "a certificate is not encoded as RFC 5280 requires: ask the issuer for another",
         )?;
-        let mut signer =
-            Self { key, chain, subject: name_of(&path[0].1), valid_ms, signature_bytes_max: 0 };
+        let own = &path[0].1;
+        let subject = name_of(own);
+        let common_name = own.subject().iter_common_name().find_map(|name| name.as_str().ok());
+        let name = common_name.unwrap_or(&subject).to_owned();
+        let mut signer = Self { key, chain, subject, name, valid_ms, signature_bytes_max: 0 };
         signer.key.sign(b"").ok_or("the RSA key is inconsistent: export it again")?;
         // A reader needs its own copy of the root to trust it, so the root is the first to go.
         let has_root = path.len() > 1 && path.last().is_some_and(|(_, last)| is_issuer(last, last));
@@ -116,6 +120,11 @@ impl Signer {
 
     pub fn subject(&self) -> &str {
         &self.subject
+    }
+
+    /// The issuer's name for people.
+    pub(super) fn name(&self) -> &str {
+        &self.name
     }
 
     pub(super) fn signature_bytes_max(&self) -> usize {

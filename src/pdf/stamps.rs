@@ -2,7 +2,8 @@
 //!
 //! Verification must not depend on how a PDF parser reads a forged file, and the public page has no
 //! parser. So a stamp spells its code and its signed range in one fixed way, at an offset that the
-//! range itself names. The page's script has the same search.
+//! range itself names. The page's script has the same search. An encrypted file has that spelling
+//! in a comment, because its strings cannot be read without a parser.
 
 use ring::digest::{Context, SHA256};
 

@@ -5,6 +5,7 @@
 //! says what an object means, and this module only finds where its parts begin and end.
 
 use std::io::BufRead;
+use std::ops::Range;
 
 use lopdf::ObjectId;
 
@@ -40,6 +41,25 @@ pub(super) fn occurrences<'a>(
 
 pub(super) fn contains(text: &[u8], needle: &[u8]) -> bool {
     occurrences(text, needle, needle[0]).next().is_some()
+}
+
+/// The offset of `part`, which is a slice of `whole`.
+pub(super) fn offset_in(whole: &[u8], part: &[u8]) -> usize {
+    part.as_ptr().addr() - whole.as_ptr().addr()
+}
+
+/// Each `12 0 obj` with its offset, even inside a string or a stream.
+pub(super) fn headers(file: &[u8]) -> impl Iterator<Item = (usize, ObjectId)> {
+    let number_before = move |end: usize| {
+        let last = file[..end].iter().rposition(|byte| !is_space(*byte))?;
+        let other = file[..=last].iter().rposition(|byte| !byte.is_ascii_digit())?;
+        (other < last).then_some(other + 1)
+    };
+    occurrences(file, b"obj", b'j').filter_map(move |keyword| {
+        let generation = number_before(keyword)?;
+        let start = number_before(generation)?;
+        Some((start, Cursor(&file[start..]).header()?))
+    })
 }
 
 /// A position in PDF syntax.
@@ -136,6 +156,67 @@ fn string_length(text: &[u8]) -> Option<usize> {
     Some(at)
 }
 
+/// `text` with each string's bytes replaced by `change`. All else keeps its spelling.
+pub(super) fn map_strings(
+    text: &[u8],
+    change: impl Fn(&[u8]) -> Option<Vec<u8>>,
+) -> Option<Vec<u8>> {
+    let mut result = Vec::new();
+    let mut copied = 0;
+    let mut cursor = Cursor(text);
+    while !cursor.skip_space().0.is_empty() {
+        let token = cursor.token()?;
+        let bytes = match token {
+            [b'(', inner @ .., b')'] => literal_bytes(inner)?,
+            [b'<', inner @ .., b'>'] => hexadecimal_bytes(inner)?,
+            _ => continue,
+        };
+        let start = offset_in(text, token);
+        result.extend_from_slice(&text[copied..start]);
+        result.extend_from_slice(format!("<{}>", hex::encode(change(&bytes)?)).as_bytes());
+        copied = start + token.len();
+    }
+    result.extend_from_slice(&text[copied..]);
+    Some(result)
+}
+
+/// Resolves the escapes of a literal string (ISO 32000-1, 7.3.4.2).
+fn literal_bytes(spelled: &[u8]) -> Option<Vec<u8>> {
+    let mut bytes = Vec::new();
+    let mut rest = spelled.iter().copied().peekable();
+    while let Some(byte) = rest.next() {
+        if byte != b'\\' {
+            bytes.push(byte);
+            continue;
+        }
+        match rest.next()? {
+            b'n' => bytes.push(b'\n'),
+            b'r' => bytes.push(b'\r'),
+            b't' => bytes.push(b'\t'),
+            b'b' => bytes.push(0x08),
+            b'f' => bytes.push(0x0C),
+            b'\n' => {}
+            b'\r' => {
+                rest.next_if_eq(&b'\n');
+            }
+            first @ b'0'..=b'7' => {
+                let digits =
+                    std::iter::from_fn(|| rest.next_if(|next| (b'0'..=b'7').contains(next)));
+                let append = |value: u8, digit: u8| value.wrapping_mul(8) + (digit - b'0');
+                bytes.push(digits.take(2).fold(first - b'0', append));
+            }
+            other => bytes.push(other),
+        }
+    }
+    Some(bytes)
+}
+
+fn hexadecimal_bytes(spelled: &[u8]) -> Option<Vec<u8>> {
+    let mut digits: Vec<u8> = spelled.iter().copied().filter(|byte| !is_space(*byte)).collect();
+    digits.resize(digits.len().next_multiple_of(2), b'0');
+    hex::decode(digits).ok()
+}
+
 /// Whether `spelled`, in which `#41` stands for `A`, is the name `key`.
 fn is_name(spelled: &[u8], key: &str) -> bool {
     let mut name = &spelled[1..];
@@ -196,6 +277,12 @@ impl<'a> Entries<'a> {
         self.find(key)?.map(parse).transpose()
     }
 
+    /// The place of `key` and its value in the `file` from which the entries were read.
+    pub(super) fn place_in(&self, file: &[u8], key: &str) -> Option<Range<usize>> {
+        let (name, value) = self.0.iter().find(|(name, _)| is_name(name, key))?;
+        Some(offset_in(file, name)..offset_in(file, value) + value.len())
+    }
+
     /// The entries other than `keys`, without the dictionary's brackets.
     pub(super) fn without(&self, keys: &[&str]) -> Vec<u8> {
         let kept = self.0.iter().filter(|(name, _)| !keys.iter().any(|key| is_name(name, key)));
@@ -236,6 +323,17 @@ mod tests {
             "<</A 595.2799999999999727/B (a\\)(>>)\r)/D <3e>/E 4 0 R/F <</Annots 1>>/G /H/Annots \
              [1 0 R%]\n 9 0 R]>>"
         );
+    }
+
+    #[test]
+    fn strings_are_decoded_in_every_spelling() {
+        let text = b"<</A(a(\\))\\n\\1011\\7\\\r\n\\q)%(\n/B[<4 1f>1.50<>]>>";
+        let mapped = map_strings(text, |bytes| Some(bytes.to_vec())).unwrap();
+        assert_eq!(
+            String::from_utf8(mapped).unwrap(),
+            "<</A<612829290a41310771>%(\n/B[<41f0>1.50<>]>>"
+        );
+        assert_eq!(map_strings(b"[(a]", |bytes| Some(bytes.to_vec())), None);
     }
 
     #[test]
