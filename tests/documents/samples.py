@@ -66,10 +66,17 @@ def converted(original: bytes, *options: str) -> bytes:
         return (Path(name) / "out.pdf").read_bytes()
 
 
+def protected(original: bytes, *key: str, objects: str = "preserve") -> bytes:
+    """Encrypts with only an owner password. `key` has the key's bits, and qpdf's options for them."""
+    return converted(original, f"--object-streams={objects}", "--allow-weak-crypto", "--encrypt", "", "owner", *key, "--")
+
+
 def signed(original: bytes, signer: signers.Signer, field: dict[str, Any] | None = None, **metadata: Any) -> bytes:
     """Adds a PAdES signature. `field` has the arguments of its SigFieldSpec."""
     spec = fields.SigFieldSpec(**({"sig_field_name": "Applicant"} | (field or {})))
     subfilter = fields.SigSeedSubFilter.PADES
     settings = signers.PdfSignatureMetadata(field_name=spec.sig_field_name, subfilter=subfilter, **metadata)
     writer = IncrementalPdfFileWriter(io.BytesIO(original))
+    if writer.prev.encrypted:
+        writer.encrypt("")
     return signers.sign_pdf(writer, settings, signer, new_field_spec=spec).getvalue()

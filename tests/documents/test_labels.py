@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from conftest import Portal
-from samples import A4, converted, form, hybrid, pdf
-from validators import assert_signed, assert_structure, changed_box, render, scan
+from samples import A4, converted, form, hybrid, pdf, protected
+from validators import assert_signed, assert_signed_in_poppler, assert_structure, changed_box, render, scan
 
 LINK = "<</Type/Annot/Subtype/Link/Rect[0 0 9 9]/Border[0 0 0]>>"
 KINDS: dict[str, Callable[[], bytes]] = {
@@ -22,6 +22,14 @@ KINDS: dict[str, Callable[[], bytes]] = {
     "linearized with object streams": lambda: converted(pdf(), "--linearize", "--object-streams=generate"),
     "hybrid without a final line break": hybrid,
     "a web page after the end": lambda: pdf() + b"\0\0<html></html>",
+    "RC4 with 40 bits": lambda: protected(pdf(), "40"),
+    "RC4 with 128 bits": lambda: protected(pdf(), "128", "--use-aes=n"),
+    "AES with 128 bits and object streams": lambda: protected(pdf("/Note(a)"), "128", "--use-aes=y", objects="generate"),
+    "AES with 256 bits": lambda: protected(pdf(), "256"),
+    "startxref at a comment": lambda: pdf().replace(b"\nxref", b"\n% a comment\nxref"),
+    "startxref past the end": lambda: pdf().replace(b"startxref\n", b"startxref\n99"),
+    "a table that starts at 1": lambda: pdf().replace(b"\nxref\n0", b"\nxref\n1"),
+    "a link to offset 0": lambda: pdf().replace(b"/Root", b"/Prev 0/Root"),
     "generation 3": lambda: pdf(generation=3),
     "shared annotations": lambda: pdf("/Annots 6 0 R", more=("[7 0 R]", LINK)),
     "filled form": lambda: form("/V(Siti)/AP<</N 9 0 R>>", "/SigFlags 0"),
@@ -45,12 +53,20 @@ def test_file_is_stamped_where_asked(portal: Portal, roots: list[Path], kind: st
         assert changed_box(render(original, 1), render(stamped, 1)) is None
 
 
+def test_file_with_bytes_before_its_header_is_stamped(portal: Portal) -> None:
+    # pyHanko reads no such file, with or without a stamp.
+    stamped, url = portal.stamp(b"Content-Type: application/pdf\r\n\r\n" + pdf())
+    assert_signed_in_poppler(stamped, 1)
+    assert_structure(stamped)
+    assert scan(render(stamped)) == [url]
+
+
 def test_default_place_is_the_same_on_a4_and_on_a_photo(portal: Portal) -> None:
     for original in (pdf(), pdf(tree="/MediaBox[0 0 2976 4209]")):
         stamped, url = portal.stamp(original)
         page = render(stamped)
         box = changed_box(render(original), page)
-        assert [edge * 210 / page.width for edge in box] == pytest.approx([165, 243, 195, 282], abs=0.5)
+        assert [edge * 210 / page.width for edge in box] == pytest.approx([90, 243, 120, 282], abs=0.5)
         assert scan(page) == [url]
 
 

@@ -3,7 +3,7 @@
 from pyhanko.sign import fields, signers
 
 from conftest import Portal
-from samples import converted, form, pdf, signed
+from samples import converted, form, pdf, protected, signed
 
 
 def test_each_refusal_has_its_reason(portal: Portal, applicant: signers.Signer) -> None:
@@ -15,9 +15,9 @@ def test_each_refusal_has_its_reason(portal: Portal, applicant: signers.Signer) 
     lock_document = lock_name | {"doc_mdp_update_value": fields.MDPPerm.NO_CHANGES}
     cases = [
         ("NOT_A_PDF", b"\xff\xd8\xff\xe0 a photo", ""),
-        ("PDF_DAMAGED", b"Content-Type: application/pdf\r\n\r\n" + pdf(), ""),
+        ("PDF_DAMAGED", b"4 0 obj<<>>endobj\n" + pdf(), ""),
         ("PDF_DAMAGED", converted(pdf(), "--linearize")[:-100], ""),
-        ("PDF_ENCRYPTED", converted(pdf(), "--encrypt", "", "owner", "256", "--"), ""),
+        ("PDF_ENCRYPTED", protected(pdf(), "256", "--modify=form"), ""),
         ("PDF_ENCRYPTED", converted(pdf(), "--object-streams=generate", "--encrypt", "user", "owner", "256", "--"), ""),
         *(("PDF_CERTIFIED", signed(pdf(), applicant, certify=True, docmdp_permissions=it), "") for it in fields.MDPPerm),
         ("PDF_CERTIFIED", signed(pdf(), applicant, lock_all), ""),
@@ -27,12 +27,13 @@ def test_each_refusal_has_its_reason(portal: Portal, applicant: signers.Signer) 
         ("PDF_TOO_COMPLEX", pdf("/Deep" + "[" * 200 + "]" * 200), ""),
         ("PDF_IS_PREVIEW", converted(portal.preview(pdf()), "--object-streams=generate"), ""),
         ("ALREADY_STAMPED", stamped, ""),
-        ("ALREADY_STAMPED", converted(stamped, "--object-streams=generate"), ""),
+        ("EARLIER_STAMP_BROKEN", signed(stamped, applicant), ""),
+        ("EARLIER_STAMP_BROKEN", converted(stamped, "--object-streams=generate"), ""),
         ("EARLIER_STAMP_BROKEN", converted(stamped), "additional=true"),
         ("EARLIER_STAMP_BROKEN", signed(stamped, applicant), "additional=true"),
         ("TOO_MANY_STAMPS", full, "additional=true"),
         ("PLACEMENT_INVALID", pdf(), "page=3"),
-        ("PLACEMENT_INVALID", stamped, "additional=true&x=150mm&y=230mm"),
+        ("PLACEMENT_INVALID", stamped, "additional=true&x=80mm&y=230mm"),
     ]
     assert [portal.refusal(file, query) for _, file, query in cases] == [reason for reason, _, _ in cases]
     portal.stamp(pdf())

@@ -8,15 +8,16 @@ from pyhanko.sign import fields, signers
 
 from conftest import Authority, Portal
 from nodes import Cluster, Sealer
-from samples import converted, form, pdf, run, signed
+from samples import converted, form, pdf, protected, run, signed
 from validators import assert_signed, changed_box, render, scan, statuses
 
 # Where the label goes by default.
-CORNER = {"on_page": 1, "box": (420, 40, 560, 120)}
+CENTRE = {"on_page": 1, "box": (230, 40, 370, 120)}
 BEFORE_SIGNING: dict[str, Callable[[], bytes]] = {
     # jsPDF writes such numbers, which do not survive a conversion to floating point and back.
     "long numbers": lambda: pdf("/MediaBox[0 0 595.2799999999999727 841.8899999999999864]/Note(a\r\nb)"),
     "object streams": lambda: converted(pdf(), "--object-streams=generate"),
+    "owner password": lambda: protected(pdf("/Note(a)"), "128", "--use-aes=y"),
     "form": lambda: form("/V(Siti)/AP<</N 9 0 R>>"),
 }
 
@@ -25,12 +26,14 @@ BEFORE_SIGNING: dict[str, Callable[[], bytes]] = {
 def test_earlier_signature_stays_valid_and_visible(
     portal: Portal, roots: list[Path], applicant: signers.Signer, kind: str
 ) -> None:
-    lock = fields.FieldMDPSpec(fields.FieldMDPAction.INCLUDE, ["Meterai1"]) if kind != "form" else None
-    original = signed(BEFORE_SIGNING[kind](), applicant, CORNER | {"field_mdp_spec": lock})
+    # pyHanko fails on any lock in an encrypted file.
+    has_lock = kind not in ("form", "owner password")
+    lock = fields.FieldMDPSpec(fields.FieldMDPAction.INCLUDE, ["Meterai1"]) if has_lock else None
+    original = signed(BEFORE_SIGNING[kind](), applicant, CENTRE | {"field_mdp_spec": lock})
     stamped, url = portal.stamp(original)
     assert_signed(stamped, roots, 2)
     page = render(stamped)
-    assert scan(page) == [url] and changed_box(render(original), page)[2] < 420 / 595 * page.width
+    assert scan(page) == [url] and changed_box(render(original), page)[2] < 230 / 595 * page.width
 
 
 def test_contract_takes_two_stamps_and_then_a_signature(portal: Portal, roots: list[Path], applicant: signers.Signer) -> None:

@@ -31,6 +31,8 @@ def saved(file: bytes) -> Iterator[Path]:
 def statuses(file: bytes, roots: list[Path]) -> list[PdfSignatureStatus]:
     # The strict mode reads no hybrid file, and no generation without its history.
     reader = PdfFileReader(io.BytesIO(file), strict=b"/XRefStm" not in file and b"4 3 obj" not in file)
+    if reader.encrypted:
+        reader.decrypt("")
     trust = ValidationContext(trust_roots=list(load_certs_from_pemder(roots)), allow_fetching=False)
     return [validate_pdf_signature(signature, trust) for signature in reader.embedded_signatures]
 
@@ -49,12 +51,16 @@ def assert_signed(file: bytes, roots: list[Path], signatures: int) -> None:
         assert status.bottom_line and status.trusted, status.pretty_print_details()
         assert status.modification_level <= ModificationLevel.FORM_FILLING, status.pretty_print_details()
     assert found[-1].coverage == SignatureCoverageLevel.ENTIRE_FILE
+    assert_signed_in_poppler(file, signatures)
+    assert_structure(file)
+
+
+def assert_signed_in_poppler(file: bytes, signatures: int) -> None:
     with saved(file) as path:
         # Its exit code is 0 for a broken signature too.
         reports = run("pdfsig", "-nocert", path).split("Signature #")[1:]
     assert len(reports) == signatures and all("Signature Validation: Signature is Valid." in it for it in reports), reports
     assert "- Total document signed" in reports[-1] and "ETSI.CAdES.detached" in reports[-1], reports
-    assert_structure(file)
 
 
 def render(file: bytes, page: int = 2) -> Image.Image:

@@ -13,7 +13,7 @@ use crate::limits::{
 use crate::{RejectionKind, Request, is_preview, plan};
 
 #[track_caller]
-fn assert_refused(file: &[u8], request: &Request, kind: RejectionKind, cause: &str) {
+pub(super) fn assert_refused(file: &[u8], request: &Request, kind: RejectionKind, cause: &str) {
     let Err(rejection) = plan(file, request) else {
         panic!("accepted: {}", String::from_utf8_lossy(file))
     };
@@ -48,14 +48,13 @@ fn other_files_are_named_for_what_they_are() {
 }
 
 #[test]
-fn files_that_need_repair_are_damaged() {
-    let file = Sample::new().object(4, "(a text)").table();
+fn files_beyond_repair_are_damaged() {
+    let file = Sample::new().page("/Title 4 0 R").object(4, "(a text)").table();
     let sealed = stamp(&Sample::new());
     let files = [
-        ([b"\n", &file[..]].concat(), "before its header"),
         (file[..file.len() - 9].to_vec(), "end is missing"),
         (sealed[..sealed.len() - 200].to_vec(), "end is missing"),
-        (edit(&file, "%PDF-1.7\n", "%PDF-1.7\r\n"), "cross-reference"),
+        (edit(&file, "%PDF-1.7\n", "%PDF-1.7\n%moved\n"), "cross-reference"),
         (edit(&file, "4 0 obj", "5 0 obj"), "cross-reference"),
         (edit(&file, "\nxref", "\nxerf"), "cross-reference"),
         (edit(&file, "(a text)", "(a text "), "cannot be read"),
@@ -75,7 +74,8 @@ fn files_that_readers_may_read_in_two_ways_are_damaged() {
     let files = [
         (padded("xref\n0 0\ntrailer\n<</Size 5/Root 1 0 R>>\nstartxref\n9\n"), "end is missing"),
         (padded("3\n0\nobj<<>>"), "end is missing"),
-        (padded("trailer<</Root 4 0 R>>"), "end is missing"),
+        (padded("trailer<</Root 4 0 R>>"), "after its end"),
+        (padded("<html><script>var obj = 1</script></html>"), "after its end"),
         (
             [
                 &sample.clone().object(4, "null endobj 3 0 obj<<>>").table()[..],
@@ -152,13 +152,13 @@ fn broken_pages_and_forms_are_damaged() {
 }
 
 #[test]
-fn encrypted_file_is_refused_whatever_its_handler() {
+fn malformed_or_unknown_encryption_is_refused() {
     for handler in ["/Filter/Standard/V 1/R 2/P -4/O(owner)/U(user)", "/Filter/Adobe.PubSec/V 4"] {
         let file = Sample::new()
             .object(4, format!("<<{handler}>>"))
             .trailer("/Encrypt 4 0 R/ID[(a)(a)]")
             .table();
-        assert_refused(&file, &Request::default(), Encrypted, "encrypted");
+        assert_refused(&file, &Request::default(), Encrypted, "not supported");
     }
 }
 
@@ -275,7 +275,7 @@ fn further_stamp_needs_the_option_and_intact_earlier_stamps() {
     let mut file = stamp(&Sample::new().page("/Title(Rp1)"));
     assert_refused(&file, &Request::default(), AlreadyStamped, "additional");
     let saved_again = Sample::new().object(4, "<</Stampede_Code (A240003NQK8NEQPGMF990V)>>");
-    assert_sample_refused(&saved_again, AlreadyStamped, "additional");
+    assert_sample_refused(&saved_again, EarlierStampBroken, "saved again");
     for broken in
         [saved_again.table(), saved_again.packed(), edit(&file, "/Title(Rp1)", "/Title(Rp9)")]
     {
@@ -283,14 +283,12 @@ fn further_stamp_needs_the_option_and_intact_earlier_stamps() {
     }
     let hidden = Sample::new().page("/A(/Stampede_Code(A240003NQK8NEQPGMF990V))").packed();
     assert_refused(&hidden, &ADDITIONAL, EarlierStampBroken, "saved again");
-    assert_refused(
-        &[&file[..], b"\n"].concat(),
-        &ADDITIONAL,
-        EarlierStampBroken,
-        "sign before the first stamp",
-    );
+    let extended = [&file[..], b"\n"].concat();
     for _ in 1..STAMPS_PER_FILE_MAX {
         file = seal(&file, &ADDITIONAL).unwrap();
     }
-    assert_refused(&file, &ADDITIONAL, TooManyStamps, "10 stamps");
+    for request in [Request::default(), ADDITIONAL] {
+        assert_refused(&extended, &request, EarlierStampBroken, "sign before the first stamp");
+        assert_refused(&file, &request, TooManyStamps, "10 stamps");
+    }
 }

@@ -11,7 +11,7 @@ use crate::limits::{
     COPIED_BYTES_MAX, COPIED_BYTES_USUAL, LABEL_BYTES_MAX, PLAN_BYTES_MAX, PUBLIC_URL_CHARS_MAX,
     SIGNATURE_BYTES_MAX, UPDATE_BYTES_MAX,
 };
-use crate::{Label, Original, Plan, Rejection, Request, plan};
+use crate::{Label, Layout, Original, Plan, Rejection, Request, plan};
 
 const ALPHABET: &str = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
@@ -188,7 +188,7 @@ fn size_bound_holds_for_any_stamp_and_is_tight() {
     let mut random = ChaCha8Rng::seed_from_u64(56);
     let mut by_size: Vec<char> = ALPHABET.chars().collect();
     by_size.sort_by_cached_key(|character| {
-        Label { code: &character.to_string(), ..LABEL }.drawing().len()
+        Label { code: &character.to_string(), ..LABEL }.drawing(Layout::First).len()
     });
     for round in 0..200 {
         // Every second label has the longest URL, and a code from the most intricate characters.
@@ -217,7 +217,7 @@ fn size_bound_holds_for_any_stamp_and_is_tight() {
             "{label:?}"
         );
         assert!(
-            label.drawing().len() + 100 <= LABEL_BYTES_MAX,
+            label.drawing(Layout::First).len() + 100 <= LABEL_BYTES_MAX,
             "the limit needs a margin for other stamps: {label:?}"
         );
     }
