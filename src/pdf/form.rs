@@ -41,7 +41,7 @@ impl Form {
         // Poppler draws no label while this is set. Once it is cleared, readers show the
         // appearances in the file, which may be stale, or blank as LibreOffice writes them.
         if file.get(form, "NeedAppearances") == Some(&Object::Boolean(true)) {
-            if found.has_value || found.has_drawn_field {
+            if found.has_value || found.has_visible_field {
                 let cause = "the PDF is a form that leaves its values for the reader to draw, so \
                              they or the label would be hidden";
                 return Err(RejectionKind::FormNotDrawn.because(format!("{cause}: {PRINT_AGAIN}")));
@@ -90,6 +90,8 @@ struct Found {
     has_locked_field: bool,
     /// Whether a field other than a signature has an appearance.
     has_drawn_field: bool,
+    /// Whether such a field could look different when a reader draws it.
+    has_visible_field: bool,
     /// Whether a field is a button, or has a text or a choice.
     has_value: bool,
 }
@@ -149,8 +151,10 @@ impl<'a> Fields<'a, '_> {
             Some(_) => self.found.has_value = true,
         }
         self.found.has_value |= kind == Some(b"Btn");
-        self.found.has_drawn_field |=
-            file.dictionary(field, "AP").is_some() && kind != Some(b"Sig");
+        if file.dictionary(field, "AP").is_some() && kind != Some(b"Sig") {
+            self.found.has_drawn_field = true;
+            self.found.has_visible_field |= !is_blank(file, field);
+        }
         Ok(())
     }
 
@@ -168,6 +172,14 @@ impl<'a> Fields<'a, '_> {
         );
         Ok(())
     }
+}
+
+/// Whether a field's appearance has no area, and the field asks for no border or background.
+fn is_blank(file: &File<'_>, field: &Dictionary) -> bool {
+    let normal = file.dictionary(field, "AP").and_then(|appearances| file.get(appearances, "N"));
+    let Some(Object::Stream(normal)) = normal else { return false };
+    let edges = file.elements(&normal.dict, "BBox").map(|edge| edge.as_float_f64().ok());
+    edges.eq([Some(0.0_f64); 4]) && file.get(field, "MK").is_none()
 }
 
 fn certified() -> Rejection {

@@ -215,6 +215,19 @@ fn forms_that_the_reader_draws_are_refused() {
 }
 
 #[test]
+fn empty_form_is_stamped_only_if_its_appearances_show_nothing() {
+    let form = |entries: &str, corner: &str| {
+        Sample::new()
+            .field("/NeedAppearances true", &format!("/FT/Tx/AP<</N 5 0 R>>{entries}"))
+            .object(5, format!("<</BBox[0 0 {corner}]/Length 3>>\nstream\nq Q\nendstream"))
+    };
+    stamp(&form("/V()", "0 0"));
+    for sample in [form("/V()", "9 9"), form("/V(Siti)", "0 0"), form("/MK<</BG[0]>>", "0 0")] {
+        assert_refused(&sample.table(), &Request::default(), FormNotDrawn, "reader to draw");
+    }
+}
+
+#[test]
 fn limits_are_exact() {
     let nested = |levels: usize| {
         Sample::new().page(&format!("/A{}{}", "[".repeat(levels - 1), "]".repeat(levels - 1)))
