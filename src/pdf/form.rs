@@ -179,7 +179,9 @@ fn is_blank(file: &File<'_>, field: &Dictionary) -> bool {
     let normal = file.dictionary(field, "AP").and_then(|appearances| file.get(appearances, "N"));
     let Some(Object::Stream(normal)) = normal else { return false };
     let edges = file.elements(&normal.dict, "BBox").map(|edge| edge.as_float_f64().ok());
-    edges.eq([Some(0.0_f64); 4]) && file.get(field, "MK").is_none()
+    let style = file.dictionary(field, "MK");
+    let has_colour = style.is_some_and(|style| style.has(b"BC") || style.has(b"BG"));
+    edges.eq([Some(0.0_f64); 4]) && !has_colour
 }
 
 fn certified() -> Rejection {

@@ -221,7 +221,7 @@ fn empty_form_is_stamped_only_if_its_appearances_show_nothing() {
             .field("/NeedAppearances true", &format!("/FT/Tx/AP<</N 5 0 R>>{entries}"))
             .object(5, format!("<</BBox[0 0 {corner}]/Length 3>>\nstream\nq Q\nendstream"))
     };
-    stamp(&form("/V()", "0 0"));
+    stamp(&form("/V()/MK<<>>", "0 0"));
     for sample in [form("/V()", "9 9"), form("/V(Siti)", "0 0"), form("/MK<</BG[0]>>", "0 0")] {
         assert_refused(&sample.table(), &Request::default(), FormNotDrawn, "reader to draw");
     }
