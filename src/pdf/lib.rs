@@ -10,6 +10,7 @@
 //! The module does no I/O and has no clock or randomness: the same input gives the same bytes.
 //! [`find_stamps`] locates stamps for verification, by a byte search that the public page repeats.
 
+mod encryption;
 mod file;
 mod form;
 mod label;
@@ -21,7 +22,9 @@ mod page;
 mod placement;
 mod planning;
 mod rejection;
+mod repair;
 mod revision;
+mod search;
 mod sections;
 mod signer;
 mod stamps;

@@ -6,7 +6,7 @@ pub const STAMPS_PER_FILE_MAX: usize = 10;
 /// which scans at 150 dpi on the narrowest label.
 pub const PUBLIC_URL_CHARS_MAX: usize = 72;
 /// Bytes that a stamp adds to a file, because portals cap uploads. Only copied objects beyond
-/// [`COPIED_BYTES_USUAL`] come on top.
+/// [`COPIED_BYTES_USUAL`], encryption and the replacement of a faulty table come on top.
 pub(crate) const UPDATE_BYTES_MAX: usize = 15_000;
 /// Bytes of the label's compressed drawing. A usual label has 2,700. One with the longest URL,
 /// every digit, and the 22 most intricate characters as its code has 3,850.
@@ -22,8 +22,11 @@ pub(crate) const SIGNATURE_BYTES_MAX: usize =
     (UPDATE_BYTES_MAX - LABEL_BYTES_MAX - UPDATE_SYNTAX_BYTES_MAX - COPIED_BYTES_USUAL) / 2;
 /// Bytes that an update may repeat at most: room for a form of 20,000 fields.
 pub(crate) const COPIED_BYTES_MAX: usize = 256 * 1024;
-/// Bytes of a plan or a rejection as JSON, in which the copied bytes are base64.
-pub const PLAN_BYTES_MAX: usize = COPIED_BYTES_MAX / 3 * 4 + 4 * 1024;
+/// Objects that an update lists again in place of a faulty table. Each adds up to 20 bytes.
+pub(crate) const RELISTED_OBJECTS_MAX: usize = 10_000;
+/// Bytes of a plan or a rejection as JSON, in which the copied bytes are base64, and an object that
+/// is listed again takes up to 26.
+pub const PLAN_BYTES_MAX: usize = COPIED_BYTES_MAX / 3 * 4 + RELISTED_OBJECTS_MAX * 26 + 4 * 1024;
 /// Levels of arrays and dictionaries, which is lopdf's own limit, and of the page and field trees.
 pub(crate) const PDF_NESTING_MAX: usize = 100;
 /// Decompressed bytes of one object stream or cross-reference stream. Pictures, fonts and the

@@ -82,7 +82,7 @@ pub fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection> {
         },
         turns: page.turns,
         trailer,
-        has_xref_stream: file.has_xref_stream(),
+        format: file.format(widget)?,
     })
 }
 
@@ -152,8 +152,9 @@ struct Edits<'a> {
 
 impl Edits<'_> {
     fn add_to_page(&mut self, page: &Page<'_>) -> Result<(), Rejection> {
-        let entries = Entries::of(self.file.text(page.id)?)?;
-        if let Some(annotations) = self.append(page.dictionary, &entries, "Annots")? {
+        let text = self.file.text(page.id)?;
+        let entries = Entries::of(&text)?;
+        if let Some(annotations) = self.append(page.id, page.dictionary, &entries, "Annots")? {
             self.objects.push((page.id, Text(entries.with(&[("Annots", annotations)])?)));
         }
         Ok(())
@@ -165,21 +166,23 @@ impl Edits<'_> {
         catalog: &Dictionary,
         mut changes: Vec<(&str, Vec<u8>)>,
     ) -> Result<(), Rejection> {
-        let catalog_entries = Entries::of(self.file.text(id)?)?;
+        let catalog_text = self.file.text(id)?;
+        let catalog_entries = Entries::of(&catalog_text)?;
         let no_form = Dictionary::new();
-        let (form_id, form, text) = match catalog
-            .get(b"AcroForm")
-            .map(|form| self.file.locate(form))
-        {
-            Ok((Some(form_id), Object::Dictionary(form))) => {
-                (Some(form_id), form, self.file.text(form_id)?)
-            }
-            Ok((None, Object::Dictionary(form))) => (None, form, catalog_entries.get("AcroForm")?),
-            Err(_) | Ok((_, Object::Null)) => (None, &no_form, &b"<<>>"[..]),
-            Ok(_) => return Err(Rejection::damaged("its form is not a dictionary")),
-        };
-        let entries = Entries::of(text)?;
-        changes.extend(self.append(form, &entries, "Fields")?.map(|fields| ("Fields", fields)));
+        let (form_id, form, text) =
+            match catalog.get(b"AcroForm").map(|form| self.file.locate(form)) {
+                Ok((Some(form_id), Object::Dictionary(form))) => {
+                    (Some(form_id), form, self.file.text(form_id)?)
+                }
+                Ok((None, Object::Dictionary(form))) => {
+                    (None, form, catalog_entries.get("AcroForm")?.to_vec())
+                }
+                Err(_) | Ok((_, Object::Null)) => (None, &no_form, b"<<>>".to_vec()),
+                Ok(_) => return Err(Rejection::damaged("its form is not a dictionary")),
+            };
+        let entries = Entries::of(&text)?;
+        let fields = self.append(form_id.unwrap_or(id), form, &entries, "Fields")?;
+        changes.extend(fields.map(|fields| ("Fields", fields)));
         if !changes.is_empty() {
             let form = entries.with(&changes)?;
             self.objects.push(match form_id {
@@ -195,27 +198,28 @@ impl Edits<'_> {
     /// on other pages too.
     fn append(
         &mut self,
+        owner_id: ObjectId,
         owner: &Dictionary,
         entries: &Entries<'_>,
         key: &str,
     ) -> Result<Option<Vec<u8>>, Rejection> {
         let value = owner.get(key.as_bytes()).unwrap_or(&Object::Null);
         let array = match self.file.locate(value) {
-            (_, Object::Null) => b"[]",
-            (None, Object::Array(_)) => entries.get(key)?,
+            (_, Object::Null) => b"[]".to_vec(),
+            (None, Object::Array(_)) => entries.get(key)?.to_vec(),
             (Some(id), Object::Array(_))
                 if *value == Object::Reference(id) && !self.file.is_shared(id) =>
             {
-                self.objects.push((id, Text(appended(self.file.text(id)?, self.widget)?)));
+                self.objects.push((id, Text(appended(&self.file.text(id)?, self.widget)?)));
                 return Ok(None);
             }
-            (Some(id), Object::Array(_)) => self.file.text(id)?,
+            (Some(id), Object::Array(_)) => self.file.text_within(id, owner_id)?,
             _ => {
                 return Err(Rejection::damaged(
                     "its list of annotations or fields is not an array",
                 ));
             }
         };
-        appended(array, self.widget).map(Some)
+        appended(&array, self.widget).map(Some)
     }
 }
