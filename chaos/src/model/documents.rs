@@ -115,6 +115,17 @@ impl Ledger {
         document: Digest,
         reference: &Text,
     ) -> Reply {
+        // From level 3, a node makes such a reference from an `Idempotency-Key`.
+        if reference.starts_with("stampede:key:") {
+            let by_digest = match named {
+                Some(id) => self.stamping_under_any_reference(id, document).map(|it| (id, it)),
+                None => self.earlier(account, document, "").map(|it| (it.order, it.stamping)),
+            };
+            if let Some((order, stamping)) = by_digest {
+                let answer = Answer::StampUsed { order, serial: stamping.serial };
+                return replay(stamping.stamped.place, answer);
+            }
+        }
         if let Some(Earlier { order, document: there, stamping }) =
             self.earlier(account, document, reference)
         {
@@ -319,6 +330,16 @@ mod tests {
             (from_account(9, "c"), "BALANCE_EXHAUSTED"),
         ]);
         assert_eq!(ledger.totals.stampings, 4);
+    }
+
+    #[test]
+    fn idempotency_key_yields_to_a_known_digest() {
+        check(vec![
+            (from_account(7, "stampede:key:a"), "100"),
+            (from_account(7, "stampede:key:b"), "100 again"),
+            (from_order(2, 7, "stampede:key:c"), "100 again"),
+            (from_account(8, "stampede:key:a"), "DOCUMENT_REF_REUSED document_sha256"),
+        ]);
     }
 
     #[test]

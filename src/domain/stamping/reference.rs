@@ -12,6 +12,8 @@ use crate::names::{DocumentDigest, InvalidValue, OrderId, checked_text};
 
 /// A real SHA-256 begins with this once in 2^64 documents.
 const MARKER: &[u8; 8] = b"stampref";
+/// The start of a reference that stands for an `Idempotency-Key`. It is part of the stored format.
+const KEY_PREFIX: &str = "stampede:key:";
 
 /// Names one stamp within an account. It is never a person's name or number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,6 +27,17 @@ impl DocumentRef {
             |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-' | b':' | b'/');
         checked_text(text, limits::DOCUMENT_REF_CHARS_MAX, "A-Z a-z 0-9 . _ - : /", is_allowed)?;
         ShortText::new(text).map(Self)
+    }
+
+    /// The reference that stands for an `Idempotency-Key`. It is a hash, because a key may have any
+    /// length, and may name a person.
+    pub fn from_key(key: &[u8]) -> Self {
+        let hash = blake3::hash(key).to_hex();
+        Self::new(&format!("{KEY_PREFIX}{}", &hash[..32])).expect("45 allowed characters")
+    }
+
+    pub(crate) fn is_from_key(&self) -> bool {
+        self.as_str().starts_with(KEY_PREFIX)
     }
 
     /// Reads a field in which empty text means no reference.

@@ -6,6 +6,7 @@
 mod accounts;
 mod batch;
 mod documents;
+mod idempotency_key;
 mod look_ups;
 mod new_ids;
 mod present;
@@ -14,7 +15,6 @@ mod receipts;
 pub mod stamps;
 mod stream;
 mod verify;
-pub(crate) mod warning;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -64,7 +64,8 @@ impl<N: LedgerNode> Issuance<N> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
         let command = validate(request.get_ref()).map_err(Failure::from)?;
-        let warning = warning::check(&command, request.metadata(), &rights);
+        let command =
+            idempotency_key::attach(command, request.metadata(), || self.handler.node().level());
         let deadline = Instant::now() + within;
         let handler = self.handler.of_caller(&request, &self.calls);
         let responded = async {
@@ -99,9 +100,6 @@ impl<N: LedgerNode> Issuance<N> {
         })?;
         let mut response = Response::new(response(responded).ok_or_else(unexpected_reply)?);
         response.extensions_mut().insert(LogIndex(receipt.position.unwrap_or_default().log_index));
-        if let Some(text) = warning {
-            response.metadata_mut().insert(warning::HEADER, text);
-        }
         Ok(response)
     }
 }

@@ -37,7 +37,6 @@ use crate::admission::body_limit::PREFIX_BYTES;
 use crate::connection::listener::Listener;
 use crate::connection::request_log::LogIndex;
 use crate::errors::{Failure, Reason};
-use crate::issuance::warning;
 use crate::limits;
 use crate::methods::Output;
 use crate::security::{Acceptor, Access, Remote, TlsMode};
@@ -208,9 +207,6 @@ async fn transcode(
     let mut json = serde_json::to_vec(&message).map_err(|_| unreadable())?;
     json.push(b'\n');
     let mut response = response(JSON, json.into());
-    if let Some(text) = head.headers.get(warning::HEADER) {
-        response.headers_mut().insert(warning::HEADER, text.clone());
-    }
     if let Some(index) = head.extensions.get::<LogIndex>() {
         response.extensions_mut().insert(*index);
     }

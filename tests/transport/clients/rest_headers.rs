@@ -163,23 +163,24 @@ async fn qr_image_never_leads_to_the_name_that_a_proxy_uses() {
 }
 
 #[tokio::test]
-async fn stamping_with_an_idempotency_key_and_no_reference_gets_a_warning() {
-    let node = start_with_series().await;
-    buy(&node, 1).await;
+async fn retry_with_an_idempotency_key_uses_no_second_stamp() {
     let from_order = format!("POST /v1/orders/{}/stamps", order_id(1));
     for route in [from_order.as_str(), "POST /v1/accounts/shop.buyer/stamps"] {
-        for (header, reference, is_warned) in [
-            (("idempotency-key", "first"), "", true),
-            (("idempotency-key", "second"), "", true),
-            (("accept", "*/*"), "", false),
-            (("idempotency-key", "first"), "letter-1", false),
-        ] {
-            let body = json!({ "document_sha256": "ab".repeat(32), "document_ref": reference });
-            let reply = send(&node, route, &[JSON, header], body.to_string()).await;
-            // The order has two stamps, so this fails if a new key uses one.
-            reply.ok();
-            assert_eq!(reply.headers.contains_key("stampede-warning"), is_warned, "{reply:?}");
+        let node = start_with_series().await;
+        buy(&node, 1).await;
+        let stamp = async |key: &'static str, digest: &str| {
+            let body = json!({ "document_sha256": digest.repeat(32) });
+            send(&node, route, &[JSON, ("idempotency-key", key)], body.to_string()).await
+        };
+        let first = stamp("first", "ab").await.ok();
+        for key in ["first", "second", ""] {
+            assert_eq!(stamp(key, "ab").await.ok()["code"], first["code"], "{key}");
         }
+        let rendered_again = stamp("first", "cd").await;
+        let problem: Value = serde_json::from_slice(&rendered_again.body).unwrap();
+        assert_eq!(problem["reason"], "DOCUMENT_REF_REUSED");
+        // The order has two stamps, so this fails if a retry has used one.
+        assert_ne!(stamp("third", "ef").await.ok()["code"], first["code"]);
+        node.stop().await;
     }
-    node.stop().await;
 }

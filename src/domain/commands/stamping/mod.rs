@@ -8,6 +8,7 @@ pub(super) mod record_seal;
 use super::Step;
 use crate::decision::Decision;
 use crate::ledger::LedgerView;
+use crate::level::FeatureLevel;
 use crate::limits;
 use crate::stamping::{DocumentCommand, StampSource};
 
@@ -17,11 +18,23 @@ pub(super) fn decide<V: LedgerView>(
     command: &DocumentCommand,
 ) -> Result<Decision, V::Error> {
     match command {
-        DocumentCommand::Stamp { source: StampSource::Order(order), document, reference } => {
-            from_order::decide(view, step, *order, *document, Some(*reference))
-        }
-        DocumentCommand::Stamp { source: StampSource::Account(account), document, reference } => {
-            from_account::decide(view, step, account, *document, Some(*reference))
+        DocumentCommand::Stamp { source, document, reference } => {
+            let stamp = |reference| match source {
+                StampSource::Order(order) => {
+                    from_order::decide(view, step, *order, *document, reference)
+                }
+                StampSource::Account(account) => {
+                    from_account::decide(view, step, account, *document, reference)
+                }
+            };
+            // A client may send a new key with each attempt, and rely on the digest.
+            if step.level >= FeatureLevel::THREE && reference.is_from_key() {
+                let by_digest = stamp(None)?;
+                if by_digest.reply.replayed {
+                    return Ok(by_digest);
+                }
+            }
+            stamp(Some(*reference))
         }
         DocumentCommand::RecordSeal(sealed) => {
             record_seal::decide(view, step, *sealed, limits::SEALS_MAX)
