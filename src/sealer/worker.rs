@@ -1,4 +1,4 @@
-//! Worker process: the only place where a document is parsed.
+//! Worker process: the only place where a sealer parses a document.
 //!
 //! A parser can be made to exhaust its memory, its stack or its time, and a thread survives none of
 //! these. A worker has no key, cannot open a file or a socket, and ends when its input does.

@@ -135,8 +135,8 @@ pub(super) fn about_sealing(reason: &str) -> Option<(Code, &'static str)> {
         "NOT_A_PDF" | "PDF_DAMAGED" | "PDF_ENCRYPTED" | "PDF_CERTIFIED" | "PDF_FORM_NOT_DRAWN"
         | "PDF_TOO_COMPLEX" | "FILE_TOO_LARGE" => (
             Code::Failed,
-            "no stamp was used: pass the corrected file to --file, or omit --out for a stamp \
-             without a label",
+            "no stamp was used: pass the corrected file to --file, or omit --out and add --yes for \
+             a stamp without a label",
         ),
         "RESULT_TOO_LARGE" => {
             (Code::Failed, "no stamp was used: compress the original, or raise --max-bytes")

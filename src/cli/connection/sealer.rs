@@ -59,6 +59,10 @@ impl Upload {
         if self.is_preview { "previewing the stamp" } else { "stamping the PDF" }
     }
 
+    fn is_additional(&self) -> bool {
+        self.query.iter().any(|(name, _)| *name == "additional")
+    }
+
     fn url(&self, mut sealer: Url) -> Url {
         let (collection, id) = match &self.source {
             Source::Order(id) => ("orders", id.to_string()),
@@ -218,7 +222,12 @@ impl Attempts {
         if problem.effect == "none" {
             let message = format!("{}: {}", upload.action(), problem.text());
             let reason = &problem.reason;
-            let (code, next) = problem.advice();
+            let (mut code, next) = problem.advice();
+            // Without --additional, every stamped file has one exit code, whatever its state.
+            let is_stamped = ["EARLIER_STAMP_BROKEN", "TOO_MANY_STAMPS"].contains(&reason.as_str());
+            if is_stamped && !upload.is_additional() {
+                code = Code::RefusedForSafety;
+            }
             let leaves_doubt = REFUSALS_OF_ONE_SEALER.contains(&reason.as_str())
                 || is_transient_refusal(reason)
                 || hides_earlier_attempt(reason);

@@ -150,6 +150,7 @@ fn refusals_use_no_stamp_and_write_nothing(user: &User) {
             &["RESULT_TOO_LARGE", "--max-bytes"],
         ),
         ("--file cut.pdf --out out.pdf", 1, &["PDF_DAMAGED"]),
+        ("--file cut.pdf", 5, &["a sealer would refuse", "--yes"]),
         ("--file huge.pdf --out out.pdf", 1, &["FILE_TOO_LARGE"]),
     ] {
         user.run(code, &format!("{APPLY} {arguments}"), messages);
@@ -283,6 +284,7 @@ fn file_is_valid_only_as_it_was_stamped() {
     let (_, twice) = stamp(&once, "twice.pdf");
     let appended = |file: &[u8]| [file, b"\n"].concat();
     user.write("gap.pdf", &appended(&once));
+    user.run(5, &format!("{APPLY} --file gap.pdf --out other.pdf"), &["EARLIER_STAMP_BROKEN"]);
     user.run(
         1,
         &format!("{APPLY} --file gap.pdf --out other.pdf --additional"),

@@ -150,7 +150,7 @@ fn irreversible_step_on_doubtful_input_needs_confirmation() {
         );
     }
     let letter = cluster.path("letter.pdf");
-    fs::write(&letter, "%PDF-1.7").unwrap();
+    fs::write(&letter, include_bytes!("../../../examples/letter.pdf")).unwrap();
     let without_out = format!("stamp apply {order} --file {}", letter.display());
     let (code, screen) = at_terminal(&cluster, &without_out, "\n");
     assert!(code == 5 && screen.contains("no label without --out"), "{screen}");

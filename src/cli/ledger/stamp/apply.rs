@@ -56,12 +56,8 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
         confirm(cause, next)?;
     }
     let is_plain_pdf = doubt.is_none() && matches!(document.contents, Contents::Pdf(_));
-    // A person has probably forgotten --out. Scripts stamp the digests of PDFs on purpose.
-    if is_plain_pdf && !args.yes && output::is_interactive() {
-        confirm(
-            "PDF gets no label without --out, and a sealer may refuse to add one later",
-            "add --out stamped.pdf, which checks the file before it uses a stamp",
-        )?;
+    if is_plain_pdf && !args.yes {
+        confirm_without_label(document.pdf())?;
     }
     if args.reference.is_some() {
         check_references_work(global).await?;
@@ -109,6 +105,25 @@ fn doubt_about(document: &Document) -> Option<(&'static str, &'static str)> {
     } else {
         return None;
     })
+}
+
+/// A person has probably forgotten `--out`. Scripts stamp the digests of PDFs on purpose, so they
+/// are stopped only if the label could not be added later.
+fn confirm_without_label(file: &[u8]) -> Result<(), Failure> {
+    // Another page or position may have room for the label.
+    if let Err(rejection) = pdf::plan(file, &pdf::Request::default())
+        && rejection.kind != pdf::RejectionKind::PlacementInvalid
+    {
+        note!("{}", rejection.message);
+        return confirm(
+            "PDF gets no label without --out, and a sealer would refuse to add one later",
+            "pass the corrected file with --out stamped.pdf",
+        );
+    }
+    if output::is_interactive() {
+        return confirm("PDF gets no label without --out", "add --out stamped.pdf");
+    }
+    Ok(())
 }
 
 fn confirm(cause: &str, next: &str) -> Result<(), Failure> {
