@@ -95,8 +95,11 @@ fn target(
     })
 }
 
-/// Returns each chosen type once.
+/// Returns each chosen type once, and none for all.
 fn event_types(chosen: &[String]) -> Result<Vec<String>, Failure> {
+    if matches!(chosen, [only] if only == "all") {
+        return Ok(Vec::new());
+    }
     if let Some(unknown) = chosen.iter().find(|name| !TYPES.contains(&name.as_str())) {
         let why = format!("has the unknown type `{unknown:.40}`: choose from {}", TYPES.join(", "));
         return Err(Failure::invalid("set.event_types", why));
@@ -241,6 +244,17 @@ impl Endpoints {
         Ok(Reader { feed: Arc::default(), view, drill: None })
     }
 
+    async fn known(
+        &self,
+        portal: PortalName,
+        deadline: Instant,
+    ) -> Result<Option<Endpoint>, Failure> {
+        let look_up = move |view: &RocksView| view.endpoint(portal);
+        let (_, known) =
+            self.handler.read(Consistency::Linearizable, left(deadline), look_up).await?;
+        Ok(known)
+    }
+
     async fn existing(
         &self,
         name: &str,
@@ -300,7 +314,13 @@ impl Endpoints {
             Change::Set(set) => {
                 // After this linearizable read, the node knows every key.
                 self.check_room(portal, deadline).await?;
-                let target = target(portal, set, &self.handler.node().ledger().access().0)?;
+                let mut target = target(portal, set, &self.handler.node().ledger().access().0)?;
+                // A program of release 0.3.0 cannot send the choice back.
+                if set.event_types.is_empty()
+                    && let Some(known) = self.known(portal, deadline).await?
+                {
+                    target.event_types = known.target.event_types;
+                }
                 EndpointChange::Set { target, secret: self.new_seed(deadline).await? }
             }
             Change::RotateSecretOverlapMs(overlap_ms)
@@ -346,13 +366,10 @@ impl Endpoints {
             ));
         }
         let change = self.change_of(portal, asked.change.as_ref(), deadline).await?;
-        if matches!(asked.change, Some(Change::RotateSecretOverlapMs(1..))) {
-            let look_up = move |view: &RocksView| view.endpoint(portal);
-            let (_, known) =
-                self.handler.read(Consistency::Linearizable, left(deadline), look_up).await?;
-            if let Some(known) = known {
-                check_no_overlap(&known, version)?;
-            }
+        if matches!(asked.change, Some(Change::RotateSecretOverlapMs(1..)))
+            && let Some(known) = self.known(portal, deadline).await?
+        {
+            check_no_overlap(&known, version)?;
         }
         let request = *blake3::hash(&asked.encode_to_vec())
             .as_bytes()

@@ -12,6 +12,7 @@ mod overflow;
 mod schedule;
 pub(crate) mod secret;
 pub(crate) mod sender;
+mod streaks;
 mod worker;
 
 use std::collections::BTreeMap;

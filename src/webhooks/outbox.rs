@@ -18,6 +18,7 @@ use crate::limits::{
 };
 use crate::overflow::Overflow;
 use crate::schedule;
+use crate::streaks::Streaks;
 
 /// An event, as far as the retry policy knows it.
 pub(super) trait Deliverable: Clone {
@@ -36,6 +37,9 @@ struct Pending<E> {
 pub(super) struct Outbox<E> {
     /// The next position of the feed to read.
     pub(super) unread: FeedPosition,
+    /// The end of the search beyond `unread` for other types to probe with.
+    searched: FeedPosition,
+    streaks: Streaks,
     pending: BTreeMap<FeedPosition, Pending<E>>,
     failures: BTreeMap<FeedPosition, FailedDelivery>,
     overflow: Overflow<E>,
@@ -59,6 +63,11 @@ const fn is_refusal(problem: DeliveryProblem) -> bool {
     matches!(problem, DeliveryProblem::Status(400 | 409 | 413 | 422))
 }
 
+/// Whether the endpoint's own code may have given this response to one type of event.
+const fn may_be_about_type(problem: DeliveryProblem) -> bool {
+    matches!(problem, DeliveryProblem::Status(status) if status != 410) && !is_throttling(problem)
+}
+
 fn backoff_ms(earlier: u32) -> u64 {
     DELIVERY_BACKOFF_MS_MIN
         .saturating_mul(2_u64.saturating_pow(earlier))
@@ -76,6 +85,8 @@ impl<E: Deliverable> Outbox<E> {
     pub(super) fn new(progress: &DeliveryProgress) -> Self {
         Self {
             unread: progress.cursor,
+            searched: progress.cursor,
+            streaks: Streaks::default(),
             pending: BTreeMap::new(),
             failures: progress
                 .failures
@@ -94,7 +105,7 @@ impl<E: Deliverable> Outbox<E> {
 
     /// The number of further events that it takes.
     pub(super) fn room(&self) -> usize {
-        DELIVERIES_PENDING_MAX - self.pending.len()
+        DELIVERIES_PENDING_MAX.saturating_sub(self.pending.len())
     }
 
     /// Takes a page of the feed, which ends before `next`.
@@ -103,13 +114,38 @@ impl<E: Deliverable> Outbox<E> {
         events: impl IntoIterator<Item = (FeedPosition, E)>,
         next: FeedPosition,
     ) {
-        let unlisted =
-            events.into_iter().filter(|(position, _)| !self.failures.contains_key(position));
-        let pending = |(position, event)| {
-            (position, Pending { event, tries: 0, not_before: 0, delivered_before: 0 })
-        };
-        self.pending.extend(unlisted.map(pending));
+        self.queue(events);
         self.unread = next;
+    }
+
+    fn queue(&mut self, events: impl IntoIterator<Item = (FeedPosition, E)>) {
+        for (position, event) in events {
+            if !self.failures.contains_key(&position) {
+                let pending = Pending { event, tries: 0, not_before: 0, delivered_before: 0 };
+                self.pending.entry(position).or_insert(pending);
+            }
+        }
+    }
+
+    /// If the outbox is full of events that the endpoint may be refusing, returns their types, and
+    /// the position from which to search for an event of another.
+    pub(super) fn probe_search(&self) -> Option<(BTreeSet<String>, FeedPosition)> {
+        if self.room() > 0 || !self.is_down() || !self.problem.is_some_and(may_be_about_type) {
+            return None;
+        }
+        let types: BTreeSet<&str> =
+            self.pending.values().map(|pending| pending.event.event_type()).collect();
+        Some((types.into_iter().map(str::to_owned).collect(), self.searched.max(self.unread)))
+    }
+
+    /// Takes a page of that search. Its event is sent again in its turn.
+    pub(super) fn add_probe(
+        &mut self,
+        found: impl IntoIterator<Item = (FeedPosition, E)>,
+        next: FeedPosition,
+    ) {
+        self.queue(found);
+        self.searched = next;
     }
 
     /// Returns the type and the start of each page that the retries of the overflow need.
@@ -147,7 +183,7 @@ impl<E: Deliverable> Outbox<E> {
             .filter(|_| !PortalBug::RecordCursorBeforeDelivery.is_active());
         let is_failing = self.streak >= DELIVERY_TRIES as usize && !self.pending.is_empty();
         DeliveryProgress {
-            cursor: oldest.copied().unwrap_or(self.unread),
+            cursor: oldest.map_or(self.unread, |oldest| self.unread.min(*oldest)),
             failures: self.failures.values().copied().collect(),
             overflow: self.overflow.ranges(),
             problem: self.problem.filter(|_| is_failing || self.is_gone()),
@@ -191,8 +227,11 @@ impl<E: Deliverable> Outbox<E> {
             !self.in_flight.contains(position) && pending.not_before <= now
         });
         let (position, pending) = if self.is_down() {
-            // Probes take turns, newest first, so that a run of bad events hides no good one.
-            ready.min_by_key(|(position, pending)| (pending.tries, Reverse(**position)))?
+            // The types take turns, newest first, so that a run of bad events hides no good one.
+            ready.min_by_key(|(position, pending)| {
+                let failed_at = self.streaks.failed_at(pending.event.event_type());
+                (failed_at, pending.tries, Reverse(**position))
+            })?
         } else {
             ready.next()?
         };
@@ -201,6 +240,9 @@ impl<E: Deliverable> Outbox<E> {
 
     /// Ends an attempt that has delivered its event.
     pub(super) fn succeed(&mut self, position: FeedPosition) {
+        if let Some(pending) = self.pending.get(&position) {
+            self.streaks.end(pending.event.event_type());
+        }
         self.forget(position);
         self.delivered += 1;
         self.mark_up();
@@ -210,6 +252,7 @@ impl<E: Deliverable> Outbox<E> {
         if self.is_down() {
             self.pending.values_mut().for_each(|pending| pending.not_before = 0);
         }
+        self.searched = self.unread;
         self.streak = 0;
         self.pauses = 0;
         self.problem = self.problem.filter(|_| self.is_gone());
@@ -242,6 +285,13 @@ impl<E: Deliverable> Outbox<E> {
         if is_pending && is_refusal(problem) {
             self.mark_up();
             return self.set_aside(position, problem, now);
+        }
+        if let Some(pending) = self.pending.get(&position) {
+            let takes_other_types =
+                self.streaks.fail(pending.event.event_type(), self.delivered, now);
+            if takes_other_types && may_be_about_type(problem) && !self.is_down() {
+                return self.set_aside(position, problem, now);
+            }
         }
         if !self.is_gone() && (is_pending || problem == DeliveryProblem::GONE) {
             self.streak += 1;
@@ -297,7 +347,11 @@ mod tests {
 
     impl Deliverable for u64 {
         fn event_type(&self) -> &str {
-            if self % 1_000 == 999 { "order.paid" } else { "order.expired" }
+            match self {
+                2_500 => "refund.due",
+                _ if self % 1_000 == 999 => "order.paid",
+                _ => "order.expired",
+            }
         }
     }
 
@@ -347,6 +401,7 @@ mod tests {
                     FeedPosition::start_of(to),
                 );
                 self.fill_overflow();
+                self.find_probe();
                 let started: Vec<_> = std::iter::from_fn(|| self.outbox.start(self.now)).collect();
                 assert!(started.len() <= DELIVERIES_IN_FLIGHT_MAX);
                 for (position, _) in started {
@@ -371,6 +426,14 @@ mod tests {
                     .map(|event| (FeedPosition::start_of(event), event));
                 self.outbox.fill_overflow(&event_type, page, FeedPosition::start_of(to));
             }
+        }
+
+        fn find_probe(&mut self) {
+            let Some((types, from)) = self.outbox.probe_search() else { return };
+            let found =
+                (from.log_index..self.events).find(|event| !types.contains(event.event_type()));
+            let next = FeedPosition::start_of(found.map_or(self.events, |event| event + 1));
+            self.outbox.add_probe(found.map(|event| (FeedPosition::start_of(event), event)), next);
         }
 
         fn assert_nothing_is_skipped(&self) {
@@ -463,11 +526,25 @@ mod tests {
         run.outbox = Outbox::new(&run.outbox.progress());
         run.events = 3_000;
         run.run(100_000, 1_000, refuse_expired);
-        assert_eq!(run.received, BTreeSet::from([999, 1_999, 2_999]));
+        assert_eq!(run.received, BTreeSet::from([999, 1_999, 2_500, 2_999]));
 
         run.run(20 * HOUR_MS, 60_000, |_| None);
         assert_eq!(run.received.len(), 3_000);
         assert_eq!(run.outbox.progress().failed_events(), 0);
+    }
+
+    #[test]
+    fn type_that_gets_any_other_error_holds_up_no_event_beyond_a_full_outbox() {
+        for problem in [Status(500), Status(404)] {
+            let mut run = Run::of(2_600);
+            let respond = |event| (event != 2_500).then_some(problem);
+            run.run(10_000, 100, respond);
+            assert_eq!(run.received, BTreeSet::from([2_500]), "{problem}");
+            run.run(20_000, 100, respond);
+            assert_eq!(run.outbox.unread.log_index, 2_600, "{problem}");
+            run.run(20 * HOUR_MS, 60_000, |_| None);
+            assert_eq!(run.received.len(), 2_600, "{problem}");
+        }
     }
 
     #[test]

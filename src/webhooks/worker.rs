@@ -129,22 +129,23 @@ impl Worker {
             }
             let wants_page = is_behind && self.outbox.room() >= limits::DELIVERIES_PENDING_MAX / 2;
             tokio::select! {
-                () = std::future::ready(()), if wants_page => is_behind = self.fill().await,
-                _ = polls.tick() => {
-                    is_behind = self.fill().await;
-                    self.fill_overflow().await;
-                    // Slow reads of old history must leave time for the deliveries.
-                    polls.reset();
-                }
-                _ = records.tick() => if !self.record().await {
-                    return;
-                },
-                Some(ended) = attempts.join_next() => match ended {
-                    Ok((position, attempt)) => self.finish(position, attempt),
-                    // A panic was reported where it happened. The next worker sends its event.
-                    Err(_) => return,
-                },
-            }
+                            () = std::future::ready(()), if wants_page => is_behind = self.fill().await,
+                            _ = polls.tick() => {
+                                is_behind = self.fill().await;
+                                self.fill_overflow().await;
+            self.find_probe().await;
+                                // Slow reads of old history must leave time for the deliveries.
+                                polls.reset();
+                            }
+                            _ = records.tick() => if !self.record().await {
+                                return;
+                            },
+                            Some(ended) = attempts.join_next() => match ended {
+                                Ok((position, attempt)) => self.finish(position, attempt),
+                                // A panic was reported where it happened. The next worker sends its event.
+                                Err(_) => return,
+                            },
+                        }
         }
     }
 
@@ -156,7 +157,7 @@ impl Worker {
         if !has_news || room == 0 {
             return has_news;
         }
-        let Some(page) = self.page(from, room, None).await else { return false };
+        let Some(page) = self.page(from, room, |_| true).await else { return false };
         self.outbox.add(page.events, page.next);
         page.has_more
     }
@@ -165,10 +166,20 @@ impl Worker {
     async fn fill_overflow(&mut self) {
         let now = self.now();
         for (event_type, from) in self.outbox.advance_overflow(now) {
-            let only_type = Some(event_type.clone());
-            if let Some(page) = self.page(from, limits::OVERFLOW_PAGE_EVENTS, only_type).await {
+            let only_type = event_type.clone();
+            let has_type = move |found: &str| found == only_type;
+            if let Some(page) = self.page(from, limits::OVERFLOW_PAGE_EVENTS, has_type).await {
                 self.outbox.fill_overflow(&event_type, page.events, page.next);
             }
+        }
+    }
+
+    /// Looks beyond a full outbox for an event of a type that the endpoint may take.
+    async fn find_probe(&mut self) {
+        let Some((waiting, from)) = self.outbox.probe_search() else { return };
+        let is_other = move |found: &str| !waiting.contains(found);
+        if let Some(page) = self.page(from, 1, is_other).await {
+            self.outbox.add_probe(page.events, page.next);
         }
     }
 
@@ -176,13 +187,11 @@ impl Worker {
         &self,
         from: FeedPosition,
         size: usize,
-        only_type: Option<String>,
+        has_type: impl Fn(&str) -> bool + Send + 'static,
     ) -> Option<Page> {
         let target = Arc::clone(&self.target);
-        let is_wanted = move |event: &Event| {
-            let has_type = only_type.as_ref().is_none_or(|only| *only == event.message.r#type);
-            has_type && is_for(&target, event)
-        };
+        let is_wanted =
+            move |event: &Event| has_type(&event.message.r#type) && is_for(&target, event);
         let portal = self.endpoint.portal;
         let version = self.endpoint.version;
         let page = self.node.read(move |reader| {

@@ -409,6 +409,7 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.extend(level_two::encodings());
     all.extend(credentials::encodings());
     all.extend(attempt_notes::encodings());
+    all.extend(endpoints::level_three_encodings());
     all
 }
 

@@ -1,12 +1,14 @@
 //! Samples of the commands that change a webhook endpoint, from feature level 2 on.
 
+use prost::Message;
 use stampede_domain::portal::command::{DeliveryReport, EndpointChange, PortalCommand};
 use stampede_domain::portal::endpoint::{
     DeliveryProblem, EndpointState, EndpointTarget, FailedDelivery, FailureRange, FeedPosition,
     SecretSeed,
 };
 use stampede_domain::portal::name::PortalName;
-use stampede_domain::{Command, LedgerTime};
+use stampede_domain::{Command, FeatureLevel, LedgerTime};
+use stampede_storage::{codec, proto};
 
 pub(crate) fn commands() -> Vec<Command> {
     let portal = PortalName::new("shop").unwrap();
@@ -89,4 +91,19 @@ pub(crate) fn level_three_commands() -> Vec<Command> {
         change(11, EndpointChange::Set { target, secret }),
         PortalCommand::RecordDeliveries { portal, revision: 13, report }.into(),
     ]
+}
+
+pub(super) fn level_three_encodings() -> Vec<(&'static str, Vec<u8>)> {
+    let mut all = Vec::new();
+    for command in level_three_commands() {
+        let stored = codec::command_to_proto(&command);
+        assert_eq!(codec::command_from_proto(&stored).unwrap(), command);
+        if command.level() == FeatureLevel::THREE {
+            all.push(("endpoint command of level 3", stored.encode_to_vec()));
+        }
+    }
+    let overflow = vec![proto::FailureRange { events: 2, ..Default::default() }];
+    let record = proto::EndpointRecord { overflow, ..Default::default() };
+    all.push(("overflow in an endpoint record", record.encode_to_vec()));
+    all
 }

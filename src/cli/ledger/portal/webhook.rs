@@ -252,16 +252,11 @@ async fn set(global: &Global, args: SetArgs) -> Result<(), Failure> {
     let ca_pem = args.ca_file.as_ref().map(read_ca).transpose()?;
     let known = fetch_one(global, args.portal.portal).await?;
     let old = known.target.clone().unwrap_or_default();
-    let types: Vec<_> =
+    let event_types: Vec<_> =
         args.types.iter().map(|name| input::unquote(name).to_ascii_lowercase()).collect();
-    let event_types = match &types[..] {
-        [] => old.event_types,
-        [only] if only == "all" => Vec::new(),
-        _ => {
-            check_types_are_supported(global).await?;
-            types
-        }
-    };
+    if event_types.iter().any(|name| name != "all") {
+        check_types_are_supported(global).await?;
+    }
     let target = EndpointTarget {
         url: input::unquote(&args.url).to_owned(),
         account_prefix: args

@@ -1,0 +1,41 @@
+//! Failures in a row for each type of event.
+//!
+//! A status such as 500 or 404 does not say whether the endpoint is down or refuses the type. It
+//! refuses the type if that still fails after the endpoint has taken another event.
+
+use std::collections::BTreeMap;
+
+use crate::limits::DELIVERIES_IN_FLIGHT_MAX;
+
+#[derive(Default)]
+pub(super) struct Streaks(BTreeMap<String, Streak>);
+
+#[derive(Default)]
+struct Streak {
+    failures: usize,
+    failed_at: u64,
+    /// The endpoint's count of deliveries when the streak became as long as that of an outage.
+    delivered_before: u64,
+}
+
+impl Streaks {
+    /// Counts a failure. Returns whether the endpoint takes other types, and not this one.
+    pub(super) fn fail(&mut self, event_type: &str, delivered: u64, now: u64) -> bool {
+        let streak = self.0.entry(event_type.to_owned()).or_default();
+        streak.failures += 1;
+        streak.failed_at = now;
+        if streak.failures <= DELIVERIES_IN_FLIGHT_MAX {
+            streak.delivered_before = delivered;
+        }
+        delivered > streak.delivered_before
+    }
+
+    pub(super) fn end(&mut self, event_type: &str) {
+        self.0.remove(event_type);
+    }
+
+    /// The time of the type's last attempt, if that failed.
+    pub(super) fn failed_at(&self, event_type: &str) -> Option<u64> {
+        self.0.get(event_type).map(|streak| streak.failed_at)
+    }
+}
