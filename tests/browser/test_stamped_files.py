@@ -196,6 +196,12 @@ def test_page_names_its_issuer_and_does_not_refute_the_stamps_of_others(stamped:
     expect(page.get_by_role("main")).to_contain_text("For stamps issued by 127.0.0.1")
     expect_file(page, "letter", stamped.files["letter"], NO_STAMP)
     expect(page.get_by_role("status")).to_contain_text("verify it with that issuer")
+    once = stamped.files["once"]
+    name = once.rpartition(b"/Name(")[2].partition(b")")[0].decode("unicode_escape")
+    expect_file(page, "once", once, VALID)
+    expect(page.get_by_role("status")).to_contain_text(f"Issuer{name}")
+    expect_file(page, "forged", once.replace(b"%PDF-1.4", b"%PDF-1.5", 1), NOT_THIS_FILE)
+    expect(page.get_by_role("status")).not_to_contain_text(name)
 
 
 def test_code_of_a_qr_link_is_compared_with_the_stamps_of_the_file(stamped: Stamped, tabs: Tabs) -> None:

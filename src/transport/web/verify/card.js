@@ -104,12 +104,13 @@ function item(finding, index, language) {
  * @param {Language} language
  * @returns {[string, Child][]}
  */
-function facts({ code, stamp }, language) {
+function facts({ code, stamp, signer }, language) {
   const text = TEXTS[language];
   /** @param {number | undefined} ms */
   const time = (ms) => (ms ? dateTime(ms, language) : "");
   return [
     [text.code, code && el("code", {}, code)],
+    [text.signer, signer && el("bdi", {}, signer)],
     [text.faceValue, stamp?.face_value_idr ? `Rp${stamp.face_value_idr.toLocaleString(language)}` : ""],
     [text.issued, time(stamp?.issued_at_ms)],
     [text.stamped, time(stamp?.stamped_at_ms)],

@@ -16,6 +16,7 @@ import { findStamps, originalLength, STAMPS_PER_FILE_MAX, sha256 } from "./file.
  * @property {Stamp | undefined} stamp
  * @property {boolean} [isTyped]
  * @property {number} [stampedBytes]
+ * @property {string} [signer] Set only if the node has confirmed the bytes that name it.
  */
 /**
  * `hasLabels` is set for a valid file from a sealer. Its first `originalBytes` are the document
@@ -118,7 +119,7 @@ async function findOriginal({ code, end }, bytes, signal) {
 async function checkFound(found, bytes, signal) {
   /** @type {Finding[]} */
   const findings = [];
-  for (const { code, end } of [...found].reverse()) {
+  for (const { code, end, signer } of [...found].reverse()) {
     const digest = end === undefined ? undefined : await sha256(bytes.subarray(0, end));
     const stamp = await ask(code, digest, signal);
     /** @type {Finding} */
@@ -128,7 +129,8 @@ async function checkFound(found, bytes, signal) {
     } else if (stamp.status === "stamped") {
       const isValid = end === bytes.length || (await isValidAndMadeFrom(findings[0], digest, signal));
       finding.verdict = isValid ? "matches" : "changed";
-      if (!isValid) finding.stampedBytes = end;
+      if (isValid) finding.signer = signer;
+      else finding.stampedBytes = end;
     }
     findings.unshift(finding);
   }

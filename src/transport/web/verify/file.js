@@ -6,7 +6,7 @@
 /** @import { FileProblem } from "./text.js" */
 /**
  * `end` is the length of the file when it was stamped. It is unset if the signature has moved.
- * @typedef {{code: string, end?: number}} FoundStamp
+ * @typedef {{code: string, end?: number, signer?: string}} FoundStamp
  */
 
 /** The browser hashes a file in one piece, which must fit a phone's memory. text.js states it. */
@@ -15,6 +15,8 @@ const FILE_BYTES_MAX = 100 * 1024 * 1024;
 export const STAMPS_PER_FILE_MAX = 10;
 /** Twice what a sealer writes between a code and its signature. */
 const RANGE_BYTES_MAX = 128;
+/** A certificate's name has up to 64 characters, and a sealer spells each in up to 8 bytes. */
+const NAME_BYTES_MAX = 1024;
 const CODE_CHARS = 22;
 
 /** @param {string} text */
@@ -29,6 +31,7 @@ const [SLASH, OPEN, CLOSE] = ascii("/()");
 const WHITE_SPACE = new Set(ascii("\0\t\n\f\r "));
 const CODE_ALPHABET = new Set(ascii("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"));
 const RANGE = /^\/ByteRange\[0 (\d+) (\d+) (\d+) *\]\/Contents</;
+const NAME = /\/Name\(([^()]*)\)\/Stampede_Code$/;
 /** One character for each byte. */
 const LATIN1 = new TextDecoder("latin1");
 
@@ -114,5 +117,18 @@ function stampAt(bytes, afterKey) {
   if (!range || open !== afterKey) return { code };
   const end = Number(range[2]) + Number(range[3]);
   const isInPlace = Number(range[1]) === close + range[0].length && end <= bytes.length;
-  return isInPlace ? { code, end } : { code };
+  return isInPlace ? { code, end, signer: signerBefore(bytes, afterKey) } : { code };
+}
+
+/**
+ * Returns the name that a sealer writes directly before the code. An encrypted file hides it.
+ * @param {Uint8Array} bytes
+ * @param {number} afterKey
+ */
+function signerBefore(bytes, afterKey) {
+  const before = bytes.subarray(Math.max(0, afterKey - NAME_BYTES_MAX), afterKey);
+  const spelled = NAME.exec(LATIN1.decode(before))?.[1];
+  const name = spelled?.replace(/\\([0-7]{3})/g, (_, octal) => String.fromCharCode(Number(`0o${octal}`)));
+  if (!name?.startsWith("\xfe\xff")) return name;
+  return new TextDecoder("utf-16be").decode(Uint8Array.from(name, (byte) => byte.charCodeAt(0)));
 }
