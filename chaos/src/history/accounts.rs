@@ -110,6 +110,15 @@ pub enum Query {
     },
     GetMoney,
     GetSales,
+    /// The first page of `ListNewestPayments` with filters. A contested payment has an open
+    /// dispute or a chargeback.
+    FilterPayments {
+        amount_idr: Option<i64>,
+        only_contested: bool,
+        page_size: u32,
+    },
+    /// The disputes of `GetSales`.
+    GetDisputes,
 }
 
 impl Query {
@@ -121,6 +130,7 @@ impl Query {
                 | Self::GetStampQr { .. }
                 | Self::ListEvents { .. }
                 | Self::GetSales
+                | Self::GetDisputes
         )
     }
 
@@ -129,9 +139,10 @@ impl Query {
             self,
             Self::GetBalance { consistency: Consistency::Stale, .. }
                 | Self::GetStock { consistency: Consistency::Stale }
-                // A node may answer these two from an earlier read.
+                // A node may answer these from an earlier read.
                 | Self::GetMoney
                 | Self::GetSales
+                | Self::GetDisputes
         )
     }
 }
@@ -190,6 +201,11 @@ pub enum Report {
     /// `None` while the node counts for the first time.
     Sales {
         all: Option<SalesSeen>,
+    },
+    /// Each has the number of payments and a sum in rupiah.
+    Disputes {
+        open: (u64, i64),
+        charged_back: (u64, i64),
     },
 }
 

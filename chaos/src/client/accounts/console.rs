@@ -102,6 +102,17 @@ pub(super) async fn query(admin: Channel, query: Query, deadline: Option<Duratio
                 sales_read
             )
         }
+        Query::GetDisputes => {
+            let get = admin::GetSalesRequest::default();
+            call!(ReportServiceClient::new(admin), get_sales, get, true, deadline, disputes_read)
+        }
+        Query::FilterPayments { amount_idr, only_contested, page_size } => {
+            let mut list = admin::ListNewestRequest { amount_idr, ..newest("", page_size, "") };
+            if only_contested {
+                list.states = vec!["disputed".to_owned(), "charged_back".to_owned()];
+            }
+            get!(ReportServiceClient, list_newest_payments, list, ListNewestResponse, payments)
+        }
         Query::GetBalance { .. }
         | Query::GetStock { .. }
         | Query::ListAccountOrders { .. }
@@ -121,4 +132,9 @@ fn sales_read(response: admin::GetSalesResponse) -> Outcome {
         reports::sales(&response),
         "GetSalesResponse",
     )
+}
+
+fn disputes_read(response: admin::GetSalesResponse) -> Outcome {
+    let mark = response.report.as_ref().and_then(|it| it.mark);
+    report(mark, reports::disputes(&response), "GetSalesResponse")
 }

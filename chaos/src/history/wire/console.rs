@@ -69,3 +69,12 @@ pub fn sales(wire: &admin::GetSalesResponse) -> Option<Report> {
     let admin::Sales { orders, stamps, value_idr, void_stamps, .. } = report.all?;
     Some(Report::Sales { all: Some(SalesSeen { orders, stamps, value_idr, void_stamps }) })
 }
+
+pub fn disputes(wire: &admin::GetSalesResponse) -> Option<Report> {
+    let Some(report) = &wire.report else { return sales(wire) };
+    let disputes = report.disputes.as_ref()?;
+    Some(Report::Disputes {
+        open: (disputes.open_payments, disputes.open_idr),
+        charged_back: (disputes.charged_back_payments, disputes.charged_back_idr),
+    })
+}

@@ -272,6 +272,13 @@ impl AccountBuyer {
                 break;
             }
         }
+        if matches!(read, Query::GetSales) {
+            self.query(Query::GetDisputes).await?;
+        } else if matches!(read, Query::ListNewestPayments { .. }) {
+            let only_contested: bool = self.rng.random();
+            let amount_idr = (!only_contested).then_some(self.purchases[0].1.amount_idr);
+            self.query(Query::FilterPayments { amount_idr, only_contested, page_size }).await?;
+        }
         Ok(())
     }
 

@@ -52,7 +52,7 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
         order_id: if draw(&mut rng, shares.from_order) { orders[1].clone() } else { String::new() },
         // All accounts use the same one, which must not matter.
         reference: if has_reference { "contract-1".to_owned() } else { String::new() },
-        original: pdf::render(&mut rng),
+        original: pdf::ordinary(&mut rng),
         use_case: use_case.name().to_owned(),
         ..Upload::default()
     };

@@ -11,6 +11,18 @@ pub(super) fn render(rng: &mut ChaCha8Rng) -> Vec<u8> {
     with_trailer(rng, "")
 }
 
+/// As [`render`], but half of the files have a fault that readers tolerate.
+pub(super) fn ordinary(rng: &mut ChaCha8Rng) -> Vec<u8> {
+    let sound = String::from_utf8(render(rng)).expect("the file is ASCII");
+    let file = match rng.random_range(0..6) {
+        0 => format!("\r\n{sound}"),
+        1 => sound.replace("startxref\n", "startxref\n9"),
+        2 => sound.replace("\nxref\n0 ", "\nxref\n1 "),
+        _ => sound,
+    };
+    file.into_bytes()
+}
+
 /// A file, the options to send it with, and the reason with which it must be refused.
 pub(super) fn refusable(rng: &mut ChaCha8Rng) -> (Vec<u8>, String, &'static str) {
     let sound = render(rng);

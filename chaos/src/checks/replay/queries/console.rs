@@ -1,9 +1,10 @@
 //! Comparison of the console's reads with the model at their read index.
 
 use stampede_chaos_history::{
-    OrderId, PaymentName, PaymentOutcome, PaymentSeen, Query, RefundSeen, Report, SalesSeen, Text,
+    OrderId, PaymentName, PaymentOutcome, PaymentSeen, Query, RefundSeen, Report, ReversalKind,
+    SalesSeen, Text,
 };
-use stampede_chaos_model::{Ledger, Order};
+use stampede_chaos_model::{Ledger, Order, Payment};
 
 use super::{by_code, counts, differs, order_mismatch, page_mismatch};
 use crate::replay::differences::whole_refund_difference;
@@ -56,6 +57,23 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
         ) => {
             return refunds_mismatch(ledger, payments, (*page_size, next_page_token));
         }
+        (
+            Query::FilterPayments { amount_idr, only_contested, page_size },
+            Report::Payments { payments, next_page_token },
+        ) => {
+            let matching = ledger.payments.iter().rev().filter(|(name, it)| {
+                amount_idr.is_none_or(|wanted| wanted == it.amount_idr)
+                    && (!only_contested || is_disputed(ledger, name) || charged_back_idr(it) > 0)
+            });
+            let newest: Vec<_> = matching.map(|(name, _)| name).take(payments.len() + 1).collect();
+            return page_mismatch(
+                &newest,
+                payments,
+                (*page_size, next_page_token),
+                |name, seen| payment(ledger, name, seen),
+            );
+        }
+        (Query::GetDisputes, _) => disputes(ledger),
         (Query::Find { prefix }, _) => {
             let mut accounts: Vec<Text> =
                 ledger.accounts().filter(|id| id.starts_with(prefix.as_str())).cloned().collect();
@@ -104,6 +122,7 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
             | Query::ListNewestOrders { .. }
             | Query::ListNewestPayments { .. }
             | Query::ListNewestRefunds { .. }
+            | Query::FilterPayments { .. }
             | Query::GetAccount { .. }
             | Query::ListUsedStamps { .. }
             | Query::Search { .. }
@@ -112,6 +131,25 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
         ) => return Some("the response is of a different kind than the request".into()),
     };
     differs(&expected, report)
+}
+
+fn is_disputed(ledger: &Ledger, name: &PaymentName) -> bool {
+    ledger.open_disputes(name).next().is_some()
+}
+
+fn charged_back_idr(payment: &Payment) -> i64 {
+    let effects = payment.reversals.iter().map(|reversal| reversal.effect);
+    effects.filter(|it| it.kind == ReversalKind::Chargeback).map(|it| it.amount_idr).sum()
+}
+
+fn disputes(ledger: &Ledger) -> Report {
+    let add = |(count, sum): (u64, i64), amount_idr: i64| (count + 1, sum + amount_idr);
+    let open = ledger.payments.iter().filter(|(name, _)| is_disputed(ledger, name));
+    let taken = ledger.payments.values().map(charged_back_idr);
+    Report::Disputes {
+        open: open.map(|(_, payment)| payment.amount_idr).fold((0, 0), add),
+        charged_back: taken.filter(|amount_idr| *amount_idr > 0).fold((0, 0), add),
+    }
 }
 
 fn payment(ledger: &Ledger, name: &PaymentName, seen: &PaymentSeen) -> Option<String> {
@@ -214,6 +252,19 @@ mod tests {
             )
         };
         assert_eq!([(0, 6), (1, 6), (0, 9)].map(is_money_right), [true, false, false]);
+    }
+
+    #[test]
+    fn filters_and_disputes_must_be_exact() {
+        let empty = Report::Payments { payments: Vec::new(), next_page_token: Text::new() };
+        let finds_nothing = |(amount_idr, only_contested)| {
+            is_right(&Query::FilterPayments { amount_idr, only_contested, page_size: 5 }, &empty)
+        };
+        let filters = [(Some(30), false), (Some(31), false), (None, true)];
+        assert_eq!(filters.map(finds_nothing), [false, true, true]);
+        let is_count =
+            |open| is_right(&Query::GetDisputes, &Report::Disputes { open, charged_back: (0, 0) });
+        assert_eq!([(0, 0), (1, 30)].map(is_count), [true, false]);
     }
 
     #[test]
