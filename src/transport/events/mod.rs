@@ -84,7 +84,7 @@ impl Reader {
         size: usize,
         is_wanted: impl Fn(&Event) -> bool,
     ) -> Result<Page, StorageError> {
-        let level = self.view.level();
+        let level = self.view.meta().cluster.level;
         let mut events = Vec::new();
         let mut next = from;
         let mut examined = 0;
