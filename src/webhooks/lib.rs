@@ -8,8 +8,11 @@ pub mod endpoints;
 pub mod limits;
 pub mod metrics;
 mod outbox;
+mod overflow;
+mod schedule;
 pub(crate) mod secret;
 pub(crate) mod sender;
+mod streaks;
 mod worker;
 
 use std::collections::BTreeMap;

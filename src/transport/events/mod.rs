@@ -7,6 +7,7 @@
 mod cursor;
 mod derive;
 pub mod service;
+mod types;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -24,6 +25,7 @@ use stampede_storage::codec::decode_audit_record;
 use stampede_storage::{RocksView, StorageError};
 
 pub use self::derive::Event;
+pub use self::types::TYPES;
 use crate::limits::{
     EVENT_CACHE_WEIGHT_MAX, EVENT_COMMANDS_PER_PAGE_MAX, EVENTS_EXAMINED_PER_PAGE_MAX,
 };
@@ -82,6 +84,7 @@ impl Reader {
         size: usize,
         is_wanted: impl Fn(&Event) -> bool,
     ) -> Result<Page, StorageError> {
+        let level = self.view.meta().cluster.level;
         let mut events = Vec::new();
         let mut next = from;
         let mut examined = 0;
@@ -96,7 +99,7 @@ impl Reader {
             let log_index = next.log_index;
             let unread = (0..).zip(&entry.events).skip(next.event as usize);
             let mut wanted = unread
-                .filter(|(_, it)| is_wanted(it))
+                .filter(|(_, it)| types::is_known_at(level, &it.message.r#type) && is_wanted(it))
                 .map(|(event, it)| (FeedPosition { log_index, event }, Arc::clone(it)));
             let room = size - events.len();
             events.extend(wanted.by_ref().take(room));

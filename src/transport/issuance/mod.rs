@@ -6,6 +6,7 @@
 mod accounts;
 mod batch;
 mod documents;
+mod idempotency_key;
 mod look_ups;
 mod new_ids;
 mod present;
@@ -63,6 +64,8 @@ impl<N: LedgerNode> Issuance<N> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
         let command = validate(request.get_ref()).map_err(Failure::from)?;
+        let command =
+            idempotency_key::attach(command, request.metadata(), || self.handler.node().level());
         let deadline = Instant::now() + within;
         let handler = self.handler.of_caller(&request, &self.calls);
         let responded = async {

@@ -161,3 +161,26 @@ async fn qr_image_never_leads_to_the_name_that_a_proxy_uses() {
     );
     node.stop().await;
 }
+
+#[tokio::test]
+async fn retry_with_an_idempotency_key_uses_no_second_stamp() {
+    let from_order = format!("POST /v1/orders/{}/stamps", order_id(1));
+    for route in [from_order.as_str(), "POST /v1/accounts/shop.buyer/stamps"] {
+        let node = start_with_series().await;
+        buy(&node, 1).await;
+        let stamp = async |key: &'static str, digest: &str| {
+            let body = json!({ "document_sha256": digest.repeat(32) });
+            send(&node, route, &[JSON, ("idempotency-key", key)], body.to_string()).await
+        };
+        let first = stamp("first", "ab").await.ok();
+        for key in ["first", "second", ""] {
+            assert_eq!(stamp(key, "ab").await.ok()["code"], first["code"], "{key}");
+        }
+        let rendered_again = stamp("first", "cd").await;
+        let problem: Value = serde_json::from_slice(&rendered_again.body).unwrap();
+        assert_eq!(problem["reason"], "DOCUMENT_REF_REUSED");
+        // The order has two stamps, so this fails if a retry has used one.
+        assert_ne!(stamp("third", "ef").await.ok()["code"], first["code"]);
+        node.stop().await;
+    }
+}

@@ -52,7 +52,7 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
         order_id: if draw(&mut rng, shares.from_order) { orders[1].clone() } else { String::new() },
         // All accounts use the same one, which must not matter.
         reference: if has_reference { "contract-1".to_owned() } else { String::new() },
-        original: pdf::render(&mut rng),
+        original: pdf::ordinary(&mut rng),
         use_case: use_case.name().to_owned(),
         ..Upload::default()
     };
@@ -147,6 +147,9 @@ impl Session<'_> {
                 let again =
                     Upload { original: self.send(first).await?, ..self.with_next_reference() };
                 self.send_refusable(again.clone(), "ALREADY_STAMPED").await;
+                let original = [&again.original[..], b"\n"].concat();
+                self.send_refusable(Upload { original, ..again.clone() }, "EARLIER_STAMP_BROKEN")
+                    .await;
                 self.send(Upload { options: format!("additional=true&{}", position(1)), ..again })
                     .await
             }
@@ -205,7 +208,8 @@ impl Session<'_> {
     }
 }
 
-/// Each is near the top left of the page, far from a label in the default position.
+/// Each is near the top left of the page, far from a label in the default position. The widths
+/// begin with the narrowest.
 fn position(nth: u32) -> String {
-    format!("x={}mm&y=20mm", 10 + nth)
+    format!("x={}mm&y=20mm&width={}mm", 10 + nth, 18 + nth)
 }

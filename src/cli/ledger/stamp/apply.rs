@@ -35,7 +35,8 @@ pub(crate) struct ApplyArgs {
     /// and a new one always does
     #[arg(long = "ref", value_name = "NAME", value_parser = parse_reference)]
     reference: Option<String>,
-    /// Do not ask before using up a stamp on an empty document, a preview or a stamped PDF
+    /// Do not ask before using up a stamp on an empty document, a preview, a stamped PDF, or a PDF
+    /// without --out
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -54,6 +55,10 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
     if let Some((cause, next)) = doubt.filter(|_| !args.yes) {
         confirm(cause, next)?;
     }
+    let is_plain_pdf = doubt.is_none() && matches!(document.contents, Contents::Pdf(_));
+    if is_plain_pdf && !args.yes {
+        confirm_without_label(document.pdf())?;
+    }
     if args.reference.is_some() {
         check_references_work(global).await?;
     }
@@ -61,10 +66,11 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
     if stamped.receipt.is_some_and(|receipt| receipt.replayed) {
         note!("{}", seal::REPLAYED);
     }
-    if doubt.is_none() && matches!(document.contents, Contents::Pdf(_)) {
+    if is_plain_pdf {
         note!(
-            "the PDF is unchanged; for a copy that shows this same stamp, repeat the command with \
-             --out stamped.pdf"
+            "the PDF is unchanged, and verifies together with its code; repeating the command with \
+             --out stamped.pdf adds this stamp's label only if a sealer accepts the file as it is, \
+             because a corrected file needs another stamp"
         );
     }
     let mut record = vec![
@@ -99,6 +105,25 @@ fn doubt_about(document: &Document) -> Option<(&'static str, &'static str)> {
     } else {
         return None;
     })
+}
+
+/// A person has probably forgotten `--out`. Scripts stamp the digests of PDFs on purpose, so they
+/// are stopped only if the label could not be added later.
+fn confirm_without_label(file: &[u8]) -> Result<(), Failure> {
+    // Another page or position may have room for the label.
+    if let Err(rejection) = pdf::plan(file, &pdf::Request::default())
+        && rejection.kind != pdf::RejectionKind::PlacementInvalid
+    {
+        note!("{}", rejection.message);
+        return confirm(
+            "PDF gets no label without --out, and a sealer would refuse to add one later",
+            "pass the corrected file with --out stamped.pdf",
+        );
+    }
+    if output::is_interactive() {
+        return confirm("PDF gets no label without --out", "add --out stamped.pdf");
+    }
+    Ok(())
 }
 
 fn confirm(cause: &str, next: &str) -> Result<(), Failure> {

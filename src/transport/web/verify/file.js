@@ -6,7 +6,7 @@
 /** @import { FileProblem } from "./text.js" */
 /**
  * `end` is the length of the file when it was stamped. It is unset if the signature has moved.
- * @typedef {{code: string, end?: number}} FoundStamp
+ * @typedef {{code: string, end?: number, signer?: string}} FoundStamp
  */
 
 /** The browser hashes a file in one piece, which must fit a phone's memory. text.js states it. */
@@ -15,6 +15,8 @@ const FILE_BYTES_MAX = 100 * 1024 * 1024;
 export const STAMPS_PER_FILE_MAX = 10;
 /** Twice what a sealer writes between a code and its signature. */
 const RANGE_BYTES_MAX = 128;
+/** A certificate's name has up to 64 characters, and a sealer spells each in up to 8 bytes. */
+const NAME_BYTES_MAX = 1024;
 const CODE_CHARS = 22;
 
 /** @param {string} text */
@@ -22,10 +24,14 @@ const ascii = (text) => new TextEncoder().encode(text);
 
 const CODE_KEY = ascii("/Stampede_Code");
 const PREVIEW_KEY = ascii("/Stampede_Preview");
+const OBJECT_START = ascii(" obj\n");
+const OBJECT_END = ascii("\nendobj");
+const LINE_BREAK = 0x0a;
 const [SLASH, OPEN, CLOSE] = ascii("/()");
 const WHITE_SPACE = new Set(ascii("\0\t\n\f\r "));
 const CODE_ALPHABET = new Set(ascii("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"));
 const RANGE = /^\/ByteRange\[0 (\d+) (\d+) (\d+) *\]\/Contents</;
+const NAME = /\/Name\(([^()]*)\)\/Stampede_Code$/;
 /** One character for each byte. */
 const LATIN1 = new TextDecoder("latin1");
 
@@ -68,6 +74,20 @@ export function findStamps(bytes) {
 }
 
 /**
+ * Returns the length of the file from which a sealer made this one, as `original_length` in src/pdf
+ * does: only the first object of an update does not directly follow another.
+ * @param {Uint8Array} sealed
+ */
+export function originalLength(sealed) {
+  for (let at = sealed.length - 1; at >= 0; at--) {
+    if (!holds(sealed, at, OBJECT_START)) continue;
+    const lineBreak = sealed.lastIndexOf(LINE_BREAK, at);
+    if (lineBreak >= 0 && !holds(sealed, lineBreak - OBJECT_END.length, OBJECT_END)) return lineBreak;
+  }
+  return undefined;
+}
+
+/**
  * @param {Uint8Array} bytes
  * @param {number} at
  * @param {Uint8Array} key
@@ -97,5 +117,18 @@ function stampAt(bytes, afterKey) {
   if (!range || open !== afterKey) return { code };
   const end = Number(range[2]) + Number(range[3]);
   const isInPlace = Number(range[1]) === close + range[0].length && end <= bytes.length;
-  return isInPlace ? { code, end } : { code };
+  return isInPlace ? { code, end, signer: signerBefore(bytes, afterKey) } : { code };
+}
+
+/**
+ * Returns the name that a sealer writes directly before the code. An encrypted file hides it.
+ * @param {Uint8Array} bytes
+ * @param {number} afterKey
+ */
+function signerBefore(bytes, afterKey) {
+  const before = bytes.subarray(Math.max(0, afterKey - NAME_BYTES_MAX), afterKey);
+  const spelled = NAME.exec(LATIN1.decode(before))?.[1];
+  const name = spelled?.replace(/\\([0-7]{3})/g, (_, octal) => String.fromCharCode(Number(`0o${octal}`)));
+  if (!name?.startsWith("\xfe\xff")) return name;
+  return new TextDecoder("utf-16be").decode(Uint8Array.from(name, (byte) => byte.charCodeAt(0)));
 }

@@ -1,9 +1,20 @@
-//! OpenAPI 3.1 document of the sealer's two routes.
+//! Description of a sealer's two routes. A sealer serves it alone, and a node beside its own
+//! routes, so that a portal reads one page and generates one client.
 
+use std::sync::LazyLock;
+
+use hyper::Response;
 use serde_json::{Map, Value, json};
-use stampede_transport::rest::openapi::{error, id_header, problem_schema};
+use tonic::body::Body;
 
-use super::request::{ACCOUNT_ROUTE, ORDER_ROUTE, PDF};
+use super::schemas::Form;
+use super::{Reference, error, hints, id_header, problem_schema, topics};
+
+pub const PDF: &str = "application/pdf";
+pub const ACCOUNT_ROUTE: &str = "/v1/accounts/{account_id}/documents";
+pub const ORDER_ROUTE: &str = "/v1/orders/{order_id}/documents";
+/// Some generators of clients know only this type for a file.
+pub(super) const BYTES: &str = "application/octet-stream";
 
 const INTRODUCTION: &str =
     "Stamps a PDF: the response is the same file, with a label and a signature appended.
@@ -22,10 +33,14 @@ const QUERY: [Field; 8] = [
         "x",
         "string",
         "Distance of the label from the left edge of the page as displayed, such as 72pt, 25mm, \
-         1in or 40%.",
+         1in or 40%. The default is the centre.",
     ),
-    ("y", "string", "Distance of the label from the top edge, in the same units."),
-    ("width", "string", "Width of the label, in the same units."),
+    (
+        "y",
+        "string",
+        "Distance of the label from the top edge, in the same units. The default is the bottom.",
+    ),
+    ("width", "string", "Width of the label, in the same units: 19mm to 60mm on A4."),
     (
         "document_ref",
         "string",
@@ -46,20 +61,27 @@ const QUERY: [Field; 8] = [
     ),
 ];
 
-const HEADERS: [Field; 8] = [
+const HEADERS: [Field; 9] = [
+    (
+        "Stampede-Notice",
+        "string",
+        "Only if the buyer should look at the page, because the label is in a default position or \
+         is very small. Moving it uses no stamp.",
+    ),
     ("Stampede-Sha256", "string", "SHA-256 of the response's body, in hexadecimal."),
     (
         "Stampede-Sealed-Bytes-Max",
         "integer",
         "Only in a preview: the smallest `max_bytes` that this file meets.",
     ),
-    (
-        "Stampede-Code",
-        "string",
-        "The stamp's printed code. A preview has neither this header nor those below.",
-    ),
+    ("Stampede-Code", "string", "The stamp's printed code. A preview has no header about a stamp."),
     ("Stampede-Order-Id", "string", "The order that the stamp is from."),
-    ("Stampede-Replayed", "boolean", "True if the document already had this stamp."),
+    (
+        "Stampede-Replayed",
+        "boolean",
+        "True if the ledger already had this stamping. A first request can get it too, so no \
+         action may depend on it.",
+    ),
     (
         "Stampede-Stamped-At-Ms",
         "integer",
@@ -99,19 +121,48 @@ const ERRORS: [(u16, &str); 11] = [
     (504, "A stamp may have been used. Send the same request again to get the file."),
 ];
 
-pub(super) fn document() -> Value {
-    let of_account = operation(
-        "StampPdfFromAccount",
-        "Stamp a PDF with the account's oldest unused stamp",
-        "account_id",
-    );
-    let of_order =
-        operation("StampPdfFromOrder", "Stamp a PDF with the order's next stamp", "order_id");
+/// Returns the page or document that a sealer serves at a path, if there is one.
+pub fn page(path: &str) -> Option<Response<Body>> {
+    static REFERENCE: LazyLock<Reference> = LazyLock::new(|| Reference::new(document));
+    REFERENCE.at(path)
+}
+
+/// Returns the routes for a node's document, where each must say that another server has it.
+pub(super) fn paths_for_node() -> Map<String, Value> {
+    let mut paths = paths(Form::Open);
+    for methods in paths.values_mut() {
+        let post = &mut methods["post"];
+        post["description"] =
+            format!("Send this to a sealer, not to a node. {INTRODUCTION}").into();
+        post["security"] = json!([{ "ApiKey": [] }, {}]);
+        post["servers"] = json!([{
+            "url": "https://{sealer}",
+            "description": "Any sealer.",
+            "variables": { "sealer": { "default": "localhost:7705" } },
+        }]);
+    }
+    paths
+}
+
+fn paths(form: Form) -> Map<String, Value> {
+    let mut paths = Map::new();
+    for (route, id, field, example) in [
+        (ACCOUNT_ROUTE, "StampPdfFromAccount", "account_id", hints::ACCOUNT),
+        (ORDER_ROUTE, "StampPdfFromOrder", "order_id", hints::ORDER),
+    ] {
+        let schema = json!({ "type": "string", "examples": [example] });
+        let in_path = json!({ "name": field, "in": "path", "required": true, "schema": schema });
+        paths.insert(route.to_owned(), json!({ "post": operation(id, in_path, form) }));
+    }
+    paths
+}
+
+fn document(form: Form) -> Value {
     json!({
         "openapi": "3.1.0",
         "info": { "title": "stampede sealer", "version": env!("CARGO_PKG_VERSION"), "description": INTRODUCTION },
         "servers": [{ "url": "/", "description": "The sealer that served this document." }],
-        "paths": { ACCOUNT_ROUTE: { "post": of_account }, ORDER_ROUTE: { "post": of_order } },
+        "paths": paths(form),
         "security": [{ "ApiKey": [] }, {}],
         "components": {
             "schemas": { "Problem": problem_schema() },
@@ -122,9 +173,9 @@ pub(super) fn document() -> Value {
     })
 }
 
-fn operation(id: &str, summary: &str, path_field: &str) -> Value {
+fn operation(id: &str, in_path: Value, form: Form) -> Value {
+    let (tag, summary) = topics::of(id).expect("both routes have a topic");
     let file = json!({ "schema": { "type": "string", "format": "binary" } });
-    let in_path = json!({ "name": path_field, "in": "path", "required": true, "schema": { "type": "string" } });
     let in_query =
         QUERY.map(|(name, kind, text)| json!({ "name": name, "in": "query", "description": text, "schema": { "type": kind } }));
     let headers = HEADERS.map(|(name, kind, text)| {
@@ -136,17 +187,41 @@ fn operation(id: &str, summary: &str, path_field: &str) -> Value {
         .collect();
     let mut all_headers = id_header();
     headers.into_iter().for_each(|(name, header)| all_headers[name] = header);
-    // Some generators of clients know only the second type.
-    let content = json!({ PDF: file, "application/octet-stream": file });
+    let content = json!({ PDF: file, BYTES: file });
+    let body = match form {
+        // Generators warn of a request type that they do not know.
+        Form::Open => json!({ BYTES: file }),
+        Form::Released => content.clone(),
+    };
     let stamped =
         json!({ "description": "The stamped file.", "headers": all_headers, "content": content });
     responses.insert("200".to_owned(), stamped);
     json!({
         "operationId": id,
         "summary": summary,
-        "tags": ["Documents"],
+        "tags": [tag],
+        "x-roles": ["portal"],
         "parameters": std::iter::once(in_path).chain(in_query).collect::<Vec<_>>(),
-        "requestBody": { "required": true, "content": content },
+        "requestBody": { "required": true, "content": body },
         "responses": responses,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_has_both_routes_and_links_only_to_what_a_sealer_serves() {
+        let reference = Reference::new(document);
+        let html = String::from_utf8_lossy(&reference.page);
+        assert_eq!(html.matches("curl &quot;$SEALER/v1/").count(), 2);
+        assert!(html.contains("Stampede-Recovery-Receipt") && !html.contains("Webhooks"));
+        for link in html.split("href=\"").skip(1).filter_map(|rest| rest.split('"').next()) {
+            match link.strip_prefix('#') {
+                Some(id) => assert!(html.contains(&format!(" id=\"{id}\"")), "{link}"),
+                None => assert!(page(link).is_some(), "{link}"),
+            }
+        }
+    }
 }
