@@ -255,8 +255,8 @@ struct SentBatches {
     waiting: BTreeMap<u64, Vec<PendingCommand>>,
     /// In the order of sending, which is that of the deadlines.
     deadlines: VecDeque<(Instant, u64)>,
-    /// Batches that were answered or timed out within the last [`limits::LATE_RESPONSE_TIMEOUT`]. A
-    /// response to one counts as an observation.
+    /// Batches that timed out, or were answered within the last [`limits::LATE_RESPONSE_TIMEOUT`].
+    /// A response to one counts as an observation.
     settled: BTreeMap<u64, SettledBatch>,
     /// When to forget the settled ones, in that order.
     forget: VecDeque<(Instant, u64)>,
@@ -280,6 +280,10 @@ impl SentBatches {
 
     fn settle(&mut self, batch: u64, settled: SettledBatch) {
         self.settled.insert(batch, settled);
+        self.forget_later(batch);
+    }
+
+    fn forget_later(&mut self, batch: u64) {
         self.forget.push_back((Instant::now() + limits::LATE_RESPONSE_TIMEOUT, batch));
     }
 
@@ -305,9 +309,10 @@ impl SentBatches {
             for (op, result) in settled.ops.iter().zip(&mut results) {
                 sender.record_late(*op, result)?;
             }
+            self.forget_later(batch);
         } else {
             sender.record_violation(&format!(
-                "response to batch {batch}, which was never sent or timed out long ago"
+                "response to batch {batch}, which was never sent or was answered long ago"
             ));
             return Ok(());
         }
@@ -344,7 +349,12 @@ impl SentBatches {
     fn forget_old(&mut self, now: Instant) {
         while let Some((_, batch)) = self.forget.front().copied().filter(|(at, _)| *at <= now) {
             self.forget.pop_front();
-            self.settled.remove(&batch);
+            match self.settled.get_mut(&batch) {
+                // A batch can queue at its node for a whole outage. The run stops waiting for the
+                // response, but still checks it if it comes.
+                Some(settled) if !settled.is_answered => settled.late_permit = None,
+                _ => drop(self.settled.remove(&batch)),
+            }
         }
     }
 
@@ -477,16 +487,19 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn timed_out_batch_is_tracked_then_forgotten() {
-        let mut fixture = one_batch_sent(Duration::from_millis(100));
-        let overdue = fixture.sent.next_deadline().unwrap();
-        fixture.sent.time_out_overdue(overdue, &fixture.sender).unwrap();
-        assert!(fixture.sent.next_deadline().is_none());
-        let forgotten = fixture.sent.next_forgotten().expect("it is listened for");
-        fixture.sent.forget_old(forgotten);
-        assert!(fixture.sent.settled.is_empty() && fixture.sent.next_forgotten().is_none());
-        fixture.sender.late_responses.listeners.wait_empty().await;
-        assert_eq!(fixture.answers(), (2, 0));
+    async fn timed_out_batch_is_remembered_until_its_response_comes() {
+        let mut fixture = one_batch_sent(Duration::ZERO);
+        fixture.sent.time_out_overdue(Instant::now(), &fixture.sender).unwrap();
+        assert!(fixture.sent.settled[&fixture.batch].late_permit.is_some());
+
+        fixture.sent.forget_old(fixture.sent.next_forgotten().unwrap());
+        assert!(fixture.sent.settled[&fixture.batch].late_permit.is_none());
+
+        fixture.answer(fixture.batch, 2);
+        assert!(fixture.oddities().is_empty());
+        fixture.sent.forget_old(fixture.sent.next_forgotten().unwrap());
+        assert!(fixture.sent.settled.is_empty());
+        assert_eq!(fixture.answers(), (2, 2));
     }
 
     #[tokio::test]
