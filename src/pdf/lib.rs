@@ -10,9 +10,11 @@
 //! The module does no I/O and has no clock or randomness: the same input gives the same bytes.
 //! [`find_stamps`] locates stamps for verification, by a byte search that the public page repeats.
 
+mod encryption;
 mod file;
 mod form;
 mod label;
+mod layout;
 mod length;
 mod lettering;
 pub mod limits;
@@ -20,6 +22,9 @@ mod page;
 mod placement;
 mod planning;
 mod rejection;
+mod repair;
+mod revision;
+mod search;
 mod sections;
 mod signer;
 mod stamps;
@@ -29,10 +34,12 @@ mod tests;
 mod update;
 
 pub use label::Label;
+pub(crate) use layout::Layout;
 pub use length::Length;
 pub(crate) use placement::Placement;
 pub use planning::{Request, plan};
 pub use rejection::{Rejection, RejectionKind};
+pub use revision::original_length;
 pub use signer::Signer;
 pub use stamps::{FoundStamp, find_stamps, is_preview};
-pub use update::{Original, Plan};
+pub use update::{Original, Plan, Update};

@@ -2,15 +2,17 @@
 
 /// Stamps in one file: one for each party of a contract. Verification makes two calls for each.
 pub const STAMPS_PER_FILE_MAX: usize = 10;
-/// Characters of the public URL. With the path and the code it fits a QR code of 41 modules a side,
+/// Characters of the public URL. With the path and the code it fits a QR code of 37 modules a side,
 /// which scans at 150 dpi on the narrowest label.
 pub const PUBLIC_URL_CHARS_MAX: usize = 72;
 /// Bytes that a stamp adds to a file, because portals cap uploads. Only copied objects beyond
-/// [`COPIED_BYTES_USUAL`] come on top.
+/// [`COPIED_BYTES_USUAL`], encryption and the replacement of a faulty table come on top.
 pub(crate) const UPDATE_BYTES_MAX: usize = 15_000;
 /// Bytes of the label's compressed drawing. A usual label has 2,700. One with the longest URL,
 /// every digit, and the 22 most intricate characters as its code has 3,850.
 pub(crate) const LABEL_BYTES_MAX: usize = 4_000;
+/// Bytes by which the four numbers of the label's rectangle can differ between layouts.
+pub(crate) const RECT_BYTES_MAX: usize = 48;
 /// Bytes of an update's own dictionaries and cross-references.
 pub(crate) const UPDATE_SYNTAX_BYTES_MAX: usize = 1_100;
 /// Bytes of the page, form and trailer that an update repeats. Usual files need about half.
@@ -20,8 +22,11 @@ pub(crate) const SIGNATURE_BYTES_MAX: usize =
     (UPDATE_BYTES_MAX - LABEL_BYTES_MAX - UPDATE_SYNTAX_BYTES_MAX - COPIED_BYTES_USUAL) / 2;
 /// Bytes that an update may repeat at most: room for a form of 20,000 fields.
 pub(crate) const COPIED_BYTES_MAX: usize = 256 * 1024;
-/// Bytes of a plan or a rejection as JSON, in which the copied bytes are base64.
-pub const PLAN_BYTES_MAX: usize = COPIED_BYTES_MAX / 3 * 4 + 4 * 1024;
+/// Objects that an update lists again in place of a faulty table. Each adds up to 20 bytes.
+pub(crate) const RELISTED_OBJECTS_MAX: usize = 10_000;
+/// Bytes of a plan or a rejection as JSON, in which the copied bytes are base64, and an object that
+/// is listed again takes up to 26.
+pub const PLAN_BYTES_MAX: usize = COPIED_BYTES_MAX / 3 * 4 + RELISTED_OBJECTS_MAX * 26 + 4 * 1024;
 /// Levels of arrays and dictionaries, which is lopdf's own limit, and of the page and field trees.
 pub(crate) const PDF_NESTING_MAX: usize = 100;
 /// Decompressed bytes of one object stream or cross-reference stream. Pictures, fonts and the
@@ -36,9 +41,19 @@ pub(crate) const PDF_PADDING_BYTES_MAX: usize = 990;
 pub(crate) const PDF_OBJECT_NUMBER_MAX: u32 = 8_388_607;
 /// Distance of a page's edge from the origin, in its own units. Readers stop at 14,400.
 pub(crate) const PDF_COORDINATE_MAX: f64 = 1e6;
-/// The narrowest label, in millimetres. Below it, the code cannot be read on paper.
-pub(crate) const LABEL_WIDTH_MM_MIN: f64 = 25.0;
-/// The label's default width on a page up to A4, in millimetres. It grows with larger pages.
+/// The narrowest label on A4 or a larger page, in millimetres: the width of Peruri's.
+pub(crate) const LABEL_WIDTH_MM_MIN: f64 = 19.0;
+/// The narrowest label of the first layout on any page, in millimetres.
+pub(crate) const FIRST_LABEL_WIDTH_MM_MIN: f64 = 25.0;
+/// The printed width below which the buyer is warned, in millimetres. It spares the narrowest label
+/// on F4 or Legal paper, which shrinks a little when it is printed on A4.
+pub(crate) const LABEL_SCANNABLE_MM_MIN: f64 = 18.0;
+/// The share of its size on A4 to which a label shrinks at most. A smaller page is no document.
+pub(crate) const LABEL_SCALE_MIN: f64 = 0.1;
+/// Modules along the side of a QR code, beyond which larger modules help a scanner more than error
+/// correction does.
+pub(crate) const QR_MODULES_USUAL: usize = 33;
+/// The label's default width on A4, in millimetres. It follows the size of other pages.
 pub(crate) const LABEL_WIDTH_MM: f64 = 30.0;
 /// The widest label on a page up to A4, in millimetres, because it hides what is below it.
 pub(crate) const LABEL_WIDTH_MM_MAX: f64 = 60.0;
