@@ -7,7 +7,7 @@
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
-pub const LAST: u8 = RepeatBug::IgnoreSecondId as u8;
+pub const LAST: u8 = ReadBackBug::IgnoreSealReceipts as u8;
 
 /// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -207,6 +207,24 @@ pub enum RepeatBug {
 }
 
 impl RepeatBug {
+    #[inline]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that no response to a write shows, so that only a later read finds it. The numbers
+/// continue [`RepeatBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum ReadBackBug {
+    /// Drops one entry of the index of orders by account at each flush.
+    FlushDropsIndexEntry = 55,
+    /// Acknowledges the receipt of a sealed file, but does not put it back.
+    IgnoreSealReceipts = 56,
+}
+
+impl ReadBackBug {
     #[inline]
     pub fn is_active(self) -> bool {
         is(self as u8)

@@ -5,7 +5,7 @@
 //! document still verifies, and the stamp counts as a loss. If the document has been stamped again,
 //! it has already used a stamp, and keeps both codes.
 
-use stampede_base::planted::RestoreBug;
+use stampede_base::planted::{ReadBackBug, RestoreBug};
 
 use super::restore_sale::{Claim, claim};
 use super::{Step, done};
@@ -99,6 +99,9 @@ pub(super) fn restore_seal<V: LedgerView>(
     let decision = record_seal::decide(view, step, sealed, limits::SEALS_RESTORED_MAX)?;
     // A ledger that was never restored cannot lack a genuine seal.
     let is_put_back = !decision.changes.is_empty() && view.totals()?.recovery.has_begun();
+    if is_put_back && ReadBackBug::IgnoreSealReceipts.is_active() {
+        return Ok(Decision { changes: Vec::new(), ..decision });
+    }
     Ok(if decision.reply.replayed || is_put_back {
         decision
     } else {

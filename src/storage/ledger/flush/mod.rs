@@ -14,6 +14,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use rocksdb::{DB, IngestExternalFileOptions, SstFileWriter};
+use stampede_base::planted::ReadBackBug;
 
 use super::buffer::WriteBuffer;
 use super::generation::{Generation, file_options};
@@ -61,7 +62,12 @@ fn write_file(
     let mut writer = SstFileWriter::create(file_options(has_look_ups));
     let mut is_open = false;
     for table in tables {
+        let mut drops_entry =
+            ReadBackBug::FlushDropsIndexEntry.is_active() && table == Table::PlacedOrders as u8;
         let written = buffer.for_each_change(table, |key, value| {
+            if std::mem::take(&mut drops_entry) {
+                return Ok(());
+            }
             if !std::mem::replace(&mut is_open, true) {
                 writer.open(path)?;
             }
