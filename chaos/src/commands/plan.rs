@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use stampede_chaos_checks::verdict::outside_promise;
 use stampede_chaos_faults as faults;
 use stampede_chaos_faults::plan::PlannedFault;
 use stampede_chaos_scenario::{BackEnd, Disaster, FaultEffect, Scenario};
@@ -130,8 +131,15 @@ fn write_plan(
     if plan.faults.is_empty() && plan.when.is_empty() {
         writeln!(text, "  none")?;
     }
-    for together in plan.faults.chunk_by(|_, next| next.beside.is_some()) {
-        write_faults(text, scenario, together, "at")?;
+    for group in faults::conflicts::groups(&plan.faults) {
+        write_faults(text, scenario, group.faults, "at")?;
+        if group.delay_ms > 0 {
+            writeln!(
+                text,
+                "           (fault {} waits at least {} ms for the one before it)",
+                group.faults[0].number, group.delay_ms
+            )?;
+        }
     }
     for when in &plan.when {
         let times = when.rounds.len();
@@ -147,6 +155,10 @@ fn write_plan(
         if let Some(round) = when.rounds.first() {
             write_faults(text, scenario, round, "+")?;
         }
+    }
+    let distrusts_restarts = scenario.cluster.distrusts_restarts();
+    if let Some(why) = outside_promise(scenario.faults.kinds(), distrusts_restarts) {
+        writeln!(text, "note       {why}")?;
     }
     scenario.disaster.iter().try_for_each(|disaster| write_disaster(text, disaster))?;
     let faults_required =
@@ -298,7 +310,7 @@ fn write_undo(text: &mut String, scenario: &Scenario, is_local: bool) -> std::fm
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_scenario::FaultKind;
+    use stampede_chaos_scenario::{FaultKind, Span};
 
     use super::*;
 
@@ -387,6 +399,16 @@ mod tests {
         let beside: Vec<&str> =
             text.lines().filter(|line| line.contains("  (during fault ")).collect();
         assert!(beside.len() == 3 && beside.iter().all(|line| line.contains("  kill-")), "{text}");
+    }
+
+    #[test]
+    fn plan_marks_faults_that_must_wait() {
+        let (mut scenario, _) = Scenario::load("smoke").unwrap();
+        assert!(!plan(&scenario, 7).contains("waits at least"));
+        scenario.faults.at[0].lasts = Span::from_millis(5_000);
+        let text = plan(&scenario, 7);
+        assert!(text.contains("fault 2 waits at least 2700 ms"), "{text}");
+        assert!(text.contains("fault 3 waits at least 700 ms"), "{text}");
     }
 
     #[test]

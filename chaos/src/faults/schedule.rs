@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use stampede_chaos_cluster::Cluster;
 use stampede_chaos_proto::admin::GetStatusResponse;
+use stampede_chaos_util::slowdown;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::condition::Condition;
@@ -121,6 +122,8 @@ struct Conditional<'a> {
     fired: usize,
     required: usize,
     closes: Instant,
+    /// The time that a busy machine had lost before the fault phase.
+    lost_at_start: Duration,
     apart: Duration,
 }
 
@@ -132,13 +135,19 @@ impl<'a> Conditional<'a> {
             fired: 0,
             required: when.required as usize,
             closes: phase_start + Duration::from_millis(when.within_ms),
+            lost_at_start: slowdown::time_lost(),
             apart: Duration::from_millis(when.apart_ms),
         }
     }
 
     fn is_open(&self, now: Instant) -> bool {
+        let mut closes = self.closes;
+        if self.fired < self.required {
+            // A busy machine must not cost the run a round that it requires.
+            closes += slowdown::time_lost().saturating_sub(self.lost_at_start);
+        }
         // At its last moment it may still fire.
-        self.fired < self.rounds.len() && now <= self.closes
+        self.fired < self.rounds.len() && now <= closes
     }
 }
 

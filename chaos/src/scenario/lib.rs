@@ -12,10 +12,12 @@ mod alerts;
 pub mod arrivals;
 mod check;
 mod crash_point;
+mod default_drill;
 mod deprecated;
 mod disaster;
 mod documents;
 mod effect;
+mod errors;
 mod failure;
 mod faults;
 mod guards;
@@ -28,6 +30,7 @@ mod parameters;
 mod refunds;
 mod traffic;
 pub mod units;
+mod upgrade;
 mod when;
 
 use std::collections::BTreeSet;
@@ -35,12 +38,13 @@ use std::ops::Not;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use serde::{Deserialize, Serialize};
 use stampede_chaos_history::{Bounds, RequiredFault};
 
 pub use alerts::Alerts;
 pub use arrivals::Arrivals;
+pub use check::check as validate;
 pub use crash_point::CrashPoint;
 pub use disaster::{Disaster, DisasterKind};
 pub use documents::{Documents, UseCase};
@@ -296,8 +300,9 @@ impl Scenario {
     /// # Errors
     /// As [`Self::load`].
     pub fn parse(text: &str) -> anyhow::Result<Self> {
-        let scenario: Self = toml::from_str(text)?;
-        check::check(&scenario)?;
+        let scenario: Self =
+            toml::from_str(text).map_err(|error| anyhow!(errors::explain(text, error)))?;
+        validate(&scenario)?;
         Ok(scenario)
     }
 
@@ -308,6 +313,7 @@ impl Scenario {
     pub fn with_tls(text: &str) -> anyhow::Result<(Self, String)> {
         let mut file: toml::Table = toml::from_str(text)?;
         merge(&mut file, &toml::toml! { cluster.tls = true });
+        default_drill::fit_to_tls(&mut file);
         let text = toml::to_string(&file)?;
         Ok((Self::parse(&text).context("--tls")?, text))
     }

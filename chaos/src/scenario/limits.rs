@@ -123,3 +123,9 @@ pub(crate) const FLOOD_MULTIPLE_MAX: u32 = 100;
 pub(crate) const FLOOD_ORDERS_PER_S_MAX: u32 = 1_000_000;
 /// Its concurrent calls: what one connection to each of three nodes carries.
 pub(crate) const FLOOD_SENDERS_MAX: u32 = 768;
+
+/// An error suggests a name that is at least this similar, from 0 to 1. One wrong letter of three
+/// passes.
+pub(crate) const SUGGESTION_SIMILARITY_MIN: f64 = 0.6;
+/// Names that an error lists if none is that similar. They fit on two lines of a terminal.
+pub(crate) const NAMES_LISTED_MAX: usize = 8;

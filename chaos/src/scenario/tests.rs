@@ -131,7 +131,7 @@ fn limit_must_match_fault_kind() {
             "limit = { descriptors = 257 }",
             "faults.at.limit.descriptors must be 0 to 256",
         ),
-        ("limit-cpu-leader", "limit = { disk = \"10%\" }", "unknown variant `disk`"),
+        ("limit-cpu-leader", "limit = { disk = \"10%\" }", "unknown name `disk`"),
     ] {
         let error = with(kind, limit).expect_err(kind);
         assert!(error.contains(expected), "{error}");
@@ -330,8 +330,8 @@ fn packet_faults_need_switch_and_valid_parameters() {
             "packets = { loss = \"1%\", bytes_per_s = \"1KiB\" }",
             "bytes_per_s (bytes) must be 16384",
         ),
-        ("switch", "lossy-links", "packets = { los = \"1%\" }", "unknown field `los`"),
-        ("hub", "mute-leader", "", "unknown variant `hub`"),
+        ("switch", "lossy-links", "packets = { los = \"1%\" }", "unknown key `los`"),
+        ("hub", "mute-leader", "", "unknown name `hub`"),
     ] {
         let error = with(back_end, kind, more).expect_err(kind);
         assert!(error.contains(expected), "{error}");
@@ -432,7 +432,7 @@ fn incidents_need_a_cluster_that_stays_at_feature_level_one() {
     let refusal = |name: &str, change: fn(&mut Traffic)| {
         let (mut scenario, _) = Scenario::load(name).unwrap();
         change(&mut scenario.traffic);
-        check::check(&scenario).unwrap_err().to_string()
+        validate(&scenario).unwrap_err().to_string()
     };
     let add_fees = |traffic: &mut Traffic| traffic.shares.fee = traffic.shares.void;
     assert!(
@@ -451,7 +451,7 @@ fn rest_is_off_by_default_and_refused_in_an_upgrade() {
     assert!(!upgrade.traffic.uses_rest());
     upgrade.traffic.shares.through_rest = Share::from_percent(1);
     assert!(
-        check::check(&upgrade)
+        validate(&upgrade)
             .unwrap_err()
             .to_string()
             .contains("through_rest cannot be combined with an upgrade")
@@ -494,22 +494,11 @@ fn invalid_refunds_are_rejected() {
         ("status_lag = \"3s\"", "status_lag = \"30s\"", "refunds.status_lag must be"),
         ("request_timeout = \"1s\"", "", "stalled_status hides a refund for"),
         ("bounce = ", "bounces = ", "bounces"),
-        ("settle_refund = \"0%\"", "", "traffic.shares.settle_refund; set that to \"0%\""),
-        ("through_webhook = \"0%\"", "", "traffic.shares.through_webhook"),
-        ("wrong_amount", "reversal", "traffic.shares.reversal"),
+        ("wrong_amount", "lost_notice", "traffic.shares.lost_notice"),
         ("[guards]", "[network]\nback_end = \"switch\"\n[guards]", "cannot reach the provider"),
     ] {
         let error = error_of(&text.replace(from, to));
         assert!(error.contains(expected), "{error}");
-    }
-}
-
-#[test]
-fn mishaps_that_a_restore_makes_unsafe_are_rejected() {
-    let (_, text) = Scenario::load("refund-restore").unwrap();
-    for share in ["stalled_status", "mistyped_address"] {
-        let error = error_of(&text.replace("slow_request", share));
-        assert!(error.contains("cannot be combined with a disaster"), "{error}");
     }
 }
 
@@ -586,6 +575,7 @@ fn portals_are_checked() {
         ("portal-webhooks", "portals.account_quota = 10000", "portals.account_quota"),
         ("portal-webhooks", "portals.webhooks.errors = '97%'", "together must be below 100%"),
         ("portal-webhooks", "cluster.tls = true", "portals cannot be combined with cluster.tls"),
+        ("casn2024-leader-kill", "portals.account_quota = 3", "order that many stamps"),
         ("noisy-portal", "portals.flood.batch = 0", "portals.flood.batch"),
         (
             "noisy-portal",

@@ -5,13 +5,14 @@
 use std::fmt;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
+use stampede_chaos_util::quoted;
 
 pub use stampede_chaos_util::share::Share;
 
 /// A duration: `"400ms"`, `"5s"`, `"2min"`.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(into = "String")]
 pub struct Span(Duration);
 
 impl Span {
@@ -40,6 +41,12 @@ impl From<Duration> for Span {
     }
 }
 
+impl<'de> Deserialize<'de> for Span {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        quoted::deserialize(deserializer, "a duration such as \"400ms\" or \"5s\"")
+    }
+}
+
 impl TryFrom<String> for Span {
     type Error = String;
 
@@ -63,8 +70,8 @@ impl fmt::Display for Span {
 }
 
 /// Events a second: `"2400/s"`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(into = "String")]
 pub struct Rate(u32);
 
 impl Rate {
@@ -77,6 +84,12 @@ impl Rate {
     #[inline]
     pub const fn per_second(self) -> u32 {
         self.0
+    }
+}
+
+impl<'de> Deserialize<'de> for Rate {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        quoted::deserialize(deserializer, "a rate such as \"2400/s\"")
     }
 }
 
@@ -102,8 +115,8 @@ impl fmt::Display for Rate {
 }
 
 /// An amount of storage: `"4GiB"`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(into = "String")]
 pub struct Size(u64);
 
 impl Size {
@@ -111,6 +124,12 @@ impl Size {
     #[inline]
     pub const fn bytes(self) -> u64 {
         self.0
+    }
+}
+
+impl<'de> Deserialize<'de> for Size {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        quoted::deserialize(deserializer, "a size such as \"512MiB\" or \"4GiB\"")
     }
 }
 

@@ -2,12 +2,14 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::quoted;
 
 /// A part of a whole: `"2.5%"`. Kept in parts per million, so that draws from a seed are integer
 /// arithmetic.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(into = "String")]
 pub struct Share(u32);
 
 impl Share {
@@ -22,6 +24,12 @@ impl Share {
     #[must_use]
     pub const fn ppm(self) -> u32 {
         self.0
+    }
+}
+
+impl<'de> Deserialize<'de> for Share {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        quoted::deserialize(deserializer, "a share such as \"2.5%\"")
     }
 }
 

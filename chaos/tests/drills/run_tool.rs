@@ -11,7 +11,7 @@ use stampede_chaos_history::HistoryWriter;
 use stampede_chaos_host::undo::{ProcessIdentity, Undo, is_alive, pending};
 use stampede_chaos_scenario::Scenario;
 
-use crate::support::{Killed, TOOL, stub_node, until, watchdog_of};
+use crate::support::{Killed, TOOL, node_program, stub_node, until, watchdog_of};
 
 fn tool(arguments: &[&str]) -> Output {
     Command::new(TOOL).args(arguments).output().expect("the tool starts")
@@ -34,6 +34,59 @@ fn missing_or_invalid_scenario_is_a_usage_error() {
     assert_eq!(output.status.code(), Some(64));
     assert!(text(&output.stderr).contains("surprise"), "{}", text(&output.stderr));
     assert_eq!(tool(&["no-such-command"]).status.code(), Some(64));
+}
+
+/// Runs the tool in an empty folder, on a small scenario with these further keys.
+fn on_scenario(command: &str, keys: &str, node: &Path) -> Output {
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = format!(
+        "name = 'mine'
+         hypothesis = 'it holds'
+         cluster.nodes = 3
+         phases = {{ warm_up = '2s', faults = '10s', settle = '6s' }}
+         traffic.like = 'ordinary'
+         {keys}"
+    );
+    std::fs::write(folder.path().join("mine.toml"), scenario).unwrap();
+    Command::new(TOOL)
+        .args([command, "mine.toml", "--node-binary"])
+        .arg(node)
+        .current_dir(folder.path())
+        .output()
+        .unwrap()
+}
+
+#[test]
+fn node_setting_that_the_node_refuses_is_a_usage_error() {
+    let node = node_program();
+    for command in ["plan", "run"] {
+        for (setting, expected) in [
+            ("raft.profil = 'region'", "raft.profil in [cluster.config]; [raft] has profile"),
+            ("raft.heartbeat = 3", "raft.heartbeat in [cluster.config]: expected a duration"),
+        ] {
+            let output = on_scenario(command, &format!("cluster.config.{setting}"), &node);
+            let stderr = text(&output.stderr);
+            assert_eq!(output.status.code(), Some(64), "{command}: {stderr}");
+            assert!(stderr.contains(expected), "{command}: {stderr}");
+        }
+    }
+    let valid = on_scenario("plan", "cluster.config.raft.profile = 'region'", &node);
+    assert!(valid.status.success(), "{}", text(&valid.stderr));
+}
+
+#[test]
+fn plan_refuses_a_schedule_conflict_and_run_notes_it() {
+    let faults = "faults.at = [
+        { kind = 'kill-leader', at = '1s', lasts = '1s' },
+        { kind = 'pause-follower', at = '1500ms', lasts = '2s' },
+    ]";
+    let plan = on_scenario("plan", faults, Path::new("/bin/false"));
+    assert_eq!(plan.status.code(), Some(64));
+    assert!(text(&plan.stderr).contains("beside = true"), "{}", text(&plan.stderr));
+
+    let run = on_scenario("run", faults, Path::new("/bin/false"));
+    assert!(text(&run.stdout).contains("beside = true"), "{}", text(&run.stdout));
+    assert!(text(&run.stderr).contains("forming the cluster"), "{}", text(&run.stderr));
 }
 
 #[test]

@@ -16,7 +16,11 @@ use super::{
 };
 use crate::limits;
 
-pub(crate) fn check(scenario: &Scenario) -> anyhow::Result<()> {
+/// Validates a scenario's values and their combinations.
+///
+/// # Errors
+/// A value is out of range, or cannot be combined with another.
+pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_name(&scenario.name)?;
     scenario.alerts.check()?;
     check_range("cluster.nodes", scenario.cluster.nodes, 1, limits::NODES_MAX)?;
@@ -34,6 +38,7 @@ pub(crate) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_rest(scenario)?;
     check_incidents(scenario)?;
     disaster::check(scenario)?;
+    scenario.check_upgrade()?;
     documents::check(scenario)?;
     documents::check_calls(scenario)?;
     portals::check(scenario)?;

@@ -117,7 +117,14 @@ fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Resu
             !affects_packets(effect) && !matches!(effect, FaultEffect::Slows | FaultEffect::Resets)
         }
     };
-    ensure!(can, "{key}: {name} is not supported by network.back_end {:?}", back_end.name());
+    // The proxies need no root, and support every fault but those of packets.
+    let suitable = if affects_packets(effect) { BackEnd::Switch } else { BackEnd::Proxies };
+    ensure!(
+        can,
+        "{key}: {name} is not supported by network.back_end {:?}; set network.back_end = {:?}",
+        back_end.name(),
+        suitable.name()
+    );
     Ok(())
 }
 
