@@ -93,8 +93,8 @@ impl Failure2024 {
     pub fn state(&self) -> String {
         match (self.violations, self.inconclusive.is_empty(), self.checked) {
             (0, false, _) => "inconclusive".to_owned(),
-            (0, true, 0) => "not tried".to_owned(),
-            (0, true, _) => "never".to_owned(),
+            (0, true, 0) => "not provoked".to_owned(),
+            (0, true, _) => "held".to_owned(),
             (count, ..) if count == self.objectives.violations => format!("too slow {count} times"),
             (count, ..) => format!("{count} TIMES"),
         }

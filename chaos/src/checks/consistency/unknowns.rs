@@ -9,6 +9,7 @@ use stampede_chaos_util::stats::MS;
 
 use crate::case::NaturalId;
 use crate::evidence::{Command, Op};
+use crate::measurement::Objective;
 use crate::{Case, Finding, Invariant};
 
 /// The record whose lookup reveals the outcome of a call.
@@ -117,7 +118,12 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
             Purpose::FreshWrite => 0,
             _ => known_ns.saturating_sub(ended_ns),
         };
-        match known.min_by_key(|(known_ns, _)| *known_ns).map(took) {
+        let took_ns = known.min_by_key(|(known_ns, _)| *known_ns).map(took);
+        // An outcome that the tool never asked for measures nothing.
+        if took_ns.is_some() || asked.len() > 1 {
+            finding.measurements.time(Objective::Known, bound_ns / MS, took_ns);
+        }
+        match took_ns {
             Some(took_ns) if took_ns <= bound_ns => {}
             Some(took_ns) => {
                 let took_ms = took_ns / MS;

@@ -358,8 +358,8 @@ fn replayed_response_counts_as_accepted() {
 #[test]
 fn untried_failure_is_inconclusive_only_if_provoked() {
     let of = |provoked: &[String]| Failure2024::of(new(FailureOf2024::BurnedStamp), &[], provoked);
-    assert_eq!(of(&[]).state(), "not tried");
-    assert_eq!(of(&["unknown".to_owned()]).state(), "not tried");
+    assert_eq!(of(&[]).state(), "not provoked");
+    assert_eq!(of(&["unknown".to_owned()]).state(), "not provoked");
     let provoked = of(&["burned-stamp".to_owned()]);
     assert!(
         provoked.state() == "inconclusive"
@@ -368,7 +368,7 @@ fn untried_failure_is_inconclusive_only_if_provoked() {
     );
     let mut finding = new(FailureOf2024::BurnedStamp);
     finding.checked = 3;
-    assert_eq!(Failure2024::of(finding, &[], &["burned-stamp".to_owned()]).state(), "never");
+    assert_eq!(Failure2024::of(finding, &[], &["burned-stamp".to_owned()]).state(), "held");
 }
 
 #[test]
@@ -376,7 +376,7 @@ fn verdict_of_an_older_tool_is_readable() {
     let old =
         r#"{"name":"paid-twice","what":"whole","shown_by":["V5"],"checked":7,"violations":0}"#;
     let old: Failure2024 = serde_json::from_str(old).unwrap();
-    assert_eq!((old.state().as_str(), old.finding().checked), ("never", 7));
+    assert_eq!((old.state().as_str(), old.finding().checked), ("held", 7));
 }
 
 #[test]

@@ -12,6 +12,7 @@ use stampede_chaos_util::hash::Set;
 use stampede_chaos_util::stats::{MS, float, grouped};
 
 use super::timeline::arrivals_start;
+use crate::measurement::Objective;
 use crate::{Case, Evidence, Finding, Invariant};
 
 /// The acknowledged issues and stampings in the bulk load's series, and the time of the last.
@@ -82,6 +83,11 @@ impl BulkIssues {
             if result.took_ms <= result.within_ms {
                 finding.unmeasured("the bulk load's stampings did not finish");
             }
+        }
+        // The time of a load that stopped early would read as a met objective.
+        if finding.objectives.inconclusive.is_empty() {
+            let took_ms = float(result.took_ms);
+            finding.measurements.time_ms(Objective::BulkTime, result.within_ms, took_ms);
         }
         finding
     }

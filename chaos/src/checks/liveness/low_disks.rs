@@ -13,6 +13,7 @@ use stampede_chaos_scenario::FaultKind;
 use super::harness_lag::lag_excuse;
 use super::timeline::{Window, due_ns};
 use crate::evidence::{CallSummary, Known, RequestKind};
+use crate::measurement::Objective;
 use crate::{Evidence, Finding};
 
 pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
@@ -91,6 +92,7 @@ fn check_calls(
             if std::mem::replace(&mut was_slow, true) {
                 continue;
             }
+            finding.measurements.time(Objective::FirstSuccess, bound_ms, None);
             // A late correct response misses an objective. No correct response at all violates
             // safety.
             match (right_ns.is_empty(), lag_excuse(evidence, within)) {

@@ -9,6 +9,7 @@ pub(super) mod low_disks;
 pub mod overload;
 pub mod recovery;
 pub mod resource_growth;
+pub mod run_stats;
 pub(super) mod shedding;
 pub mod steady_state;
 pub mod timeline;

@@ -23,6 +23,7 @@ use stampede_chaos_util::stats::{MS, tenths};
 use super::harness_lag::{lag_excuse, share_on_time};
 use super::shedding::payments_are_admitted;
 use crate::evidence::{CallSummary, Known, RequestKind};
+use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
 
 /// The first of this many parts of the surge is not counted.
@@ -45,13 +46,17 @@ pub struct Goodput {
 #[must_use]
 pub fn overload_is_shed_in_order(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::Overload);
-    let share = evidence.facts.bounds.goodput_share;
-    let has_flood = evidence.facts.required_portals.contains_key(FLOOD_MULTIPLE);
-    payments_are_admitted(evidence, share.is_some() || has_flood, &mut finding);
-    if let Some(share) = share {
+    payments_are_admitted(evidence, offers_overload(evidence), &mut finding);
+    if let Some(share) = evidence.facts.bounds.goodput_share {
         check_goodput(evidence, share, &mut finding);
     }
     finding
+}
+
+/// Whether the scenario has a surge, or a portal that floods the cluster.
+pub(crate) fn offers_overload(evidence: &Evidence) -> bool {
+    let facts = &evidence.facts;
+    facts.bounds.goodput_share.is_some() || facts.required_portals.contains_key(FLOOD_MULTIPLE)
 }
 
 /// Returns `None` if the run has no surge or lacks one of its phases.
@@ -94,6 +99,7 @@ fn check_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
         finding.mark_inconclusive("no order was shed, so there was no overload");
     }
     let Goodput { peak_per_s, surge_per_s, offered_per_s } = goodput;
+    finding.measurements.share(Objective::Goodput, share, surge_per_s, peak_per_s);
     if surge_per_s < share * peak_per_s {
         let why = format!(
             "{surge_per_s} orders/s were issued of {offered_per_s} offered; the peak was \

@@ -22,6 +22,7 @@ use super::timeline::{
 };
 use super::{low_disks, write_stalls};
 use crate::evidence::{CallSummary, Known};
+use crate::measurement::Objective;
 use crate::replication::corruption::SIGKILL;
 use crate::{Evidence, Finding, Invariant};
 
@@ -59,13 +60,14 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
         }
         if leaves(bounds.p99_recovery_ms)
             && let Some(quick_ns) = quick_ns
-            && let Some(is_quick) =
-                is_fast_again(evidence, writes, window.fired_ns, healthy_ns, quick_ns)
+            && let Some(recovery) =
+                latency_recovery(evidence, writes, window.fired_ns, healthy_ns, quick_ns)
         {
             latencies += 1;
-            if !is_quick {
+            let bound_ms = bounds.p99_recovery_ms;
+            finding.measurements.time(Objective::P99Back, bound_ms, recovery.took_ns);
+            if recovery.took_ns.is_none() {
                 let quick_ms = quick_ns / MS;
-                let bound_ms = bounds.p99_recovery_ms;
                 let why =
                     format!("p99 latency did not return to {quick_ms} ms within {bound_ms} ms");
                 record_miss(
@@ -90,6 +92,7 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     for (fault, pause) in write_stalls::find_stalls(evidence, writes, &windows, recovering) {
         let pause_ms = (pause.end - pause.start) / MS;
         let bound_ms = bounds.first_success_ms;
+        finding.measurements.time(Objective::FirstSuccess, bound_ms, Some(pause.end - pause.start));
         let why = format!(
             "no write succeeded for {pause_ms} ms although a majority was healthy; the bound is \
              {bound_ms} ms"
@@ -124,9 +127,10 @@ fn first_success(
         .iter()
         .find(|write| write.invoked_ns >= window.fired_ns)
         .map(|write| write.returned_ns);
-    let took_ns = first_ns.map_or(u64::MAX, |first_ns| first_ns - healthy_ns);
-    if took_ns > bound_ms.saturating_mul(MS) {
-        let took = first_ns.map_or("never".into(), |_| format!("after {} ms", took_ns / MS));
+    let took_ns = first_ns.map(|first_ns| first_ns - healthy_ns);
+    finding.measurements.time(Objective::FirstSuccess, bound_ms, took_ns);
+    if took_ns.unwrap_or(u64::MAX) > bound_ms.saturating_mul(MS) {
+        let took = took_ns.map_or("never".into(), |took_ns| format!("after {} ms", took_ns / MS));
         let why = format!("the first write succeeded {took}; the bound is {bound_ms} ms");
         record_miss(
             evidence,
@@ -183,24 +187,32 @@ fn latency_limit_ns(baseline_ns: u64, bounds: &Bounds) -> u64 {
     ((baseline_ns as f64 * bounds.p99_factor) as u64).max(bounds.p99_floor_ms.saturating_mul(MS))
 }
 
-/// Whether writes sent after the fault were fast again within the bound. `None` if the rate is too
-/// low to tell.
-fn is_fast_again(
+/// The return of normal latency after a fault.
+struct LatencyRecovery {
+    /// From a healthy majority to the first fast second. `None` if none began within the bound.
+    took_ns: Option<u64>,
+}
+
+/// Finds when writes sent after the fault were fast again. `None` if the rate is too low to tell.
+fn latency_recovery(
     evidence: &Evidence,
     writes: &[Acknowledged],
     fired_ns: u64,
     healthy_ns: u64,
     quick_ns: u64,
-) -> Option<bool> {
+) -> Option<LatencyRecovery> {
     let bound_ns = evidence.facts.bounds.p99_recovery_ms.saturating_mul(MS);
-    let seconds = (healthy_ns..healthy_ns + bound_ns)
-        .step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX));
-    let at_best = seconds
-        .filter_map(|start_ns| is_fast_second(evidence, writes, fired_ns, start_ns, quick_ns))
-        .max();
-    at_best.or_else(|| {
-        had_enough_calls(evidence, &(healthy_ns..healthy_ns + bound_ns)).then_some(false)
-    })
+    let allowed = healthy_ns..healthy_ns + bound_ns;
+    let mut was_slow = false;
+    for start_ns in allowed.clone().step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX)) {
+        match is_fast_second(evidence, writes, fired_ns, start_ns, quick_ns) {
+            Some(true) => return Some(LatencyRecovery { took_ns: Some(start_ns - healthy_ns) }),
+            Some(false) => was_slow = true,
+            None => {}
+        }
+    }
+    let is_missed = was_slow || had_enough_calls(evidence, &allowed);
+    is_missed.then_some(LatencyRecovery { took_ns: None })
 }
 
 /// Whether buyers sent twice as many new writes as a percentile needs, at times when the cluster

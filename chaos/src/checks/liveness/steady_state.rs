@@ -15,6 +15,7 @@ use stampede_chaos_util::stats::MS;
 use super::timeline::{Acknowledged, arrivals_end, arrivals_start};
 use super::{harness_lag, recovery};
 use crate::evidence::{CallSummary, Known, RequestKind};
+use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
 
 /// The required fraction of the share that was served in time before the faults.
@@ -81,6 +82,7 @@ fn compare(
         return;
     }
     finding.checked += after.asked as u64;
+    finding.measurements.share(Objective::WholeAgain, SERVED_AGAIN, after.share(), before.share());
     if after.share() >= SERVED_AGAIN * before.share() {
         return;
     }

@@ -219,7 +219,7 @@ fn provoked_but_unreached_failure_is_inconclusive() {
     };
     assert_eq!(
         burned(),
-        ("not tried".to_owned(), false),
+        ("not provoked".to_owned(), false),
         "the run has no stamps, and the scenario expects none"
     );
     let mut facts = RunFacts::read(&run).unwrap();

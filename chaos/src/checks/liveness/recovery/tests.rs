@@ -20,7 +20,8 @@ fn fast_responses_to_earlier_calls_are_no_recovery() {
     let slow = vec![written(1_100, 2_900); WINDOW_WRITES_MIN];
     let quick = vec![written(1_500, 1_510); WINDOW_WRITES_MIN];
     let back = |writes: &[&[Acknowledged]]| {
-        is_fast_again(&evidence, &writes.concat(), fired_ns, fired_ns, 250 * MS)
+        latency_recovery(&evidence, &writes.concat(), fired_ns, fired_ns, 250 * MS)
+            .map(|recovery| recovery.took_ns.is_some())
     };
     assert_eq!(back(&[&before, &slow]), Some(false));
     assert_eq!(back(&[&before, &quick, &slow]), Some(true));
@@ -96,6 +97,27 @@ fn violation_texts(evidence: &Evidence) -> Vec<String> {
 }
 
 const LONG_MS: u64 = 8_000;
+
+#[test]
+fn each_bound_records_its_worst_value() {
+    let worst = |evidence: Evidence| -> Vec<String> {
+        let finding = bounded_recovery(&evidence, &acknowledged_writes(&evidence));
+        finding
+            .measurements
+            .iter()
+            .map(|(key, value)| format!("{key} {}", value.worst_text()))
+            .collect()
+    };
+    assert_eq!(
+        worst(killed(LONG_MS, |sent_ms| (sent_ms + 5).max(1_300))),
+        ["first_success 300 ms", "p99_back 1.00 s"]
+    );
+    assert_eq!(
+        worst(killed(LONG_MS, |sent_ms| sent_ms + 600)),
+        ["first_success 600 ms, beyond the bound", "p99_back beyond the bound"]
+    );
+    assert_eq!(worst(hangs_on_a_full_disk(501))[0], "first_success 501 ms, beyond the bound");
+}
 
 /// A node's disk fills at 1 s and the node exits at 4 s. From 2 s on, nothing completes for
 /// `pause_ms`.

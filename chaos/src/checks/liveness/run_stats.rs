@@ -1,0 +1,233 @@
+//! Headline statistics of a run, as buyers and operators would have noticed it.
+//!
+//! They leave out the prefill and the capacity probe, and excuse nothing else. V14 starts its clock
+//! only once a majority is healthy, but the longest pause includes the time without one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+use stampede_chaos_history::{FaultEvent, FaultStage, Phase, ProcessStep};
+use stampede_chaos_util::stats::{duration, ms, timestamp};
+
+use super::timeline::{Acknowledged, arrivals_end};
+use crate::Evidence;
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RunStats {
+    /// Orders that were issued in the warm-up and fault phases, which the verdict's rate covers.
+    pub orders_in_traffic: u64,
+    /// `None` if no buyer arrived.
+    pub longest_pause: Option<WritePause>,
+    /// `None` if no node was restarted and became ready.
+    pub slowest_restart: Option<Restart>,
+}
+
+/// A time in which no write was acknowledged.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct WritePause {
+    /// From the start of the run.
+    pub at_ms: f64,
+    pub took_ms: f64,
+    /// If writes never resumed, the pause is counted until the history ends.
+    pub resumed: bool,
+    /// The kinds of the faults that were active in it.
+    pub faults: Vec<String>,
+}
+
+/// The time from the start of a node's process to its first response.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Restart {
+    pub node: u16,
+    /// From the start of the run.
+    pub at_ms: f64,
+    pub took_ms: f64,
+}
+
+impl RunStats {
+    /// `writes` must be in acknowledgement order.
+    pub(crate) fn measure(
+        evidence: &Evidence,
+        writes: &[Acknowledged],
+        orders_in_traffic: u64,
+    ) -> Self {
+        let start_ns =
+            evidence.phase_start(Phase::WarmUp).or_else(|| evidence.phase_start(Phase::Faults));
+        Self {
+            orders_in_traffic,
+            longest_pause: start_ns.and_then(|start_ns| longest_pause(evidence, writes, start_ns)),
+            slowest_restart: start_ns.and_then(|start_ns| slowest_restart(evidence, start_ns)),
+        }
+    }
+
+    #[must_use]
+    pub fn longest_pause_ms(&self) -> Option<f64> {
+        self.longest_pause.as_ref().map(|pause| pause.took_ms)
+    }
+
+    #[must_use]
+    pub fn slowest_restart_ms(&self) -> Option<f64> {
+        self.slowest_restart.map(|restart| restart.took_ms)
+    }
+}
+
+impl WritePause {
+    #[must_use]
+    pub fn length_text(&self) -> String {
+        let length = duration(self.took_ms);
+        if self.resumed { length } else { format!("over {length}") }
+    }
+
+    /// When it began, and under which faults.
+    #[must_use]
+    pub fn circumstances(&self) -> String {
+        let faults =
+            if self.faults.is_empty() { "no fault".to_owned() } else { self.faults.join(" and ") };
+        let end = if self.resumed { "" } else { "; writes never resumed" };
+        format!("at {}, under {faults}{end}", timestamp(self.at_ms))
+    }
+}
+
+impl Restart {
+    #[must_use]
+    pub fn circumstances(&self) -> String {
+        format!("node {} at {}", self.node, timestamp(self.at_ms))
+    }
+}
+
+/// A gap that begins after the last arrival is no pause, because the cluster may be idle then.
+fn longest_pause(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    start_ns: u64,
+) -> Option<WritePause> {
+    let arrivals_end_ns = arrivals_end(evidence);
+    let times = writes.iter().map(|write| write.returned_ns).filter(|at_ns| *at_ns > start_ns);
+    let starts = std::iter::once(start_ns).chain(times.clone());
+    let ends = times.chain([evidence.last_ns]);
+    let gap = starts
+        .zip(ends)
+        .map(|(from_ns, until_ns)| from_ns..until_ns.max(from_ns))
+        .take_while(|gap| gap.start < arrivals_end_ns)
+        .max_by_key(|gap| gap.end - gap.start)?;
+    Some(WritePause {
+        at_ms: ms(gap.start),
+        took_ms: ms(gap.end - gap.start),
+        resumed: writes.last().is_some_and(|last| last.returned_ns >= gap.end),
+        faults: active_kinds(evidence, &gap),
+    })
+}
+
+fn active_kinds(evidence: &Evidence, during: &Range<u64>) -> Vec<String> {
+    let events = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
+    let was_healed_before = |injected: &FaultEvent| {
+        events(FaultStage::Healed)
+            .filter(|healed| healed.fault == injected.fault && healed.node == injected.node)
+            .any(|healed| (injected.at_ns..during.start).contains(&healed.at_ns))
+    };
+    let kinds: BTreeSet<String> = events(FaultStage::Injected)
+        .filter(|injected| injected.at_ns < during.end && !was_healed_before(injected))
+        .map(|injected| injected.kind.to_string())
+        .collect();
+    kinds.into_iter().collect()
+}
+
+fn slowest_restart(evidence: &Evidence, start_ns: u64) -> Option<Restart> {
+    let mut starting: BTreeMap<u16, u64> = BTreeMap::new();
+    let mut restarts = Vec::new();
+    for event in evidence.processes.iter().filter(|event| event.at_ns > start_ns) {
+        let started_ns = starting.remove(&event.node);
+        match event.step {
+            ProcessStep::Started { .. } => {
+                starting.insert(event.node, event.at_ns);
+            }
+            ProcessStep::Ready => restarts.extend(started_ns.map(|started_ns| Restart {
+                node: event.node,
+                at_ms: ms(started_ns),
+                took_ms: ms(event.at_ns.saturating_sub(started_ns)),
+            })),
+            ProcessStep::Exited { .. } => {}
+        }
+    }
+    restarts.into_iter().max_by(|a, b| a.took_ms.total_cmp(&b.took_ms))
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_chaos_history::{NodeRole, ProcessEvent, Purpose};
+    use stampede_chaos_util::stats::MS;
+
+    use super::*;
+    use crate::evidence::CallSummary;
+    use crate::fixtures::{call, place, unknown};
+
+    fn fault(fault: u32, kind: &str, stage: FaultStage, at_ms: u64) -> FaultEvent {
+        let role = NodeRole::Leader;
+        FaultEvent { at_ns: at_ms * MS, fault, stage, kind: kind.into(), node: 1, role, term: 1 }
+    }
+
+    /// Buyers arrive from 10 s to 15 s. The leader is killed at 10.1 s, and every node at 11 s.
+    fn two_kills() -> Evidence {
+        let mut last_arrival = call(1, [15_000 * MS; 2], place(3), unknown());
+        last_arrival.invoke.purpose = Purpose::Traffic;
+        Evidence {
+            phases: vec![(10_000 * MS, Phase::WarmUp)],
+            moments: vec![CallSummary::of(&last_arrival)],
+            faults: vec![
+                fault(1, "kill-leader", FaultStage::Injected, 10_100),
+                fault(1, "kill-leader", FaultStage::Healed, 10_500),
+                fault(2, "kill-all", FaultStage::Injected, 11_000),
+                fault(2, "kill-all", FaultStage::Healed, 14_000),
+            ],
+            last_ns: 41_000 * MS,
+            ..Evidence::default()
+        }
+    }
+
+    fn pause_text(acknowledged_ms: &[u64]) -> String {
+        let writes: Vec<Acknowledged> = acknowledged_ms
+            .iter()
+            .map(|at_ms| Acknowledged { intended_ns: 0, invoked_ns: 0, returned_ns: at_ms * MS })
+            .collect();
+        let pause = RunStats::measure(&two_kills(), &writes, 0).longest_pause.unwrap();
+        format!("{} {}", pause.length_text(), pause.circumstances())
+    }
+
+    #[test]
+    fn longest_pause_covers_every_fault_but_no_idle_time() {
+        assert_eq!(
+            pause_text(&[1, 10_100, 10_363, 11_001, 14_364, 15_005, 40_000]),
+            "3.36 s at 11.001 s, under kill-all"
+        );
+    }
+
+    #[test]
+    fn pause_without_an_end_lasts_until_the_history_ends() {
+        assert_eq!(
+            pause_text(&[10_100, 11_000]),
+            "over 30 s at 11.000 s, under kill-all; writes never resumed"
+        );
+    }
+
+    #[test]
+    fn restart_is_timed_from_the_start_that_became_ready() {
+        let started = ProcessStep::Started { pid: 1 };
+        let mut evidence = two_kills();
+        for (at_ms, node, step) in [
+            (1, 1, started),
+            (9_000, 1, ProcessStep::Ready),
+            (11_000, 2, started),
+            (11_500, 2, ProcessStep::Exited { code: None, signal: Some(9) }),
+            (12_000, 2, started),
+            (12_100, 1, started),
+            (12_200, 1, ProcessStep::Ready),
+            (14_000, 2, ProcessStep::Ready),
+        ] {
+            evidence.processes.push(ProcessEvent { at_ns: at_ms * MS, node, step });
+        }
+        assert_eq!(
+            RunStats::measure(&evidence, &[], 0).slowest_restart,
+            Some(Restart { node: 2, at_ms: 12_000.0, took_ms: 2_000.0 })
+        );
+    }
+}

@@ -1,0 +1,105 @@
+//! Invariants that a run did not put to the test.
+//!
+//! Some invariants speak of a condition, such as a wrong clock. Their checks examine every run, and
+//! a violation always counts. But a run without the condition is no evidence that they hold. The
+//! mark changes no verdict: V20 checks that what the scenario requires did happen.
+
+use stampede_chaos_history::FaultStage;
+use stampede_chaos_scenario::{FaultEffect, FaultKind};
+
+use crate::liveness::overload::offers_overload;
+use crate::{Evidence, Finding, Invariant};
+
+/// The faults that a node must repair, report or refuse, as V19 describes.
+const DAMAGE: [FaultEffect; 8] = [
+    FaultEffect::Damages,
+    FaultEffect::FailsDisks,
+    FaultEffect::FillsDisks,
+    FaultEffect::LosesDisks,
+    FaultEffect::LosesWrites,
+    FaultEffect::MakesMistakes,
+    FaultEffect::StartsWrongly,
+    FaultEffect::TearsLogs,
+];
+
+/// Sets `not_provoked` in each finding that would otherwise show as held without a test.
+pub(crate) fn mark_unprovoked(evidence: &Evidence, mut findings: Vec<Finding>) -> Vec<Finding> {
+    for finding in &mut findings {
+        if finding.violations == 0 && finding.inconclusive.is_empty() {
+            finding.not_provoked = missing_condition(evidence, finding).map(str::to_owned);
+        }
+    }
+    findings
+}
+
+fn missing_condition(evidence: &Evidence, finding: &Finding) -> Option<&'static str> {
+    let effective = || evidence.faults.iter().filter(|event| event.stage == FaultStage::Effective);
+    let has_effect = |effects: &[FaultEffect]| {
+        effective()
+            .filter_map(|event| FaultKind::named(&event.kind))
+            .any(|kind| effects.contains(&kind.effect()))
+    };
+    match Invariant::from_id(&finding.id)? {
+        Invariant::Recovery | Invariant::SteadyState if effective().next().is_none() => {
+            Some("no fault took effect")
+        }
+        Invariant::Expiry if !has_effect(&[FaultEffect::WrongsClocks]) => {
+            Some("no clock was wrong")
+        }
+        Invariant::DiskFaults if !has_effect(&DAMAGE) => Some("no disk was damaged or wiped"),
+        Invariant::Overload if !offers_overload(evidence) => Some("there was no surge or flood"),
+        _ => (finding.checked == 0).then_some("there was nothing to check"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_chaos_history::{FaultEvent, NodeRole};
+
+    use super::*;
+
+    fn with_fault(kind: FaultKind, stage: FaultStage) -> Evidence {
+        let kind = kind.name().into();
+        let role = NodeRole::Leader;
+        let event = FaultEvent { at_ns: 1, fault: 1, stage, kind, node: 1, role, term: 1 };
+        Evidence { faults: vec![event], ..Evidence::default() }
+    }
+
+    /// The ids that are marked, although every check examined something.
+    fn unprovoked(evidence: &Evidence) -> Vec<String> {
+        let mut findings: Vec<Finding> = Invariant::ALL.iter().copied().map(Finding::of).collect();
+        for finding in &mut findings {
+            finding.checked = 1;
+        }
+        mark_unprovoked(evidence, findings)
+            .into_iter()
+            .filter(|finding| finding.not_provoked.is_some())
+            .map(|finding| finding.id)
+            .collect()
+    }
+
+    #[test]
+    fn only_its_own_condition_provokes_an_invariant() {
+        let missed = with_fault(FaultKind::ClockAheadLeader, FaultStage::Injected);
+        assert_eq!(unprovoked(&missed), ["V14", "V15", "V18", "V19", "V22"]);
+        let clock = with_fault(FaultKind::ClockAheadLeader, FaultStage::Effective);
+        assert_eq!(unprovoked(&clock), ["V19", "V22"]);
+        let mut damage_in_surge = with_fault(FaultKind::FlipLogFollower, FaultStage::Effective);
+        damage_in_surge.facts.bounds.goodput_share = Some(0.9);
+        assert_eq!(unprovoked(&damage_in_surge), ["V18"]);
+    }
+
+    #[test]
+    fn empty_check_is_marked_but_a_violation_or_doubt_never_is() {
+        let mut violated = Finding::of(Invariant::Expiry);
+        violated.violated(&[], None, String::new);
+        let mut inconclusive = Finding::of(Invariant::Expiry);
+        inconclusive.mark_inconclusive("a gap");
+        let findings = vec![Finding::of(Invariant::UnknownsResolve), violated, inconclusive];
+        let marks: Vec<bool> = mark_unprovoked(&Evidence::default(), findings)
+            .iter()
+            .map(|finding| finding.not_provoked.is_some())
+            .collect();
+        assert_eq!(marks, [true, false, false]);
+    }
+}

@@ -1,0 +1,66 @@
+//! A verdict's headline statistics in words, which the terminal, `show` and the report share.
+
+use stampede_chaos_util::stats::duration;
+
+use super::Verdict;
+use crate::measurement::Measurement;
+
+impl Verdict {
+    /// The orders, the longest pause, the slowest restart and each objective, as labelled lines.
+    #[must_use]
+    pub fn headlines(&self) -> Vec<(&'static str, String)> {
+        let rate = format!("{} orders/s over {} s of traffic", self.orders_per_s, self.traffic_s);
+        let total = self.orders_issued;
+        let Some(stats) = &self.stats else {
+            return vec![("orders", format!("{total} issued in the whole run; {rate}"))];
+        };
+        let issued = stats.orders_in_traffic;
+        let mut lines =
+            vec![("orders", format!("{issued} issued, {rate}; {total} in the whole run"))];
+        if let Some(pause) = &stats.longest_pause {
+            let length = pause.length_text();
+            let when = pause.circumstances();
+            lines.push(("pause", format!("the longest without a write was {length}, {when}")));
+        }
+        if let Some(restart) = stats.slowest_restart {
+            let length = duration(restart.took_ms);
+            let which = restart.circumstances();
+            lines.push(("restart", format!("the slowest took {length} until ready: {which}")));
+        }
+        for (key, measurement) in self.measurements() {
+            lines.push(("bound", format!("{key}: {measurement}")));
+        }
+        lines
+    }
+
+    /// Each objective that was measured, with its key in a scenario.
+    pub fn measurements(&self) -> impl Iterator<Item = (&str, &Measurement)> {
+        self.invariants.iter().flat_map(|finding| finding.measurements.iter())
+    }
+
+    /// The ids of the invariants that the run did not put to the test.
+    #[must_use]
+    pub fn unprovoked(&self) -> Vec<&str> {
+        self.invariants
+            .iter()
+            .filter(|finding| finding.not_provoked.is_some())
+            .map(|finding| finding.id.as_str())
+            .collect()
+    }
+
+    /// What held, such as `20 of 22 invariants; not provoked: V18, V22`.
+    #[must_use]
+    pub fn held_text(&self) -> String {
+        let held = self
+            .invariants
+            .iter()
+            .filter(|finding| finding.violations == 0 && finding.inconclusive.is_empty())
+            .filter(|finding| finding.not_provoked.is_none())
+            .count();
+        let text = format!("{held} of {} invariants", self.invariants.len());
+        match self.unprovoked().as_slice() {
+            [] => text,
+            ids => format!("{text}; not provoked: {}", ids.join(", ")),
+        }
+    }
+}
