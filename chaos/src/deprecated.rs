@@ -1,6 +1,7 @@
 //! Released functions that were renamed or superseded. Each forwards to its successor.
 
 use std::path::Path;
+use std::time::Duration;
 
 use stampede_chaos_checks::verdict::{Exit, FailOn};
 use stampede_chaos_commands::suite;
@@ -8,6 +9,7 @@ use stampede_chaos_faults::plan::Plan;
 use stampede_chaos_faults::{InjectionContext, InjectionReport, inject_until};
 use stampede_chaos_history::RunFolder;
 use stampede_chaos_run::interrupt::Interrupt;
+use stampede_chaos_run::monitoring::{Endpoint, push_gauges};
 use stampede_chaos_run::outcome::{RunResult, recheck_failing_on};
 use stampede_chaos_run::{Options, RunEnd, run_watching};
 use stampede_chaos_scenario::{FaultKind, Guards};
@@ -63,4 +65,16 @@ pub async fn inject(
 ) -> anyhow::Result<InjectionReport> {
     inject_until(std::future::pending(), context, (plan, false), guards, phase_start, on_effect)
         .await
+}
+
+#[doc(hidden)]
+#[deprecated(since = "0.4.0", note = "use `run --pushgateway`, which also pushes the timings")]
+pub async fn push_result(
+    to: &Endpoint,
+    labels: (&str, &str),
+    exit: Exit,
+    findings: usize,
+    took: Duration,
+) -> anyhow::Result<()> {
+    push_gauges(to, labels, exit, findings, took, None).await
 }

@@ -14,7 +14,10 @@ pub mod interrupt {
 }
 
 pub mod monitoring {
-    pub use stampede_chaos_run::monitoring::{AlertWatch, Endpoint, Monitoring, push_result};
+    pub use stampede_chaos_run::monitoring::{AlertWatch, Endpoint, Monitoring};
+
+    #[doc(hidden)]
+    pub use crate::deprecated::push_result;
 }
 
 pub mod outcome {

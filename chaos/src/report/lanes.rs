@@ -63,15 +63,29 @@ fn lane(name: &str, bars: &[Bar], length_ms: u64) -> Markup {
 /// Places each phase's name at its start, as HTML text.
 fn phases(evidence: &Evidence, length: f64) -> Markup {
     let ends = evidence.phases.iter().skip(1).map(|(at_ns, _)| ms(*at_ns)).chain([length]);
+    let label = |name: &str, from: f64, end: f64| {
+        let left = from / length * 100.0;
+        let width = (end - from) / length * 100.0;
+        html! {
+            span data-from-ms=(from) data-to-ms=(end) title={ (name) ", from " (timestamp(from)) }
+                style=(format!("left:{left:.2}%;width:{width:.2}%")) { (name) }
+        }
+    };
     html! {
         div class="phases" {
-            @for ((at_ns, phase), end) in evidence.phases.iter().zip(ends).filter(|((_, phase), _)| *phase != Phase::End) {
-                @let (from, name) = (ms(*at_ns), phase_name(*phase));
-                span data-from-ms=(from) data-to-ms=(end) title={ (name) ", from " (timestamp(from)) }
-                    style=(format!("left:{:.2}%;width:{:.2}%", from / length * 100.0, (end - from) / length * 100.0)) { (name) }
+            @if let Some((name, end)) = set_up(evidence) { (label(name, 0.0, end)) }
+            @for ((at_ns, phase), end) in evidence.phases.iter().zip(ends) {
+                @if *phase != Phase::End { (label(phase_name(*phase), ms(*at_ns), end)) }
             }
         }
     }
+}
+
+/// The name and the end of the time before the warm-up, whose load is not the scenario's.
+fn set_up(evidence: &Evidence) -> Option<(&'static str, f64)> {
+    let end_ns = evidence.phase_start(Phase::WarmUp).filter(|at_ns| *at_ns > 0)?;
+    let name = if evidence.facts.sizing.is_some() { "capacity probe and set-up" } else { "set-up" };
+    Some((name, ms(end_ns)))
 }
 
 const fn phase_name(phase: Phase) -> &'static str {
@@ -157,9 +171,14 @@ fn bars_of_node(evidence: &Evidence, node: u16) -> Vec<Bar> {
     bars
 }
 
-/// Shades the background of a plot while a fault is active.
-pub(crate) fn bands(faults: &[FaultTimes], length_ms: u64) -> Markup {
+/// Shades the background of a plot before the warm-up, and while a fault is active.
+pub(crate) fn bands(evidence: &Evidence, faults: &[FaultTimes], length_ms: u64) -> Markup {
     html! {
+        @if let Some((name, end)) = set_up(evidence) {
+            rect fill="grey" opacity="0.15" x="0" y="0" width=(end) height=(HEIGHT) {
+                title { (name) }
+            }
+        }
         @for fault in faults.iter().filter(|fault| fault.effective_ms.is_some()) {
             @if let Some(injected) = fault.injected_ms {
                 @let to = fault.healed_ms.unwrap_or(float(length_ms));

@@ -112,6 +112,7 @@ pub(crate) fn over_time(
     let of = |width_ms| Slices::of(evidence, writes, width_ms, length_ms);
     let coarse = of(width_ms);
     let fine = of(width_ms / FINER);
+    let bands = lanes::bands(evidence, faults, length_ms);
     html! {
         p class="hint" {
             "Drag over a time range to zoom in; double-click to see the whole run. Times are in seconds since the start of the run."
@@ -119,7 +120,7 @@ pub(crate) fn over_time(
         }
         div class="stack" data-length-ms=(length_ms) data-fine-below-ms=(width_ms * FINE_BELOW_SLICES) {
             (lanes::lanes(evidence, faults, length_ms))
-            @for one in &PLOTS { (chart(one, &coarse, &fine, faults, length_ms)) }
+            @for one in &PLOTS { (chart(one, &coarse, &fine, &bands, length_ms)) }
             (row(&html! {}, &html! {}, &plot::time_axis(length_ms)))
             div class="cursor" hidden {}
             div class="brush" hidden {}
@@ -132,24 +133,15 @@ pub(crate) fn row(caption: &Markup, scale: &Markup, drawing: &Markup) -> Markup 
     html! { div class="row" { div class="caption" { (caption) } div class="scales" { (scale) } div class="drawing" { (drawing) } } }
 }
 
-fn chart(
-    plot: &Plot,
-    coarse: &Slices,
-    fine: &Slices,
-    faults: &[FaultTimes],
-    length_ms: u64,
-) -> Markup {
+fn chart(plot: &Plot, coarse: &Slices, fine: &Slices, bands: &Markup, length_ms: u64) -> Markup {
     let caption = html! {
         b { (plot.title) } " " small { (plot.unit) }
         @for curve in plot.curves { span class={ "key " (curve.colour) } { (curve.name) " " output {} } }
     };
     let (coarse_scale, coarse_lines) = plot::curves(plot.scale, &curves(coarse, plot, "coarse"));
     let (fine_scale, fine_lines) = plot::curves(plot.scale, &curves(fine, plot, "fine"));
-    let drawing = plot::drawing(
-        plot.title,
-        length_ms,
-        &html! { (lanes::bands(faults, length_ms)) (coarse_lines) (fine_lines) },
-    );
+    let drawing =
+        plot::drawing(plot.title, length_ms, &html! { (bands) (coarse_lines) (fine_lines) });
     html! { div class="plot" { (row(&caption, &html! { (coarse_scale) (fine_scale) }, &drawing)) } }
 }
 

@@ -38,14 +38,7 @@ fn reason(verdict: &Verdict) -> String {
                                                             busy machine can cause that, and so \
                                                             can a slow system."
             .to_owned(),
-        Ruling::Held => {
-            let checked = verdict.invariants.iter().map(|finding| finding.checked).sum();
-            format!(
-                "{} invariants held over {} checks.",
-                verdict.invariants.len(),
-                grouped(checked)
-            )
-        }
+        Ruling::Held => format!("Held: {}.", verdict.held_text()),
         Ruling::Violated => {
             format!("Violated: {}.", names(|finding| finding.violations > 0).join(", "))
         }
@@ -56,14 +49,28 @@ fn reason(verdict: &Verdict) -> String {
     }
 }
 
+/// The orders, the longest pause and the slowest restart: each with its name, value and details.
+fn headline_tiles(verdict: &Verdict) -> Vec<(&'static str, String, String)> {
+    let rate = format!("{}/s over {} s", verdict.orders_per_s, verdict.traffic_s);
+    let total = grouped(verdict.orders_issued);
+    let Some(stats) = &verdict.stats else {
+        return vec![("orders in the whole run", total, rate)];
+    };
+    let details = format!("{rate}; {total} in the whole run");
+    let mut tiles = vec![("orders issued", grouped(stats.orders_in_traffic), details)];
+    if let Some(pause) = &stats.longest_pause {
+        tiles.push(("longest pause of writes", pause.length_text(), pause.circumstances()));
+    }
+    if let Some(restart) = stats.slowest_restart {
+        tiles.push(("slowest restart", duration(restart.took_ms), restart.circumstances()));
+    }
+    tiles
+}
+
 pub(crate) fn tiles(verdict: &Verdict) -> Markup {
     let effective: u64 = verdict.faults.values().sum();
     let planned = verdict.fault_times.len();
-    let mut tiles = vec![(
-        "orders issued",
-        grouped(verdict.orders_issued),
-        format!("{}/s over {} s", verdict.orders_per_s, verdict.traffic_s),
-    )];
+    let mut tiles = headline_tiles(verdict);
     if let Some(recovered) = verdict.payments_recovered {
         tiles.push(("payments recovered", grouped(recovered), "by reconciliation".to_owned()));
     }
@@ -123,10 +130,41 @@ pub(crate) fn tiles(verdict: &Verdict) -> Markup {
     tiles.push(("effective faults", format!("{effective} of {planned}"), kinds.join(", ")));
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let of = format!("longest of {count} leader kills, median {}", duration(median));
-        tiles.push(("write pause", duration(max), of));
+        tiles.push(("pause at a leader kill", duration(max), of));
     }
     html! {
         dl class="tiles" { @for (name, value, more) in tiles { div { dt { (name) } dd { (value) } dd class="more" { (more) } } } }
+    }
+}
+
+/// What the scenario sets out to show. Runs of older tools did not record it.
+pub(crate) fn hypothesis(evidence: &Evidence) -> Markup {
+    let hypothesis = evidence.facts.plan["hypothesis"].as_str().unwrap_or_default();
+    html! {
+        @if !hypothesis.is_empty() { p { b { "Hypothesis " } (hypothesis) } }
+    }
+}
+
+/// The section with each objective's bound and worst value.
+pub(crate) fn bounds(verdict: &Verdict) -> Markup {
+    html! {
+        @if verdict.measurements().next().is_some() {
+            h2 { "Objectives" }
+            div class="wide" {
+                table {
+                    tr { th { "objective" } th { "measures" } th { "bound" } th { "worst value" } }
+                    @for (key, measurement) in verdict.measurements() {
+                        @let class = if measurement.is_within_bound() { "good" } else { "warn" };
+                        tr {
+                            td { code { (key) } }
+                            td { (measurement.what) }
+                            td.n { (measurement.bound_text()) }
+                            td.n { span class=(class) { (measurement.worst_text()) } }
+                        }
+                    }
+                }
+            }
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::Value;
-use stampede_chaos_history::{Outcome, Record, RunFolder};
+use stampede_chaos_history::{FaultStage, Outcome, Phase, Record, RunFolder};
 use stampede_chaos_run::recheck::recheck;
 
 use crate::fixtures::{Run, clean};
@@ -51,7 +51,6 @@ fn show_prints_the_results() {
         "started   2023-11-14T22:13:20.000Z",
         "verdict   held",
         "exit      0 (held)",
-        "held      22 of 22 invariants",
         "again     stampede-chaos run synthetic --seed 7",
     ] {
         assert!(text.lines().any(|said| said == line), "{line}\n{text}");
@@ -70,6 +69,63 @@ fn show_prints_the_results() {
         json["verdict"]["fault_times"][0]["writes_after_ms"].as_f64().unwrap() >= 300.0,
         "{json:#}"
     );
+}
+
+#[test]
+fn show_gives_the_margins_and_names_what_was_not_provoked() {
+    let drills = tempfile::tempdir().unwrap();
+    let folder = write(&clean(7, 600, 12), &drills.path().join("one"));
+    let text = stdout_of(&["show", path(&folder)]);
+    let all = json_of(&["show", path(&folder)])["verdict"]["invariants"].as_array().unwrap().len();
+    let held = format!(" {} of {all} invariants; not provoked: V15, V18, V19, V22\n", all - 4);
+    for part in
+        [held.as_str(), ", under kill-leader\n", " first_success: at most ", " p99_back: at most "]
+    {
+        assert!(text.contains(part), "{part}\n{text}");
+    }
+}
+
+#[test]
+fn headline_orders_leave_out_the_probe_and_match_their_rate() {
+    let drills = tempfile::tempdir().unwrap();
+    let mut run = clean(7, 600, 12);
+    let whole = recheck(&run.write(&drills.path().join("whole"))).unwrap();
+    // Everything before the first fault now comes before the warm-up, as a probe does.
+    let first_fault_ns = run.records.iter().find_map(|record| match record {
+        Record::Fault(event) if event.stage == FaultStage::Injected => Some(event.at_ns),
+        _ => None,
+    });
+    for record in &mut run.records {
+        if let Record::Phase { at_ns, phase: Phase::WarmUp | Phase::Faults } = record {
+            *at_ns = first_fault_ns.unwrap();
+        }
+    }
+    let probed = recheck(&run.write(&drills.path().join("probed"))).unwrap();
+    let orders = probed.stats.unwrap().orders_in_traffic;
+    assert_eq!(probed.orders_issued, whole.orders_issued);
+    assert!(orders < whole.stats.unwrap().orders_in_traffic);
+    let seconds = orders as f64 / probed.orders_per_s;
+    assert!((seconds - probed.traffic_s).abs() < 0.1, "{seconds} {}", probed.traffic_s);
+}
+
+#[test]
+fn list_compares_a_run_with_the_previous_one_of_its_scenario() {
+    let drills = tempfile::tempdir().unwrap();
+    for (started_at_ms, scenario, pause_ms) in [(1, "a", 200.0), (2, "b", 900.0), (3, "a", 300.0)] {
+        let mut run = clean(7, 600, 12);
+        run.facts.started_at_ms = started_at_ms;
+        run.facts.scenario = scenario.into();
+        let folder = write(&run, &drills.path().join(started_at_ms.to_string()));
+        let mut verdict: Value =
+            serde_json::from_slice(&fs::read(folder.verdict()).unwrap()).unwrap();
+        verdict["stats"]["longest_pause"]["took_ms"] = serde_json::json!(pause_ms);
+        fs::write(folder.verdict(), verdict.to_string()).unwrap();
+    }
+    let list = ["list", drills.path().to_str().unwrap()];
+    let text = stdout_of(&list);
+    assert!(text.lines().nth(1).unwrap().contains("  300 ms ×1.50  "), "{text}");
+    assert!(text.lines().skip(2).all(|line| !line.contains('×')), "{text}");
+    assert_eq!(json_of(&list)[0]["longest_pause_ms"], 300.0);
 }
 
 #[test]

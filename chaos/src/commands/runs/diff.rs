@@ -6,6 +6,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::liveness::fault_times::by_kind;
+use stampede_chaos_checks::liveness::run_stats::RunStats;
 use stampede_chaos_checks::verdict::{Ruling, Verdict};
 
 use super::table::table;
@@ -13,6 +14,8 @@ use super::{Format, PastRun};
 
 /// Hexadecimal digits of a scenario's fingerprint.
 const FINGERPRINT_DIGITS: usize = 12;
+/// A released label, which the JSON keeps. The table says what it measures.
+const LEADER_KILL_PAUSE: &str = "longest pause of writes, ms";
 
 /// Two runs side by side.
 #[derive(Debug)]
@@ -100,6 +103,9 @@ fn facts(run: &PastRun, titles: &BTreeMap<String, String>) -> Vec<Fact> {
         facts.extend(findings.iter().map(|finding| {
             Fact::label(format!("{} {}", finding.id, titles[&finding.id]), state(finding))
         }));
+        // An older verdict does not say what was provoked.
+        let unprovoked = verdict.stats.is_some().then(|| verdict.unprovoked().join(", "));
+        facts.push(Fact::label("not provoked", unprovoked));
         facts.extend(measurements(verdict));
     }
     facts
@@ -121,6 +127,7 @@ fn state(finding: &Finding) -> String {
 
 fn measurements(verdict: &Verdict) -> Vec<Fact> {
     let latency = verdict.latency_ms;
+    let stats = verdict.stats.as_ref();
     let mut facts = vec![
         Fact::measurement("orders/s", verdict.orders_per_s),
         Fact::measurement(
@@ -139,9 +146,19 @@ fn measurements(verdict: &Verdict) -> Vec<Fact> {
             verdict.availability.map(|availability| availability.answered_percent),
         ),
         Fact::measurement("calls unknown", verdict.calls.unknown),
-        Fact::measurement("longest pause of writes, ms", verdict.write_pause_ms.max),
+        Fact::measurement(
+            "longest pause under any fault, ms",
+            stats.and_then(RunStats::longest_pause_ms),
+        ),
+        Fact::measurement(LEADER_KILL_PAUSE, verdict.write_pause_ms.max),
+        Fact::measurement("slowest restart, ms", stats.and_then(RunStats::slowest_restart_ms)),
         Fact::measurement("duration, s", verdict.run_s),
     ];
+    for (key, measurement) in verdict.measurements() {
+        let unit = measurement.unit.symbol();
+        facts.push(Fact::measurement(format!("{key} bound, {unit}"), measurement.bound));
+        facts.push(Fact::measurement(format!("{key} worst, {unit}"), measurement.worst));
+    }
     for kind in by_kind(&verdict.fault_times) {
         facts.push(Fact::measurement(format!("{} landed", kind.kind), kind.landed));
         for (what, spread) in [
@@ -179,7 +196,7 @@ pub fn render(a: &PastRun, b: &PastRun, format: Format) -> String {
         Format::Table => {
             let row = |one: &Difference| {
                 vec![
-                    one.what.clone(),
+                    table_label(&one.what).to_owned(),
                     cell(&one.a),
                     cell(&one.b),
                     one.ratio.map(|ratio| format!("×{ratio}")).unwrap_or_default(),
@@ -195,6 +212,10 @@ pub fn render(a: &PastRun, b: &PastRun, format: Format) -> String {
             )
         }
     }
+}
+
+fn table_label(what: &str) -> &str {
+    if what == LEADER_KILL_PAUSE { "longest pause at a leader kill, ms" } else { what }
 }
 
 fn cell(value: &Value) -> String {

@@ -1,4 +1,4 @@
-//! The `list` command: lists the runs in a folder, newest first.
+//! The `list` command: lists the runs in a folder, newest first, with the trend of each scenario.
 
 use std::cmp::Reverse;
 use std::fs;
@@ -41,14 +41,49 @@ pub fn render(runs: &[PastRun], format: Format) -> String {
     match format {
         Format::Json => format!("{:#}\n", Value::Array(runs.iter().map(object).collect())),
         Format::Table => {
-            let header =
-                ["started", "scenario", "seed", "verdict", "exit", "orders/s", "duration", "run"];
-            table(&header, &runs.iter().map(row).collect::<Vec<_>>())
+            let header = [
+                "started", "scenario", "seed", "verdict", "exit", "orders/s", "pause", "restart",
+                "duration", "run",
+            ];
+            let rows: Vec<_> = runs.iter().map(|run| row(run, runs)).collect();
+            table(&header, &rows)
         }
     }
 }
 
-fn row(run: &PastRun) -> Vec<String> {
+fn orders_per_s(run: &PastRun) -> Option<f64> {
+    run.verdict.as_ref().map(|verdict| verdict.orders_per_s)
+}
+
+fn longest_pause_ms(run: &PastRun) -> Option<f64> {
+    run.verdict.as_ref()?.stats.as_ref()?.longest_pause_ms()
+}
+
+fn slowest_restart_ms(run: &PastRun) -> Option<f64> {
+    run.verdict.as_ref()?.stats.as_ref()?.slowest_restart_ms()
+}
+
+/// A run's value, and its ratio to that of the last earlier run of its scenario that has one.
+fn trend(
+    run: &PastRun,
+    runs: &[PastRun],
+    measure: fn(&PastRun) -> Option<f64>,
+    text: fn(f64) -> String,
+) -> String {
+    let Some(value) = measure(run) else { return "-".into() };
+    let previous = runs
+        .iter()
+        .filter(|other| other.facts.scenario == run.facts.scenario)
+        .filter(|other| other.facts.started_at_ms < run.facts.started_at_ms)
+        .filter(|other| measure(other).is_some_and(|value| value > 0.0))
+        .max_by_key(|other| other.facts.started_at_ms);
+    match previous.and_then(measure) {
+        Some(previous) => format!("{} ×{:.2}", text(value), value / previous),
+        None => text(value),
+    }
+}
+
+fn row(run: &PastRun, runs: &[PastRun]) -> Vec<String> {
     let cell = |of: &dyn Fn(&Verdict) -> String| run.verdict.as_ref().map_or("-".into(), of);
     vec![
         wall_time(run.facts.started_at_ms),
@@ -56,7 +91,9 @@ fn row(run: &PastRun) -> Vec<String> {
         run.facts.seed.to_string(),
         run.headline(),
         run.facts.exit.map_or("-".into(), |exit| exit.to_string()),
-        cell(&|verdict| verdict.orders_per_s.to_string()),
+        trend(run, runs, orders_per_s, |rate| rate.to_string()),
+        trend(run, runs, longest_pause_ms, duration),
+        trend(run, runs, slowest_restart_ms, duration),
         cell(&|verdict| verdict.run_s.map_or("-".into(), |run_s| duration(run_s * 1_000.0))),
         run.name(),
     ]
@@ -73,7 +110,9 @@ fn object(run: &PastRun) -> Value {
         "safety": verdict.and_then(|verdict| verdict.safety),
         "objectives": verdict.and_then(|verdict| verdict.objectives),
         "exit": run.facts.exit,
-        "orders_per_s": verdict.map(|verdict| verdict.orders_per_s),
+        "orders_per_s": orders_per_s(run),
+        "longest_pause_ms": longest_pause_ms(run),
+        "slowest_restart_ms": slowest_restart_ms(run),
         "run_s": verdict.and_then(|verdict| verdict.run_s),
     })
 }

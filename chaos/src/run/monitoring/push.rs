@@ -1,9 +1,10 @@
 //! The result of a run as metrics in a Pushgateway, for drills that nobody watches.
 
-use std::fmt::Write as _;
 use std::time::{Duration, UNIX_EPOCH};
 
+use stampede_chaos_checks::liveness::run_stats::RunStats;
 use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_util::stats::float;
 
 use super::Endpoint;
 use crate::wall_clock;
@@ -12,12 +13,13 @@ use crate::wall_clock;
 ///
 /// # Errors
 /// The Pushgateway cannot be reached, or rejects them.
-pub async fn push_result(
+pub async fn push_gauges(
     to: &Endpoint,
     (cluster, scenario): (&str, &str),
     exit: Exit,
     findings: usize,
     took: Duration,
+    stats: Option<&RunStats>,
 ) -> anyhow::Result<()> {
     let now_s = wall_clock().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     let mut page = String::new();
@@ -27,12 +29,46 @@ pub async fn push_result(
         ("duration_seconds", "Duration of the last drill", took.as_secs()),
         ("timestamp_seconds", "Time at which the last drill ended", now_s),
     ] {
-        let name = format!("stampede_drill_result_{name}");
-        writeln!(page, "# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}")?;
+        page += &gauge(name, help, float(value));
     }
+    page.extend(stats.map(timing_gauges));
     let url =
         to.url(&["metrics", "job", "stampede-drill", "cluster", cluster, "scenario", scenario]);
     to.send(to.client()?.put(url).header("content-type", "text/plain; version=0.0.4").body(page))
         .await
         .map(drop)
+}
+
+/// A time that was not measured has no gauge, because zero would read as a good result.
+fn timing_gauges(stats: &RunStats) -> String {
+    let mut page = String::new();
+    for (name, help, took_ms) in [
+        ("longest_pause_seconds", "Longest pause of writes", stats.longest_pause_ms()),
+        ("slowest_restart_seconds", "Slowest restart of a node", stats.slowest_restart_ms()),
+    ] {
+        page.extend(took_ms.map(|took_ms| gauge(name, help, took_ms / 1_000.0)));
+    }
+    page
+}
+
+fn gauge(name: &str, help: &str, value: f64) -> String {
+    let name = format!("stampede_drill_result_{name}");
+    format!("# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_chaos_checks::liveness::run_stats::WritePause;
+
+    use super::*;
+
+    #[test]
+    fn only_measured_times_have_gauges() {
+        let pause = WritePause { at_ms: 1.0, took_ms: 3_250.0, resumed: true, faults: Vec::new() };
+        let stats =
+            RunStats { orders_in_traffic: 1, longest_pause: Some(pause), slowest_restart: None };
+        let page = timing_gauges(&stats);
+        let samples: Vec<&str> = page.lines().filter(|line| !line.starts_with('#')).collect();
+        assert_eq!(samples, ["stampede_drill_result_longest_pause_seconds 3.25"]);
+    }
 }
