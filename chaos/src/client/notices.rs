@@ -68,7 +68,31 @@ fn midtrans_charge(order_id: &str, amount_idr: i64, fee_idr: i64, server_key: &s
     body
 }
 
+/// The payment of a payment request. Only a charge that the nodes can refund states its method.
+fn xendit_payment(request: &Request) -> Option<Value> {
+    let Request::RecordPayment { payment, order, amount_idr, details } = request else {
+        return None;
+    };
+    let details = details.as_deref()?;
+    let channel = details.method.as_ref()?.as_str().to_uppercase();
+    let mut data = json!({
+        "id": *payment.payment_id,
+        "reference_id": order_text(*order),
+        "status": "SUCCEEDED",
+        "amount": amount_idr,
+        "currency": "IDR",
+        "channel_code": channel,
+    });
+    if let Some(alias) = details.other_ids.first() {
+        data["payment_request_id"] = alias.to_string().into();
+    }
+    Some(json!({ "event": "payment.succeeded", "data": data }))
+}
+
 pub(crate) fn xendit(call: &Call) -> Value {
+    if let Some(body) = xendit_payment(&call.request) {
+        return body;
+    }
     match (&call.request, call.way) {
         (Request::RecordPayment { payment, order, amount_idr, details }, _) => {
             // Xendit reports an invoice as paid, and again as settled.

@@ -20,10 +20,6 @@ pub(crate) const TARGET: &str = "target";
 /// The name of a survivor's data directory once it is moved aside.
 pub(crate) const SURVIVOR: &str = "survivor";
 
-/// All nodes stop together at the end, so the last leader has no successor and need not wait long
-/// for one.
-const SHUTDOWN_TIMEOUT: &str = "3s";
-
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Member {
     pub(crate) id: u16,
@@ -135,7 +131,6 @@ pub(crate) fn node_file(
             ("id", i64::from(member.id).into()),
             ("data_dir", text(data)?.into()),
             ("disk_floor", limits::DISK_FLOOR.into()),
-            ("shutdown_timeout", SHUTDOWN_TIMEOUT.into()),
         ],
     );
     section("cluster", &[("name", "drill".into())]);

@@ -10,6 +10,7 @@ use stampede_chaos_traffic::auditor::Auditor;
 use stampede_chaos_traffic::clerk::Clerk;
 use stampede_chaos_traffic::prefill::Prefill;
 use stampede_chaos_traffic::{Workload, incidents, operator};
+use stampede_chaos_util::slowdown;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
@@ -57,11 +58,11 @@ impl BackgroundActors {
             && scenario.disaster.is_none()
             && scenario.traffic.prefill == 0;
         let clerks_market = Arc::clone(market);
-        let has_calls = scenario.calls.is_some();
+        let sets_refund_policy = scenario.calls.is_some() && scenario.refunds.is_none();
         let clerk = tokio::spawn(async move {
             if has_approvals && clerks_market.client.has_second_clerk {
                 incidents::enter_with_approval(&clerks_market).await?;
-            } else if has_calls {
+            } else if sets_refund_policy {
                 operator::set_refund_policy(&clerks_market).await?;
             }
             if share == Share::default() { Ok(()) } else { clerk.work(clerk_stopped).await }
@@ -97,7 +98,7 @@ async fn finish_or_abort(
     mut actor: JoinHandle<Result<(), HistoryClosed>>,
     wait: Duration,
 ) -> anyhow::Result<bool> {
-    let Ok(worked) = tokio::time::timeout(wait, &mut actor).await else {
+    let Ok(worked) = slowdown::timeout(wait, &mut actor).await else {
         actor.abort();
         return Ok(false);
     };

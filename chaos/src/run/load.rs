@@ -14,6 +14,7 @@ use stampede_chaos_traffic::bulk::BulkLoad;
 use stampede_chaos_traffic::documents::{DocumentTraffic, accounts};
 use stampede_chaos_traffic::portals::PortalTraffic;
 use stampede_chaos_traffic::{self as traffic, Workload};
+use stampede_chaos_util::slowdown;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -22,6 +23,7 @@ use super::RunProblems;
 use crate::limits;
 
 pub(crate) struct Load {
+    market: Arc<Workload>,
     arrivals: JoinHandle<()>,
     bulk: Option<(Arc<BulkLoad>, JoinHandle<()>)>,
     is_bulk_done: watch::Sender<bool>,
@@ -38,6 +40,7 @@ impl Load {
         seed: u64,
         epoch_ms: u64,
     ) -> Self {
+        market.overtime.begin(scenario.traffic_length());
         let is_bulk_done = watch::Sender::new(false);
         let bulk = BulkLoad::new(market, scenario, seed, epoch_ms).map(Arc::new).map(|load| {
             let task = tokio::spawn(run_bulk(
@@ -47,20 +50,21 @@ impl Load {
             ));
             (load, task)
         });
-        let market = Arc::clone(market);
+        let its_market = Arc::clone(market);
         let scenario = scenario.clone();
         let with_documents =
             OptionFuture::from(documents.cloned().map(DocumentTraffic::run_arrivals));
         let arrivals = tokio::spawn(async move {
-            let with_accounts = accounts::run_arrivals(&market, &scenario, seed, epoch_ms);
+            let with_accounts = accounts::run_arrivals(&its_market, &scenario, seed, epoch_ms);
             join3(
-                traffic::run_arrivals(&market, &scenario, seed, epoch_ms),
+                traffic::run_arrivals(&its_market, &scenario, seed, epoch_ms),
                 with_documents,
                 with_accounts,
             )
             .await;
         });
         Self {
+            market: Arc::clone(market),
             arrivals,
             bulk,
             is_bulk_done,
@@ -79,6 +83,7 @@ impl Load {
         settle: Duration,
         aftermath: &mut RunProblems,
     ) -> anyhow::Result<()> {
+        self.market.overtime.end_after(settle);
         if let Some(portals) = self.portals {
             aftermath.note(portals.await.context("the portals' task panicked")?);
         }
@@ -88,8 +93,9 @@ impl Load {
         load.stop();
         // The arrivals are planned for the longest possible fault phase.
         join_or_cancel(self.arrivals, settle).await.context("the arrival task panicked")?;
-        if !join_or_cancel(task, limits::FINISH_DEADLINE).await.context("the bulk load panicked")? {
-            let waited_s = limits::FINISH_DEADLINE.as_secs();
+        let wait = slowdown::scaled(limits::FINISH_DEADLINE);
+        if !join_or_cancel(task, wait).await.context("the bulk load panicked")? {
+            let waited_s = wait.as_secs();
             aftermath.problems.push(format!(
                 "batches were still waiting for a response {waited_s} s after the heal"
             ));

@@ -42,7 +42,7 @@ impl Auditor {
         let interval = scenario.traffic.audit_interval?;
         let random = ChaCha8Rng::seed_from_u64(seed);
         let accounts = scenario.traffic.accounts;
-        let account_prefix = scenario.cluster.account_prefix();
+        let account_prefix = scenario.account_prefix_of(0);
         let mut returned = vec![PaymentState::RefundDue, PaymentState::Refunded];
         returned.extend(
             (scenario.traffic.shares.reversal > Share::default()).then_some(PaymentState::Reversed),

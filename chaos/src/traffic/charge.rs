@@ -33,7 +33,7 @@ pub struct Charge {
     pub amount_idr: i64,
     pub fee_idr: i64,
     pub has_second_id: bool,
-    /// Only in a scenario with refunds.
+    /// Only for a charge that the nodes can refund.
     pub(crate) method: Option<&'static Method>,
     pub notice_delay_ms: u64,
     /// Sent twice at once, to two nodes.
@@ -80,7 +80,10 @@ impl Charge {
             .then(|| rng.random_range(0..=traffic.repeat_delay_max.ms()));
         let first_node = rng.random_range(0..usize::from(scenario.cluster.nodes));
         let through_stream = draw(rng, shares.through_stream);
-        let webhook = draw(rng, shares.through_webhook).then_some(gateway);
+        // A node that can ask Midtrans records the charge's present status, which may include its
+        // own refund. The history would then not show what the call asked for.
+        let has_webhook = gateway == Gateway::Xendit || scenario.refunds.is_none();
+        let webhook = (draw(rng, shares.through_webhook) && has_webhook).then_some(gateway);
         let is_forged = draw(rng, shares.forged_notice);
         let way = match webhook {
             Some(gateway) => Transport::Webhook(gateway),

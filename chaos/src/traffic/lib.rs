@@ -20,10 +20,12 @@ pub mod incidents;
 pub mod limits;
 mod method;
 pub mod operator;
+pub mod overtime;
 pub mod plan;
 pub mod portals;
 pub mod prefill;
 pub mod provider;
+mod refundable;
 pub mod refunds;
 pub mod restore;
 pub mod retry;
@@ -40,8 +42,10 @@ use stampede_chaos_history::{HistoryClosed, Request};
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_scenario::arrivals::arrived_by;
 use stampede_chaos_scenario::{Clients, Scenario};
+use stampede_chaos_util::slowdown;
 use stampede_chaos_util::task_group::TaskGroup;
 
+use overtime::Overtime;
 use prefill::OldRequests;
 use provider::Provider;
 use restore::ClientRecords;
@@ -56,6 +60,7 @@ pub struct Workload {
     pub codes: SerialCodes,
     pub(crate) gauges: Arc<Gauges>,
     pub clients: Clients,
+    pub overtime: Overtime,
     /// Requests that were abandoned while their outcome was unknown.
     pub left_unknown: parking_lot::Mutex<Vec<Request>>,
     /// Kept only in a scenario with a disaster.
@@ -84,6 +89,7 @@ impl Workload {
             codes,
             gauges,
             clients: scenario.clients,
+            overtime: Overtime::default(),
             left_unknown: parking_lot::Mutex::default(),
             records: scenario.disaster.as_ref().map(|_| ClientRecords::default()),
             old_requests: (scenario.traffic.prefill > 0).then(OldRequests::default),
@@ -116,7 +122,7 @@ impl Workload {
             self.buyers.wait_empty().await;
             self.provider.wait_delivered().await;
         };
-        tokio::time::timeout(wait, finished).await.is_ok()
+        slowdown::timeout(wait, finished).await.is_ok()
     }
 
     /// Cancels all remaining buyers and deliveries, so that nothing more is written. Their calls in
@@ -165,6 +171,7 @@ pub fn run_arrivals<'a>(
                 looked = now;
             }
         }
+        overtime::run_arrivals(market, &scenario, seed, epoch_ms + length_ms).await;
     })
 }
 

@@ -20,6 +20,8 @@ pub const SETTLEMENTS_IN_FLIGHT_MAX: usize = 16;
 /// Tick of the arrival schedule. Arrivals within one tick start together, and each keeps its
 /// intended time.
 pub const ARRIVAL_TICK: Duration = Duration::from_millis(2);
+/// A heal that is less late than this gets no overtime. Every heal takes a moment.
+pub(crate) const OVERTIME_MIN: Duration = Duration::from_secs(1);
 
 /// Records per page, and pages per list, that the auditor reads.
 pub const AUDIT_PAGE_MAX: u32 = 100;

@@ -11,7 +11,7 @@ use stampede_chaos_scenario::{Scenario, Share};
 
 use super::charge::{Charge, ChargeDetails, WRONG_BY_IDR};
 use super::incidents::{Incident, draw_incidents};
-use super::method::METHODS;
+use super::refundable::divide_charges;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Buyer {
@@ -141,16 +141,9 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
     let buyer = use_stamps(buyer, scenario, &mut rng);
     let mut buyer = draw_incidents(buyer, amount_idr, traffic, &mut rng);
     if scenario.refunds.is_some() {
-        make_refundable(&mut buyer, &mut rng);
+        divide_charges(&mut buyer, shares, &mut rng);
     }
     buyer
-}
-
-/// Draws the method of each of a buyer's charges.
-fn make_refundable(buyer: &mut Buyer, rng: &mut ChaCha8Rng) {
-    for charge in buyer.payments.iter_mut().chain(&mut buyer.pays_after_void) {
-        charge.make_refundable(&METHODS[rng.random_range(0..METHODS.len())]);
-    }
 }
 
 /// Draws the use of the stamps, and the reaction to *not done*. These are drawn last, so that they

@@ -86,8 +86,9 @@ impl Provider {
         self.kept_from_clerk.lock().insert(payment.clone());
     }
 
+    /// The clerk also leaves the nodes' refunds alone, or it would hide one that they gave up.
     pub(crate) fn is_kept_from_clerk(&self, payment: &PaymentName) -> bool {
-        self.kept_from_clerk.lock().contains(payment)
+        self.kept_from_clerk.lock().contains(payment) || self.accounts.contains(payment)
     }
 
     /// Takes the money now, and notifies later. The receiver resolves when the first delivery has

@@ -8,7 +8,7 @@
 //! A refusal must also give a reason that the protocol lists, and a log position: only the ledger
 //! refuses a valid request, and it does so at a position in the log.
 
-use stampede_chaos_history::wire::uploads::ACCOUNT_MARK;
+use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, is_direct};
 use stampede_chaos_history::{
     DocumentCall, Invoke, Outcome, Place, Purpose, RefundStep, Request, read_requests,
 };
@@ -63,7 +63,10 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
                 .as_ref()
                 .is_some_and(|loss| same().any(|op| loss.covers_write(op.id())));
         let has_no_call = same().next().is_none();
-        let may_be_of_sealer = has_no_call && !evidence.facts.required_documents.is_empty();
+        let is_from_account_buyer =
+            matches!(request, Request::StampDocument { document, .. } if is_direct(document));
+        let may_be_of_sealer =
+            has_no_call && !is_from_account_buyer && !evidence.facts.required_documents.is_empty();
         let is_checked_elsewhere = (may_be_of_sealer || case.lot.derived.contains(&place))
             && is_of_document_buyer(case, request);
         if is_described
@@ -303,13 +306,16 @@ fn refusals(request: &Request) -> &'static [&'static str] {
             "NO_REPLACEMENT",
         ],
         Request::Document(call) => match **call {
-            DocumentCall::StampFromAccount { .. } => &["DOCUMENT_REF_REUSED", "BALANCE_EXHAUSTED"],
+            DocumentCall::StampFromAccount { .. } => {
+                &["DOCUMENT_REF_REUSED", "BALANCE_EXHAUSTED", "NO_REPLACEMENT"]
+            }
             DocumentCall::StampDocument { .. } => &[
                 "DOCUMENT_REF_REUSED",
                 "ORDER_UNKNOWN",
                 "ORDER_NOT_ISSUED",
                 "ORDER_VOIDED",
                 "ORDER_EXHAUSTED",
+                "NO_REPLACEMENT",
             ],
             DocumentCall::RecordSeal { .. } => &["STAMP_NOT_ON_DOCUMENT", "SEALS_FULL"],
         },

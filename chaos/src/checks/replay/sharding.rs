@@ -12,7 +12,7 @@ use crate::evidence::{Command, Piece, ShardKeys, Sorter};
 pub(super) struct CommandSorter<'a> {
     pub(super) links: &'a ShardKeys,
     pub(super) codes: &'a SerialCodes,
-    /// Sealers send the commands about documents, so the history has no calls for them.
+    /// The history has no calls for the commands of sealers.
     pub(super) has_sealers: bool,
     /// The latest receipt of each stamping. That of a seal contains it, and stands for it too.
     pub(super) receipts: Map<Serial, Request>,
@@ -54,7 +54,7 @@ impl CommandSorter<'_> {
                     {
                         shards.put(links.of_order(order), &Piece::Derived(command));
                     }
-                    if !self.has_sealers {
+                    if !self.has_sealers || is_from_account_buyer(&command) {
                         shards.put(
                             0,
                             &Piece::Command(Command {
@@ -103,6 +103,13 @@ impl CommandSorter<'_> {
             }
         }))
     }
+}
+
+fn is_from_account_buyer(command: &DocumentCommand) -> bool {
+    let (DocumentCommand::FromOrder { document, .. }
+    | DocumentCommand::FromAccount { document, .. }
+    | DocumentCommand::RecordSeal { document, .. }) = command;
+    wire::uploads::is_direct(document)
 }
 
 /// A node that learns of a payment from its refund records both at once, and may name the second by

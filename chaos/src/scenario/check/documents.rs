@@ -32,20 +32,7 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
             limits::BULK_ORDERS_MAX.into(),
         )?;
     }
-    let conflicts = [
-        (scenario.documents.is_some(), "documents"),
-        (scenario.portals.is_some(), "portals"),
-        (scenario.refunds.is_some(), "refunds"),
-        (scenario.disaster.is_some(), "a disaster"),
-        (
-            scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms),
-            "an upgrade",
-        ),
-    ];
-    conflicts.into_iter().try_for_each(|(is_set, what)| {
-        ensure!(!is_set, "calls cannot be combined with {what}: remove one of them");
-        Ok(())
-    })
+    Ok(())
 }
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
@@ -67,14 +54,11 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         "documents.shares: all but reference and from_order together must be at most 100%"
     );
     let conflicts = [
-        (scenario.refunds.is_some(), "refunds"),
-        (scenario.disaster.is_some(), "a disaster"),
         (scenario.traffic.bulk.is_some(), "traffic.bulk"),
         (
             scenario.network.back_end != BackEnd::Proxies,
             "network.back_end, whose nodes the sealers cannot reach",
         ),
-        (has_fault(FaultEffect::ChangesPrograms), "an upgrade"),
         (has_fault(FaultEffect::ReplacesCertificates), FaultKind::RotateCertificates.name()),
     ];
     conflicts.into_iter().try_for_each(|(is_set, what)| {

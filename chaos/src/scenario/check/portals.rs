@@ -3,7 +3,10 @@
 use anyhow::ensure;
 
 use super::check_range;
-use crate::{BackEnd, FaultEffect, Flood, Scenario, Share, limits};
+use crate::{BackEnd, Flood, Scenario, Share, limits};
+
+/// The stamps that an account buyer or a buyer with documents orders.
+const STAMPS_PER_ACCOUNT: u32 = 4;
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(portals) = &scenario.portals else { return Ok(()) };
@@ -18,7 +21,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     )?;
     check_range("portals.portal_quota", portals.portal_quota, 2, u32::MAX)?;
     portals.flood.map_or(Ok(()), |flood| check_flood(scenario, flood))?;
-    let has_fault = |effect| scenario.faults.kinds().any(|kind| kind.effect() == effect);
+    check_account_quota(scenario, portals.account_quota)?;
     if let Some(webhooks) = portals.webhooks {
         ensure!(
             portals.count >= 3,
@@ -38,24 +41,28 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             scenario.network.back_end == BackEnd::Proxies,
             "portals.webhooks cannot be combined with network.back_end"
         );
-        ensure!(
-            !has_fault(FaultEffect::WrongsClocks),
-            "portals.webhooks cannot be combined with clock faults"
-        );
     }
     let conflicts = [
         (scenario.cluster.tls, "cluster.tls"),
-        (scenario.refunds.is_some(), "refunds"),
-        (scenario.documents.is_some(), "documents"),
-        (scenario.disaster.is_some(), "a disaster"),
         (traffic.bulk.is_some(), "traffic.bulk"),
         (traffic.prefill > 0, "traffic.prefill"),
-        (has_fault(FaultEffect::ChangesPrograms), "an upgrade"),
     ];
     conflicts.into_iter().try_for_each(|(is_set, what)| {
         ensure!(!is_set, "portals cannot be combined with {what}");
         Ok(())
     })
+}
+
+fn check_account_quota(scenario: &Scenario, quota: u32) -> anyhow::Result<()> {
+    let has_account_buyers = scenario.calls.is_some_and(|calls| calls.account_buyers.is_some());
+    if has_account_buyers || scenario.documents.is_some() {
+        ensure!(
+            quota >= STAMPS_PER_ACCOUNT,
+            "portals.account_quota must be at least {STAMPS_PER_ACCOUNT} with [documents] or \
+             calls.account_buyers, whose buyers order that many stamps, but is {quota}"
+        );
+    }
+    Ok(())
 }
 
 fn check_flood(scenario: &Scenario, flood: Flood) -> anyhow::Result<()> {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
+use anyhow::ensure;
 
 use super::{check_range, check_span_range};
-use crate::{BackEnd, FaultEffect, Mishap, Refunds, Scenario, Share, limits};
+use crate::{BackEnd, Mishap, Refunds, Scenario, Share, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(refunds) = &scenario.refunds else { return Ok(()) };
@@ -59,34 +59,20 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             "refunds.shares.{name} must be at most 50%, but is {share}"
         );
     }
-    // A restore can lose the key of a stalled refund, and a link that is still unclaimed.
-    for mishap in [Mishap::StalledStatus, Mishap::MistypedAddress] {
-        ensure!(
-            scenario.disaster.is_none() || !refunds.asks_for(mishap),
-            "refunds.shares.{} cannot be combined with a disaster",
-            mishap.name()
-        );
-    }
-    if let Some(key) = traffic.key_of_incidents() {
-        bail!("refunds cannot be combined with traffic.{key}");
-    }
     let conflicts = [
         (
-            traffic.shares.settle_refund > Share::default(),
-            "traffic.shares.settle_refund; set that to \"0%\"",
+            traffic.loses_notices(),
+            "traffic.shares.lost_notice or traffic.notice_retry_max; remove them",
         ),
         (
-            traffic.shares.through_webhook > Share::default(),
-            "traffic.shares.through_webhook; set that to \"0%\"",
+            // The recovery has no statement of the bank through which the clerk's charges go.
+            scenario.disaster.is_some() && traffic.shares.settle_refund > Share::default(),
+            "both a disaster and traffic.shares.settle_refund; set that to \"0%\"",
         ),
         (traffic.bulk.is_some(), "traffic.bulk"),
         (
             scenario.network.back_end != BackEnd::Proxies,
             "network.back_end, whose nodes cannot reach the provider",
-        ),
-        (
-            scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms),
-            "an upgrade",
         ),
         (
             scenario.disaster.as_ref().is_some_and(|disaster| disaster.complication.is_some()),

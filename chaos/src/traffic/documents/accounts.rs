@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_chaos_client::{BatchCall, Gateway, Transport, consistency};
-use stampede_chaos_history::wire::uploads::ACCOUNT_MARK;
+use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, mark_direct};
 use stampede_chaos_history::{
     Consistency, Digest, DocumentCall, HistoryClosed, OrderId, OrderState, Outcome, Purpose, Query,
     Read, ReadAnswer, Report, Request, Text, WriteAnswer, Written,
@@ -21,10 +21,11 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::charge::{Charge, payment_name};
 use crate::incidents::UNARY;
+use crate::method::DANA;
 use crate::{Workload, limits};
 
-/// As for the buyers who use sealers, with whom these never share a run.
-const FIRST_BUYER: u32 = 1 << 27;
+/// The buyers who use sealers have lower numbers, and those of a prefill higher ones.
+const FIRST_BUYER: u32 = 3 << 26;
 /// The stamps of the buyer's two orders.
 const QUANTITIES: [u32; 2] = [3, 1];
 
@@ -40,10 +41,10 @@ pub fn run_arrivals<'a>(
         let start = Instant::now();
         for nth in 0.. {
             let after = Duration::from_secs(nth.into()) / rate.per_second();
-            if after >= scenario.traffic_length() {
+            sleep_until(start + after).await;
+            if after >= scenario.traffic_length() && !market.overtime.is_on() {
                 return;
             }
-            sleep_until(start + after).await;
             let buyer = AccountBuyer::new(
                 market,
                 scenario,
@@ -81,7 +82,7 @@ impl AccountBuyer {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(number.into());
         let account: Text =
-            format!("{}{ACCOUNT_MARK}{number}", scenario.cluster.account_prefix()).into();
+            format!("{}{ACCOUNT_MARK}{number}", scenario.account_prefix_of(nth)).into();
         let now_ms = epoch_ms + market.client.recorder().now_ns() / 1_000_000;
         let first = &scenario.traffic.series[0];
         let series = first.code.as_bytes().try_into().expect("checked: three characters");
@@ -91,22 +92,36 @@ impl AccountBuyer {
                 .into_bytes();
             let quantity = QUANTITIES[charge as usize - 1];
             let amount_idr = i64::from(quantity) * i64::from(first.face_value_idr);
-            let charge = Charge::plain(
+            let mut charge = Charge::plain(
                 payment_name(Gateway::Xendit, number, charge, order),
                 order,
                 amount_idr,
             );
+            if scenario.refunds.is_some() {
+                charge.make_refundable(&DANA);
+            }
             let charge = Charge { has_second_id: true, first_node: number as usize, ..charge };
             (Request::PlaceOrder { order, account: account.clone(), series, quantity }, charge)
         });
         Self { market: Arc::clone(market), number, rng, account, purchases }
     }
 
-    pub(crate) async fn run(mut self) -> Result<(), HistoryClosed> {
-        if !self.market.client.finds_refund_service().await || !self.place_orders().await? {
+    pub(crate) async fn run(self) -> Result<(), HistoryClosed> {
+        let market = Arc::clone(&self.market);
+        let cluster_lost = market.loss_of_this_cluster();
+        if !market.client.finds_refund_service().await || !self.place_orders().await? {
             return Ok(());
         }
-        let [first, second, third, beyond]: [Digest; 4] = self.rng.random();
+        // Its page tokens and codes may be from a history that a restore loses.
+        tokio::select! {
+            biased;
+            () = cluster_lost => Ok(()),
+            used = self.use_account() => used,
+        }
+    }
+
+    async fn use_account(mut self) -> Result<(), HistoryClosed> {
+        let [first, second, third, beyond] = self.rng.random::<[Digest; 4]>().map(mark_direct);
         self.stamp(Purpose::Conflict, first, "").await?;
         // The order that is placed last is paid first, so its stamp is the account's oldest.
         for (_, charge) in self.purchases.iter().rev() {
@@ -117,8 +132,11 @@ impl AccountBuyer {
                 .await
                 .map_err(|_| HistoryClosed)?;
         }
-        for (purpose, request) in self.purchases[0].1.calls_by_second_id() {
-            self.send(purpose, request).await?;
+        // After a restore that lost the payment, these would record another one.
+        if self.market.records.is_none() {
+            for (purpose, request) in self.purchases[0].1.calls_by_second_id() {
+                self.send(purpose, request).await?;
+            }
         }
         self.read_balance().await?;
 
@@ -306,7 +324,7 @@ impl AccountBuyer {
         if !self.market.client.is_local {
             return Ok(());
         }
-        let file = self.rng.random();
+        let file = mark_direct(self.rng.random());
         let mut places = vec![receipt.place];
         if self.market.client.has_every_role {
             let seal = |document, file| {

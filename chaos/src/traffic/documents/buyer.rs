@@ -18,7 +18,7 @@ use stampede_chaos_scenario::{Documents, Share, UseCase};
 
 use super::{DocumentTraffic, pdf};
 use crate::charge::{Charge, ChargeDetails};
-use crate::limits;
+use crate::{limits, refundable};
 
 /// The buyers of the traffic have lower numbers, and those of a prefill higher ones.
 const FIRST_BUYER: u32 = 1 << 27;
@@ -34,7 +34,7 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
     rng.set_stream(number.into());
     let use_case = use_case(&traffic.terms, nth, &mut rng);
     let shares = traffic.terms.shares;
-    let account = format!("{}{ACCOUNT_MARK}{number}", traffic.scenario.cluster.account_prefix());
+    let account = format!("{}{ACCOUNT_MARK}{number}", account_prefix(&traffic, nth));
     let mut orders = Vec::new();
     for (quantity, charge) in QUANTITIES.into_iter().zip(1..) {
         let Some(order) =
@@ -65,6 +65,15 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
     Ok(())
 }
 
+/// The run needs the use cases of the first buyers, so those share no portal's quota.
+fn account_prefix(traffic: &DocumentTraffic, nth: u32) -> String {
+    if (nth as usize) < traffic.terms.use_cases().count() {
+        traffic.scenario.cluster.account_prefix()
+    } else {
+        traffic.scenario.account_prefix_of(nth)
+    }
+}
+
 /// The first buyers have one use case each, so that even a short run has them all.
 fn use_case(terms: &Documents, nth: u32, rng: &mut ChaCha8Rng) -> UseCase {
     let drawn = rng.random_range(0..Share::WHOLE);
@@ -78,7 +87,7 @@ fn use_case(terms: &Documents, nth: u32, rng: &mut ChaCha8Rng) -> UseCase {
     found.map_or(UseCase::Plain, |(use_case, _)| use_case)
 }
 
-/// Returns `None` if the series is sold out.
+/// Returns `None` if the series is sold out, or a quota refuses the order.
 async fn pay_for_order(
     traffic: &DocumentTraffic,
     rng: &mut ChaCha8Rng,
@@ -100,7 +109,10 @@ async fn pay_for_order(
     else {
         return Ok(None);
     };
-    let charge = Charge::draw(scenario, rng, ChargeDetails { buyer, nth, order, amount_idr });
+    let mut charge = Charge::draw(scenario, rng, ChargeDetails { buyer, nth, order, amount_idr });
+    if scenario.refunds.is_some() {
+        refundable::draw_method(&mut charge, rng);
+    }
     // The provider drops the sender only if the history is closed.
     let paid = market.provider.charge(market, charge).await.map_err(|_| HistoryClosed)?;
     let is_issued = matches!(paid, Outcome::Written(it) if it.answer.payment_outcome() == Some(PaymentOutcome::Applied));

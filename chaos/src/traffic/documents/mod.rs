@@ -27,6 +27,7 @@ use stampede_chaos_proto::v1::document_service_client::DocumentServiceClient;
 use stampede_chaos_proto::v1::stamp_service_client::StampServiceClient;
 use stampede_chaos_proto::v1::{CheckStampRequest, ListAccountStampsRequest};
 use stampede_chaos_scenario::{Documents, Scenario};
+use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::Workload;
@@ -102,11 +103,14 @@ impl DocumentTraffic {
     pub fn run_arrivals(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let start = Instant::now();
-            for nth in 0..self.scenario.document_buyers() {
+            for nth in 0_u32.. {
                 sleep_until(
                     start + Duration::from_secs(nth.into()) / self.terms.buyers.per_second(),
                 )
                 .await;
+                if nth >= self.scenario.document_buyers() && !self.market.overtime.is_on() {
+                    return;
+                }
                 let market = Arc::clone(&self.market);
                 let session = buyer::buy(Arc::clone(&self), nth);
                 if !self.market.buyers.admit(async move { market.note_closed(session.await) }) {
@@ -137,6 +141,7 @@ impl DocumentTraffic {
             return None;
         }
         if !upload.is_preview {
+            self.market.keep_file_receipt(&upload, &response);
             let file = sha256(&response.file);
             let changed = sha256(&[&response.file[..], b"\n"].concat());
             self.files.lock().insert((response.code.clone(), file), changed);
@@ -242,7 +247,7 @@ impl DocumentTraffic {
     {
         let mut next = self.reads.fetch_add(1, Ordering::Relaxed);
         let mut backoff = self.backoff(next);
-        let end = Instant::now() + self.scenario.bounds.known.get();
+        let end = Deadline::after(self.scenario.bounds.known.get());
         loop {
             let node = self.nodes[next % self.nodes.len()].clone();
             let why = match timeout(limits::SERVER_DEADLINE, call(node, request.clone())).await {
@@ -250,7 +255,7 @@ impl DocumentTraffic {
                 Ok(Err(status)) => status.message().to_owned(),
                 Err(_) => "no response".to_owned(),
             };
-            anyhow::ensure!(Instant::now() < end, why);
+            anyhow::ensure!(!end.has_passed(), why);
             next += 1;
             sleep(backoff.after(&CallResult::NotSent)).await;
         }

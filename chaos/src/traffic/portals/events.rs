@@ -16,6 +16,7 @@ use stampede_chaos_proto::admin::{
 };
 use stampede_chaos_proto::v1::ListEventsRequest;
 use stampede_chaos_proto::v1::event_service_client::EventServiceClient;
+use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::PortalTraffic;
@@ -26,9 +27,9 @@ use crate::limits;
 pub(super) struct Feed {
     index: u32,
     portal: String,
-    cursor: Mutex<String>,
+    pub(super) cursor: Mutex<String>,
     /// The log index of the latest event for its endpoint.
-    latest: AtomicU64,
+    pub(super) latest: AtomicU64,
 }
 
 impl Feed {
@@ -78,7 +79,9 @@ impl PortalTraffic {
             sleep_until(rotate_at).await;
             let overlap_ms = limits::SECRET_OVERLAP_MS;
             self.make_secret(first, Change::RotateSecretOverlapMs(overlap_ms.into()), overlap_ms)
-                .await
+                .await?;
+            self.changes_made.add_permits(1);
+            anyhow::Ok(())
         };
         let follow = self.feeds.iter().map(|feed| async move {
             while Instant::now() < end {
@@ -137,7 +140,11 @@ impl PortalTraffic {
                 ListEventsRequest { cursor, page_size, wait_ms, ..ListEventsRequest::default() };
             async move { EventServiceClient::new(node).list_events(request).await }
         };
-        let page = self.until_served(&self.market.client.channels_of(&feed.portal), call).await?;
+        let nodes = self.market.client.channels_of(&feed.portal);
+        let page = match self.until_answered(&nodes, call).await? {
+            Ok(page) => page,
+            Err(refusal) => return self.resume_feed(feed, &refusal).map(|()| true),
+        };
         ensure!(
             !page.has_more || page.next_cursor != cursor,
             "the feed of {} does not advance",
@@ -159,7 +166,7 @@ impl PortalTraffic {
     /// The retry schedule of a listed failure takes hours, so the operator starts it again.
     /// It does so only once, because each change drops the progress that is not yet recorded.
     async fn wait_delivered(&self, feed: &Feed) -> anyhow::Result<()> {
-        let end = Instant::now() + limits::DELIVERY_DEADLINE;
+        let end = Deadline::after(limits::DELIVERY_DEADLINE);
         let mut has_retried = false;
         loop {
             let WebhookEndpoint { next_log_index, failures, problem, .. } =
@@ -168,7 +175,7 @@ impl PortalTraffic {
                 return Ok(());
             }
             ensure!(
-                Instant::now() < end,
+                !end.has_passed(),
                 "the endpoint of {} is still at log index {next_log_index}, with {failures} \
                  failures: {problem}",
                 feed.portal
@@ -203,7 +210,7 @@ impl PortalTraffic {
     }
 
     /// Returns the log index of the change.
-    async fn change(&self, feed: &Feed, change: Change) -> anyhow::Result<u64> {
+    pub(super) async fn change(&self, feed: &Feed, change: Change) -> anyhow::Result<u64> {
         let portal = feed.portal.clone();
         let version = self.endpoint(feed).await?.version + 1;
         let changed = call!(

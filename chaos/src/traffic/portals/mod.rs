@@ -7,6 +7,7 @@ mod events;
 mod flood;
 mod quotas;
 mod receiver;
+mod restore;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -19,8 +20,10 @@ use stampede_chaos_history::delimited::SharedWriter;
 use stampede_chaos_history::wire::portals::{Entry, Seen};
 use stampede_chaos_history::{OrderId, Outcome, RunFolder};
 use stampede_chaos_scenario::{Portals, Scenario};
+use stampede_chaos_util::slowdown::{Deadline, timeout};
 use stampede_chaos_util::task_group::TaskGroup;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep};
 use tonic::{Response, Status};
 
 use super::Workload;
@@ -41,6 +44,8 @@ pub struct PortalTraffic {
     connections: TaskGroup,
     /// Every endpoint accepts everything from now on.
     is_healed: AtomicBool,
+    /// Gets a permit for each of the operator's changes under load.
+    changes_made: Semaphore,
 }
 
 impl PortalTraffic {
@@ -68,6 +73,7 @@ impl PortalTraffic {
                 feeds: (0..feeds).map(events::Feed::new).collect(),
                 connections: TaskGroup::new(limits::ENDPOINT_CONNECTIONS_MAX),
                 is_healed: AtomicBool::new(false),
+                changes_made: Semaphore::new(0),
             });
             traffic.set_default_quota().await.context("setting the default quota")?;
             traffic.set_endpoints().await.context("setting the portals' endpoints")?;
@@ -82,7 +88,11 @@ impl PortalTraffic {
             let phases = self.scenario.phases;
             let faults =
                 start + phases.warm_up.get()..start + phases.warm_up.get() + phases.faults.get();
-            let change_at = faults.start + phases.faults.get() / 4;
+            // A disaster waits for the changes, so that its restore must keep them.
+            let change_at = match self.scenario.disaster {
+                Some(_) => faults.start,
+                None => faults.start + phases.faults.get() / 4,
+            };
             let end = faults.end + phases.settle.get();
             let (flooded, changed, read) = tokio::join!(
                 OptionFuture::from(self.terms.flood.map(|flood| self.flood(flood, faults))),
@@ -133,7 +143,7 @@ impl PortalTraffic {
     where
         F: Future<Output = tonic::Result<Response<T>>>,
     {
-        let end = Instant::now() + limits::PORTAL_CALL_DEADLINE;
+        let end = Deadline::after(limits::PORTAL_CALL_DEADLINE);
         let mut next = self.calls.fetch_add(1, Ordering::Relaxed);
         loop {
             let why = match timeout(ADMIN_DEADLINE, call(nodes[next % nodes.len()].clone())).await {
@@ -146,7 +156,7 @@ impl PortalTraffic {
                 Ok(Err(status)) => status.message().to_owned(),
                 Err(_) => "no response".to_owned(),
             };
-            ensure!(Instant::now() < end, why);
+            ensure!(!end.has_passed(), why);
             next += 1;
             sleep(limits::PORTAL_RETRY_PAUSE).await;
         }

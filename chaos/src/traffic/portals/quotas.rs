@@ -36,6 +36,7 @@ impl PortalTraffic {
     ) -> anyhow::Result<()> {
         self.list_quotas_until(change_at).await?;
         self.change_quotas().await?;
+        self.changes_made.add_permits(1);
         self.list_quotas_until(end).await
     }
 

@@ -200,6 +200,10 @@ impl Accounts {
         self.add_name(&charge.second_id(), &account);
     }
 
+    pub(crate) fn contains(&self, payment: &PaymentName) -> bool {
+        self.find(&payment.payment_id).is_some()
+    }
+
     pub(super) fn add_name(&self, id: &str, account: &SharedAccount) {
         self.0.lock().insert(id.into(), account.clone());
     }
@@ -216,6 +220,17 @@ impl Accounts {
     pub(super) fn find_by_address(&self, address: &str) -> Option<SharedAccount> {
         let (payment_id, _domain) = address.split_once('@')?;
         self.find(payment_id)
+    }
+
+    /// Whether the gateways' lists show the result of every link and of every stalled refund.
+    pub(crate) fn shows_all_results(&self) -> bool {
+        let now = Instant::now();
+        let is_open = |transfer: &Transfer| {
+            let is_awaited = transfer.is_link() || transfer.quirks.is_stalled;
+            is_awaited && transfer.shown_at(now).is_none_or(|shown| shown.stage < Stage::Paid)
+        };
+        let accounts = self.0.lock().clone();
+        !accounts.values().any(|account| account.lock().transfers.iter().any(is_open))
     }
 
     pub(crate) fn paid_links(&self) -> Vec<PaidLink> {

@@ -36,6 +36,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use stampede_chaos_client::{GatewaySecrets, NodeAddress};
 use stampede_chaos_scenario::{RefundTimes, Refunds, Scenario};
+use stampede_chaos_util::slowdown::Deadline;
 use stampede_chaos_util::task_group::TaskGroup;
 
 use self::notify::Notifier;
@@ -116,8 +117,8 @@ impl RefundProvider {
             let progress =
                 || (self.paid.load(Ordering::SeqCst), self.unfinished.load(Ordering::SeqCst));
             let mut paid_before = progress().0;
-            let mut since = Instant::now();
-            while since.elapsed() < self.terms.stall_max.get() {
+            let mut stall = Deadline::after(self.terms.stall_max.get());
+            while !stall.has_passed() {
                 let (paid, unfinished) = progress();
                 if unfinished == 0 && self.portal.shows_all_paid().await && progress() == (paid, 0)
                 {
@@ -125,7 +126,7 @@ impl RefundProvider {
                 }
                 if paid != paid_before {
                     paid_before = paid;
-                    since = Instant::now();
+                    stall = Deadline::after(self.terms.stall_max.get());
                 }
                 tokio::time::sleep(limits::REFUND_INTERVAL).await;
             }

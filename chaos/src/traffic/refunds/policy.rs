@@ -7,7 +7,8 @@ use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
 use stampede_chaos_proto::admin::RefundPolicy;
 use stampede_chaos_proto::v1::Refund;
 use stampede_chaos_scenario::Mishap;
-use tokio::time::{Instant, sleep};
+use stampede_chaos_util::slowdown::Deadline;
+use tokio::time::sleep;
 
 use super::RefundProvider;
 use crate::limits;
@@ -17,11 +18,11 @@ impl RefundProvider {
     /// Retries, because a new cluster refuses the policy until it has raised its feature level.
     pub(super) async fn turn_refunds_on(&self) -> anyhow::Result<()> {
         let cap_idr = self.terms.daily_cap_idr.map_or(limits::LIFTED_CAP_IDR, i64::from);
-        let deadline = Instant::now() + FORM_DEADLINE;
+        let deadline = Deadline::after(FORM_DEADLINE);
         loop {
             match self.set_policy(1, cap_idr).await? {
                 Some(Outcome::Written(_)) => return Ok(()),
-                other if Instant::now() >= deadline => {
+                other if deadline.has_passed() => {
                     bail!("the refund policy could not be set: {other:?}")
                 }
                 _ => sleep(STATUS_INTERVAL).await,

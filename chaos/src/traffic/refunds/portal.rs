@@ -21,6 +21,7 @@ use tokio::time::{sleep, timeout};
 use super::RefundProvider;
 use super::accounts::{AddressEntry, SharedAccount, Transfer};
 use crate::limits;
+use crate::refundable::BANK;
 
 type Clients = (RefundServiceClient<Channel>, PayoutLinkServiceClient<Channel>);
 
@@ -46,7 +47,7 @@ impl Portal {
         self.nodes[self.calls.fetch_add(1, Ordering::Relaxed) % self.nodes.len()].get()
     }
 
-    /// The refunds that are not paid, or `None` if a call fails.
+    /// The unpaid refunds except the bank's, or `None` if a call fails.
     async fn unpaid(&self) -> Option<Vec<Refund>> {
         let (mut lists, _) = self.next_node();
         let mut refunds = Vec::new();
@@ -62,7 +63,7 @@ impl Portal {
                 .ok()?
                 .ok()?
                 .into_inner();
-            refunds.extend(page.refunds);
+            refunds.extend(page.refunds.into_iter().filter(|refund| !is_at_bank(refund)));
             page_token = page.next_page_token;
             if page_token.is_empty() {
                 return Some(refunds);
@@ -70,7 +71,7 @@ impl Portal {
         }
     }
 
-    /// Whether only a clerk could pay more. The run has none, and V30 checks what is left to one.
+    /// Whether only a clerk could pay more. V30 checks what is left to one.
     pub(super) async fn shows_all_paid(&self) -> bool {
         self.unpaid()
             .await
@@ -91,6 +92,10 @@ impl Portal {
         }
         true
     }
+}
+
+fn is_at_bank(refund: &Refund) -> bool {
+    refund.payment.as_ref().is_some_and(|payment| payment.gateway == BANK)
 }
 
 /// Only the portal has the buyer's address, so it repeats a request that Xendit has not answered.

@@ -62,8 +62,8 @@ impl RefundProvider {
         if transfer.stage == Stage::Voided {
             return;
         }
-        // No API shows the expiry of a link whose id was lost. That takes a clerk, and the run has
-        // none, so the buyer claims such a link after all.
+        // No API shows the expiry of a link whose id was lost. Only a clerk could end it, and none
+        // does, so the buyer claims such a link after all.
         if is_ignored && link.is_in_ledger {
             self.note(&account, Mishap::ExpiredLink);
             self.advance(shared, &mut account, index, Stage::Expired);

@@ -91,11 +91,22 @@ impl Observed {
 
     /// Whether a lost history paid less than is owed now, and the leader has rightly left the rest
     /// to a clerk. The order's other payment may have been refunded too much in return.
+    ///
+    /// A lost link that nobody claimed needs a clerk too: no API shows it, and its key is in use.
     fn is_left_to_clerk(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
         let is_part = |it: &Transfer| {
             it.is_paid() && it.amount_idr < recorded.owed_idr && self.is_of_lost_history(it)
         };
-        recorded.is_with_clerk && self.books.transfers_of(payment).iter().any(is_part)
+        let is_lost_link = |it: &Transfer| {
+            it.is_link
+                && it.claim.is_none()
+                && it.failed_ns.is_some()
+                && self.is_of_lost_history(it)
+        };
+        let transfers = self.books.transfers_of(payment);
+        let needs_clerk =
+            transfers.iter().any(is_part) || transfers.last().is_some_and(is_lost_link);
+        recorded.is_with_clerk && needs_clerk
     }
 
     /// Whether a history that a restore lost began this transfer.
@@ -231,7 +242,10 @@ fn corrections_hold(seen: &Observed, finding: &mut Finding) {
         for link in seen.books.transfers_of(&correction.payment) {
             let Some(claim) = &link.claim else { continue };
             let had_failed = link.failed_ns.is_some_and(|failed_ns| failed_ns <= correction.at_ns);
-            if claim.address == correction.address || had_failed {
+            // A restored cluster cannot void a link that it never knew.
+            let was_unknown =
+                seen.is_of_lost_history(link) && correction.at_ns > seen.unexported_ns.end;
+            if claim.address == correction.address || had_failed || was_unknown {
                 continue;
             }
             finding.violated(&[], None, || {
@@ -268,8 +282,8 @@ fn difference(seen: &Observed, payment: &PaymentName, recorded: &Recorded) -> Op
         let needs_name = transfer.is_link || payment.gateway != "midtrans";
         let is_named = recorded.references.iter().any(|id| transfer.has_id(id));
         if needs_name && !is_named {
-            let names = &recorded.references;
-            return Some(format!("was refunded by {transfer}, but the ledger names {names:?}"));
+            let names = recorded.references.join(", ");
+            return Some(format!("was refunded by {transfer}, but the ledger names {names}"));
         }
     }
     if !recorded.is_automatic || seen.is_left_to_clerk(payment, recorded) {

@@ -51,12 +51,7 @@ impl Recorded {
                 .as_ref()
                 .and_then(|settled| settled.position)
                 .map_or(0, |place| place.log_index),
-            whereabouts: format!(
-                "state {:?}, obstacle {:?}, attempt {:?}",
-                refund.state(),
-                refund.obstacle,
-                refund.attempt
-            ),
+            whereabouts: whereabouts(refund),
             ..recorded
         }
     }
@@ -70,7 +65,21 @@ impl Recorded {
     }
 }
 
-/// Every payment of a scan.
+fn whereabouts(refund: &Refund) -> String {
+    let attempt = match &refund.attempt {
+        Some(attempt) => format!("attempt {} is {}", attempt.number, attempt.state),
+        None => "no attempt was made".to_owned(),
+    };
+    let obstacle = if refund.obstacle.is_empty() { "none" } else { refund.obstacle.as_str() };
+    format!("{attempt} (state: {}, obstacle: {obstacle})", refund.state().as_str_name())
+}
+
+/// The nodes can pay only through these gateways. V7 checks the refunds at any other.
+fn has_refund_api(payment: &PaymentName) -> bool {
+    ["midtrans", "xendit"].contains(&payment.gateway.as_str())
+}
+
+/// Every payment of a scan that the nodes could refund.
 pub(super) fn read(scan: &Path) -> io::Result<Map<PaymentName, Recorded>> {
     let name = |name: &Option<v1::PaymentName>| name.as_ref().map(wire::payment_name);
     let mut payments = Vec::new();
@@ -90,5 +99,5 @@ pub(super) fn read(scan: &Path) -> io::Result<Map<PaymentName, Recorded>> {
         let recorded = Recorded::of(&payment, refunds.get(&name));
         (name, recorded)
     };
-    Ok(payments.into_iter().map(recorded).collect())
+    Ok(payments.into_iter().filter(|(name, _)| has_refund_api(name)).map(recorded).collect())
 }
