@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use stampede_chaos_checks::verdict::Verdict;
+use stampede_chaos_history::wire::portals::{Entry, Reaction, Seen};
 use stampede_chaos_history::{
-    FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Outcome, Purpose, Record, Request,
-    Return, RunFacts, RunFolder, StatusSample,
+    DelimitedReader, FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Outcome,
+    ProviderStep, Purpose, Record, Request, Return, RunFacts, RunFolder, StatusSample,
 };
 use stampede_chaos_scenario::Scenario;
 use tempfile::TempDir;
@@ -112,11 +113,41 @@ fn with_calls_of(name: &str) -> ScenarioBuilder {
 
 #[test]
 fn default_drill_sends_every_method_and_command() {
+    let mut features: toml::Table = Scenario::load(DEFAULT_DRILL).unwrap().1.parse().unwrap();
+    features.retain(|key, _| ["cluster", "refunds", "documents", "portals"].contains(&key));
     let scenario = with_calls_of(DEFAULT_DRILL)
+        .with(&features.to_string())
+        // So that even these few refunds are of every kind, and meet every mishap.
+        .with("traffic.policy.void_window = '1min'")
+        .with("refunds.shares = { lost_response = '20%', repeated_notice = '30%' }")
+        .with("cluster.config.backup.interval = '5s'")
         .phases("3s", "2s", "4s")
         .required_fault("kill-all", "100ms", "100ms");
     let (_evidence, run) = run_scenario(&scenario);
     assert_covers(DEFAULT_DRILL, &run);
+    assert_portal_hears_of_an_automatic_refund(&run);
+    let made_backup = |node: u16| {
+        let log = std::fs::read_to_string(run.join(format!("nodes/node-{node}/stderr.log")));
+        log.unwrap().contains("backup_created")
+    };
+    assert!((1..=3).any(made_backup), "no node made a backup");
+}
+
+fn assert_portal_hears_of_an_automatic_refund(run: &Path) {
+    let mut announced = BTreeSet::new();
+    for entry in DelimitedReader::<Entry>::open(&run.join("portals.bin")).unwrap() {
+        let Some(Seen::Delivery(delivery)) = entry.unwrap().seen else { continue };
+        let body: serde_json::Value = serde_json::from_slice(&delivery.body).unwrap();
+        if body["type"] == "refund.paid" && delivery.reaction() == Reaction::Accepted {
+            announced.insert(body["data"]["payment"]["payment_id"].as_str().unwrap().to_owned());
+        }
+    }
+    let is_announced_transfer = |record| {
+        let Record::Provider(event) = record else { return false };
+        matches!(event.step, ProviderStep::TransferPaid { .. })
+            && announced.contains(&*event.payment.payment_id)
+    };
+    assert!(history(run).any(is_announced_transfer), "{announced:?}");
 }
 
 #[test]
