@@ -52,6 +52,7 @@ use stampede_chaos_proto::admin::{
 };
 use stampede_chaos_proto::drill::drill_service_client::DrillServiceClient;
 use stampede_chaos_scenario::{BackEnd, Scenario, merge};
+use stampede_chaos_util::slowdown::timeout;
 
 use local::{Files, LocalProcess, NodeResources};
 use node::Control;
@@ -234,7 +235,7 @@ impl Cluster {
             .init(InitRequest { cluster_name: self.name.clone() })
             .await
             .context("calling Init on node 1")?;
-        match tokio::time::timeout(FORM_DEADLINE, self.wait_leader()).await {
+        match timeout(FORM_DEADLINE, self.wait_leader()).await {
             Ok(_) => Ok(()),
             Err(_) => bail!("no leader within {} s after Init", FORM_DEADLINE.as_secs()),
         }
@@ -498,8 +499,7 @@ async fn make_network(
 
 /// Requests a node's status once.
 pub(crate) async fn fetch_status(mut admin: AdminApi) -> Option<GetStatusResponse> {
-    let answer =
-        tokio::time::timeout(limits::STATUS_DEADLINE, admin.get_status(GetStatusRequest {})).await;
+    let answer = timeout(limits::STATUS_DEADLINE, admin.get_status(GetStatusRequest {})).await;
     answer.ok()?.ok().map(tonic::Response::into_inner)
 }
 

@@ -65,3 +65,9 @@ pub(crate) const LEASE_HOST_CHARS_MAX: usize = 40;
 pub(crate) const SIDECAR_DEADLINE: Duration = Duration::from_secs(25);
 /// Interval between checks of an ephemeral container, each of which runs kubectl.
 pub(crate) const SIDECAR_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Set by the product: the default of `node.shutdown_timeout`.
+pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
+/// The most to which a busy machine stretches it. A node may wait three quarters of it for a silent
+/// peer, and must still exit within `STOP_DEADLINE` if the machine has become quiet.
+pub(crate) const SHUTDOWN_TIMEOUT_MAX: Duration = Duration::from_secs(24);

@@ -7,6 +7,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use anyhow::Context;
 use nix::sys::signal::Signal;
@@ -16,12 +17,14 @@ use stampede_chaos_host::disk::Disk;
 use stampede_chaos_host::resources::ControlGroup;
 use stampede_chaos_host::undo::{Journal, ProcessIdentity, Undo};
 use stampede_chaos_network::Namespace;
+use stampede_chaos_util::slowdown;
 use tokio::process::{Child, Command};
 use tokio::runtime::Handle;
 
 use super::ports::Hold;
 use super::process_state::{Exit, ProcessState};
 use super::{Binaries, config};
+use crate::limits;
 
 /// A node's files and its metrics address.
 pub(crate) struct Files {
@@ -110,11 +113,13 @@ impl LocalProcess {
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<impl Future<Output = ()> + use<>> {
+        let shutdown_timeout = slowdown::scaled(limits::SHUTDOWN_TIMEOUT);
         command
             .envs(environment.iter().copied())
             // The node stops when the tool dies, even before the watchdog knows its process id.
             .args(["node", "--exit-with-stdin", "--config"])
             .arg(&self.files.config)
+            .args(shutdown_arguments(&self.files.config, shutdown_timeout))
             .args(arguments)
             // Any files that it leaves in its working directory end up in the run folder.
             .current_dir(&self.files.directory)
@@ -146,9 +151,25 @@ impl LocalProcess {
     }
 }
 
+/// Returns `None` for a missing or invalid file, which the node itself reports.
+fn read_settings(config: &Path) -> Option<toml::Table> {
+    std::fs::read_to_string(config).ok()?.parse().ok()
+}
+
+/// The arguments that give a node more than the default time to stop, unless the scenario sets it.
+fn shutdown_arguments(config: &Path, timeout: Duration) -> Vec<String> {
+    let settings = read_settings(config).unwrap_or_default();
+    let configured = settings.get("node").and_then(|node| node.get("shutdown_timeout"));
+    if configured.is_some() || timeout <= limits::SHUTDOWN_TIMEOUT {
+        return Vec::new();
+    }
+    let timeout_s = timeout.min(limits::SHUTDOWN_TIMEOUT_MAX).as_secs();
+    vec!["--set".to_owned(), format!("node.shutdown_timeout={timeout_s}s")]
+}
+
 /// The addresses at which a node with this configuration listens.
 fn listen_addresses(config: &Path) -> Option<Vec<SocketAddr>> {
-    let settings: toml::Table = std::fs::read_to_string(config).ok()?.parse().ok()?;
+    let settings = read_settings(config)?;
     Some(
         settings
             .get("listen")?
@@ -279,6 +300,19 @@ pub fn remove_data(folder: &RunFolder) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn shutdown_timeout_is_stretched_within_its_bound_unless_the_scenario_sets_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("node.toml");
+        let arguments = |factor: u32| shutdown_arguments(&path, limits::SHUTDOWN_TIMEOUT * factor);
+        std::fs::write(&path, "node.id = 1").unwrap();
+        assert!(arguments(1).is_empty());
+        assert_eq!(arguments(2), ["--set", "node.shutdown_timeout=20s"]);
+        assert_eq!(arguments(8), ["--set", "node.shutdown_timeout=24s"]);
+        std::fs::write(&path, "node.shutdown_timeout = '1s'").unwrap();
+        assert!(arguments(2).is_empty());
+    }
 
     #[test]
     fn fatal_message_is_that_of_the_last_process() {

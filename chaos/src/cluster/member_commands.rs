@@ -14,8 +14,9 @@ use stampede_chaos_client::limits::FORM_DEADLINE;
 use stampede_chaos_host::undo::{Journal, ProcessIdentity, Undo};
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::limits::FEE_IDR_MAX;
+use stampede_chaos_util::slowdown::{self, timeout};
 use tokio::process::Command;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::config::{Member, loopback};
 use super::local::LocalProcess;
@@ -85,7 +86,7 @@ impl MemberCommands {
     pub async fn replace(&self, old: u64, new: u64) -> anyhow::Result<()> {
         let old = old.to_string();
         let new = new.to_string();
-        let wait = format!("{}s", limits::CAUGHT_UP_WITHIN.as_secs());
+        let wait = format!("{}s", slowdown::scaled(limits::CAUGHT_UP_WITHIN).as_secs());
         self.run(&[
             "replace",
             &old,

@@ -24,6 +24,7 @@ use stampede_chaos_proto::drill::{ArmCrashPointRequest, SetClockRequest};
 use stampede_chaos_proto::v1::VerifySerialRequest;
 use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_chaos_scenario::CrashPoint;
+use stampede_chaos_util::slowdown::timeout;
 use tonic::{Code, Status};
 
 use super::commands::Commands;
@@ -159,8 +160,7 @@ impl Node {
     /// As [`Self::status`], but it waits for a slow node.
     pub async fn status_patiently(&self) -> Option<GetStatusResponse> {
         let answer =
-            tokio::time::timeout(ADMIN_DEADLINE, self.admin_api().get_status(GetStatusRequest {}))
-                .await;
+            timeout(ADMIN_DEADLINE, self.admin_api().get_status(GetStatusRequest {})).await;
         answer.ok()?.ok().map(tonic::Response::into_inner)
     }
 
@@ -377,10 +377,8 @@ impl Node {
         let NodeAddress { client, admin, door: dialer, .. } = &self.address;
         let mut public = IssuanceServiceClient::new(channel(client, dialer));
         // The request has no serial, so a working node responds with `INVALID_ARGUMENT`.
-        let asked = tokio::time::timeout(
-            limits::STATUS_DEADLINE,
-            public.verify_serial(VerifySerialRequest::default()),
-        );
+        let asked =
+            timeout(limits::STATUS_DEADLINE, public.verify_serial(VerifySerialRequest::default()));
         let is_answer = |status: &Status| status.code() == Code::InvalidArgument;
         let (clients, operators) = tokio::join!(asked, fetch_status(admin_client(admin, dialer)));
         operators.is_some()
@@ -412,7 +410,7 @@ impl Node {
         let armed = drill.arm_crash_point(ArmCrashPointRequest {
             point: point.map_or("", CrashPoint::name).to_owned(),
         });
-        match tokio::time::timeout(limits::CONTROL_DEADLINE, armed).await {
+        match timeout(limits::CONTROL_DEADLINE, armed).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(status)) => Err(NodeUnavailable(format!(
                 "node {} refused the crash point: {}",
@@ -430,7 +428,7 @@ impl Node {
     pub async fn trigger_snapshot(&self) -> anyhow::Result<()> {
         let mut admin = self.admin_api();
         let triggered = admin.trigger_snapshot(TriggerSnapshotRequest {});
-        tokio::time::timeout(ADMIN_DEADLINE, triggered)
+        timeout(ADMIN_DEADLINE, triggered)
             .await?
             .with_context(|| format!("triggering a snapshot on node {}", self.id()))?;
         Ok(())
@@ -443,7 +441,7 @@ impl Node {
         let Clock { ahead_ms, gain_ppm } = clock;
         let mut drill = self.drill.get();
         let set = drill.set_clock(SetClockRequest { ahead_ms, gain_ppm });
-        match tokio::time::timeout(limits::CONTROL_DEADLINE, set).await {
+        match timeout(limits::CONTROL_DEADLINE, set).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(status)) => Err(NodeUnavailable(format!(
                 "node {id} did not set its clock: {}",

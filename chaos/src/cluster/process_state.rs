@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use stampede_chaos_client::Renewing;
 use stampede_chaos_history::{HistoryClosed, ProcessEvent, ProcessStep, Record, Recorder};
 use stampede_chaos_scenario::limits::CLOCK_SLACK_MS;
+use stampede_chaos_util::slowdown::timeout;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -201,7 +202,7 @@ impl ProcessState {
     pub(crate) async fn wait_down(&self, deadline: Duration) -> Option<Exit> {
         let mut process = self.shared.process.subscribe();
         let down = process.wait_for(|process| matches!(process, Process::Down(Some(_))));
-        match *tokio::time::timeout(deadline, down).await.ok()?.ok()? {
+        match *timeout(deadline, down).await.ok()?.ok()? {
             Process::Down(exit) => exit,
             Process::Up { .. } | Process::Gone => None,
         }
@@ -214,7 +215,7 @@ impl ProcessState {
         let settled = process.wait_for(|process| {
             matches!(process, Process::Down(_) | Process::Up { ready: true, .. })
         });
-        let settled = tokio::time::timeout(deadline, settled).await.ok()?;
+        let settled = timeout(deadline, settled).await.ok()?;
         Some(settled.is_ok_and(|process| matches!(*process, Process::Up { .. })))
     }
 

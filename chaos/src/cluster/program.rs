@@ -6,6 +6,7 @@ use std::process::Stdio;
 
 use anyhow::{Context, bail};
 use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_util::slowdown::timeout;
 use tokio::process::Command;
 
 /// The environment variable that selects a planted bug, in a build with `planted-bugs`.
@@ -89,7 +90,7 @@ pub const DRILL_CONTROLS: &str = "DRILL-CONTROLS";
 pub async fn node_version(binaries: &Binaries) -> String {
     let asked =
         binaries.node_command().arg("version").stdin(Stdio::null()).kill_on_drop(true).output();
-    match tokio::time::timeout(ADMIN_DEADLINE, asked).await {
+    match timeout(ADMIN_DEADLINE, asked).await {
         Ok(Ok(output)) if output.status.success() => {
             String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ")
         }

@@ -13,7 +13,8 @@ use stampede_chaos_history::FaultStage;
 use stampede_chaos_history::cluster::repair::{ListedRepair, RepairSample};
 use stampede_chaos_host::bit_flip::{BitFlips, tear};
 use stampede_chaos_scenario::FaultKind;
-use tokio::time::{Instant, sleep};
+use stampede_chaos_util::slowdown::Deadline;
+use tokio::time::sleep;
 
 use super::{Injection, Target, kill};
 use crate::limits;
@@ -117,9 +118,10 @@ impl Injection<'_> {
         if node.wait_ready(READY_DEADLINE).await.is_ok() {
             collect::read_all_data(node, self.recorder, self.log).await?;
         }
-        let read = Instant::now();
+        let repair = Deadline::after(limits::REPAIRED_WITHIN);
+        let reaction = Deadline::after(limits::CORRUPTION_EXIT_TIMEOUT);
         // A node without stores gives no status, so only a status shows that it goes on as before.
-        while read.elapsed() < limits::REPAIRED_WITHIN {
+        while !repair.has_passed() {
             if let Some(exit) = node.wait_down(limits::REPAIR_POLL_INTERVAL).await {
                 return Ok(Reaction::Exit(exit));
             }
@@ -129,7 +131,7 @@ impl Injection<'_> {
             if RepairSample::of(&status).since(known).any(|repair| !repair.is_torn_write()) {
                 return Ok(Reaction::Repair);
             }
-            if read.elapsed() >= limits::CORRUPTION_EXIT_TIMEOUT {
+            if reaction.has_passed() {
                 break;
             }
         }

@@ -11,6 +11,7 @@ use stampede_chaos_history::FaultStage;
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::TransferLeaderRequest;
 use stampede_chaos_scenario::CrashPoint;
+use stampede_chaos_util::slowdown::Deadline;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
@@ -160,9 +161,9 @@ impl Injection<'_> {
         term: u64,
         is_answered: impl Fn() -> bool,
     ) -> anyhow::Result<bool> {
-        let end = Instant::now() + limits::HANDOVER_START_TIMEOUT;
+        let end = Deadline::after(limits::HANDOVER_START_TIMEOUT);
         while !logged_handover_begun(&node.last_words()?, term) {
-            if is_answered() || Instant::now() >= end {
+            if is_answered() || end.has_passed() {
                 return Ok(false);
             }
             std::thread::sleep(HANDOVER_POLL_INTERVAL);
@@ -228,8 +229,8 @@ async fn has_aborted_at(node: &Node, point: CrashPoint) -> anyhow::Result<bool> 
 
 /// Returns whether the process aborted at `point`. The process is gone either way.
 async fn wait_for_abort(node: &Node, point: CrashPoint, within: Duration) -> anyhow::Result<bool> {
-    let end = Instant::now() + within;
-    while Instant::now() < end {
+    let end = Deadline::after(within);
+    while !end.has_passed() {
         match node.wait_down(POLL_INTERVAL).await {
             Some(Exit { signal: Some(SIGABRT), .. })
                 if logged_crash_point(&node.last_words()?, point) =>

@@ -7,8 +7,9 @@ use stampede_chaos_host::disk::Disk;
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_util::slowdown::timeout;
 use tokio::task::block_in_place;
-use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Injection, Target, kill, poll_until};
 use crate::limits;
@@ -130,7 +131,7 @@ impl Injection<'_> {
         let mut exit = node.wait_down(half).await;
         if exit.is_none() {
             disk.fill()?;
-            let _may_exit = timeout_at(end, node.trigger_snapshot()).await;
+            let _may_exit = timeout(half, node.trigger_snapshot()).await;
             exit = node.wait_down(limits::DISK_FAILURE_EXIT_TIMEOUT).await;
         }
         let took_effect = matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. }));

@@ -8,7 +8,8 @@ use stampede_chaos_cluster::Node;
 use stampede_chaos_cluster::limits::CAUGHT_UP_WITHIN;
 use stampede_chaos_collect as collect;
 use stampede_chaos_history::{FaultStage, NodeRole};
-use tokio::time::{Instant, sleep};
+use stampede_chaos_util::slowdown::Deadline;
+use tokio::time::sleep;
 
 use super::target::all_statuses;
 use super::{Injection, Target, poll_until};
@@ -75,8 +76,8 @@ impl Injection<'_> {
 
     /// Whether the node comes to report that it waits for `member` alone.
     async fn waits_for(&self, node: &Node, member: u64) -> anyhow::Result<bool> {
-        let end = Instant::now() + limits::MISTAKE_NOTICED_WITHIN;
-        while Instant::now() < end {
+        let end = Deadline::after(limits::MISTAKE_NOTICED_WITHIN);
+        while !end.has_passed() {
             let status = collect::recorded_status(node, self.recorder).await?;
             let repair = status.and_then(|status| status.repair);
             if repair.is_some_and(|repair| repair.waits_for == [member]) {

@@ -37,6 +37,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures_util::future::{join, try_join_all};
+use stampede_chaos_cluster::limits::STATUS_DEADLINE;
 use stampede_chaos_cluster::{Cluster, Node, NodeUnavailable};
 use stampede_chaos_collect::LogFile;
 use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, Record, Recorder};
@@ -44,7 +45,8 @@ use stampede_chaos_host::limits::{KILL_DEADLINE, STOP_DEADLINE};
 use stampede_chaos_network::{Direction, LinkEffect, LinkState};
 use stampede_chaos_scenario::{FaultEffect, FaultKind, Guards, Span};
 use stampede_chaos_traffic::provider::Provider;
-use tokio::time::{Instant, sleep, sleep_until};
+use stampede_chaos_util::slowdown::Deadline;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use plan::{Plan, PlannedFault};
 use schedule::Schedule;
@@ -307,8 +309,11 @@ impl Injection<'_> {
         if node.pause().await? {
             self.record_stage(FaultStage::Injected, target)?;
             let effect = async {
-                let is_silent =
-                    poll_until(KILL_DEADLINE, || async { node.status().await.is_none() }).await;
+                // This timeout is in real time, so that a busy machine does not prolong the pause.
+                let misses_a_poll = || async {
+                    !matches!(timeout(STATUS_DEADLINE, node.status()).await, Ok(Some(_)))
+                };
+                let is_silent = poll_until(KILL_DEADLINE, misses_a_poll).await;
                 if is_silent {
                     self.record_stage(FaultStage::Effective, target)?;
                 }
@@ -420,11 +425,12 @@ async fn kill(node: &Node) -> anyhow::Result<bool> {
     Ok(was_running)
 }
 
-/// Polls until `is_met` or the `deadline`, and returns whether the condition was met.
+/// Polls until `is_met` or the `deadline`, and returns whether the condition was met. A busy
+/// machine stretches the deadline.
 async fn poll_until<F: Future<Output = bool>>(deadline: Duration, is_met: impl Fn() -> F) -> bool {
-    let end = Instant::now() + deadline;
+    let end = Deadline::after(deadline);
     while !is_met().await {
-        if Instant::now() >= end {
+        if end.has_passed() {
             return false;
         }
         sleep(POLL_INTERVAL).await;

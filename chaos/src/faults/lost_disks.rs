@@ -12,7 +12,8 @@ use stampede_chaos_collect as collect;
 use stampede_chaos_history::{FaultStage, NodeRole, wire};
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::GetStatusResponse;
-use tokio::time::{Instant, sleep};
+use stampede_chaos_util::slowdown::Deadline;
+use tokio::time::sleep;
 
 use super::{Injection, POLL_INTERVAL, Target};
 use crate::limits;
@@ -77,7 +78,7 @@ impl Injection<'_> {
     /// without an id exits at once.
     async fn wait_for_refusal(&self, node: &Node, old: u64) -> anyhow::Result<Result<(), String>> {
         let id = node.id();
-        let end = Instant::now() + limits::REFUSAL_TIMEOUT;
+        let end = Deadline::after(limits::REFUSAL_TIMEOUT);
         let rejoin_hint = format!("stampede member replace {old} --with");
         loop {
             match node.wait_down(POLL_INTERVAL).await {
@@ -101,7 +102,7 @@ impl Injection<'_> {
                     return Ok(Ok(()));
                 }
             }
-            if Instant::now() >= end {
+            if end.has_passed() {
                 return Ok(Err(format!("node {id} lost its disk, but did not log how to rejoin")));
             }
         }
@@ -148,8 +149,8 @@ impl Injection<'_> {
     ) -> anyhow::Result<u64> {
         let id = node.id();
         let fault = self.fault.number;
-        let end = Instant::now() + within;
-        while Instant::now() < end && node.is_running() {
+        let end = Deadline::after(within);
+        while !end.has_passed() && node.is_running() {
             if let Some(status) =
                 collect::recorded_status(node, self.recorder).await?.filter(&accept)
             {

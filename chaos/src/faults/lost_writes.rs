@@ -17,9 +17,10 @@ use stampede_chaos_history::cluster::repair::RepairSample;
 use stampede_chaos_history::{FaultStage, NodeRole};
 use stampede_chaos_host::data_folder::simulate_reboot;
 use stampede_chaos_host::journal_tail::{JournalEnd, tear_page};
+use stampede_chaos_util::slowdown::Deadline;
 use tempfile::TempDir;
 use tokio::process::Command;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use super::{Injection, POLL_INTERVAL, Target, kill, poll_until};
 use crate::limits;
@@ -184,8 +185,8 @@ impl Injection<'_> {
         // It may exit instead.
         let _responds = node.wait_ready(READY_DEADLINE).await;
         sleep(self.fault.lasts()).await;
-        let end = Instant::now() + limits::TARGET_WAIT_MAX;
-        while node.is_running() && Instant::now() < end {
+        let end = Deadline::after(limits::TARGET_WAIT_MAX);
+        while node.is_running() && !end.has_passed() {
             let status = collect::recorded_status(node, self.recorder).await?;
             if status.is_some_and(|status| {
                 status.repair.is_none_or(|repair| !repair.waits_for.is_empty())
@@ -228,8 +229,8 @@ impl Injection<'_> {
     async fn wait_caught_up(&self, node: &Node, index: u64) -> anyhow::Result<Option<Exit>> {
         let fault = self.fault.number;
         let id = node.id();
-        let end = Instant::now() + limits::REPAIRED_WITHIN;
-        while Instant::now() < end {
+        let end = Deadline::after(limits::REPAIRED_WITHIN);
+        while !end.has_passed() {
             if let Some(status) = collect::recorded_status(node, self.recorder).await? {
                 let repair = RepairSample::of(&status);
                 if let Some(why) = repair.dead_end() {

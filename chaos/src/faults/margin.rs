@@ -9,7 +9,8 @@ use stampede_chaos_cluster::Cluster;
 use stampede_chaos_history::{NodeRole, wire};
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::{FaultKind, Guards};
-use tokio::time::{Instant, sleep};
+use stampede_chaos_util::slowdown::Deadline;
+use tokio::time::sleep;
 
 use super::POLL_INTERVAL;
 use super::schedule::TargetedFault;
@@ -24,14 +25,14 @@ pub(crate) async fn refusal(
 ) -> Option<String> {
     let nodes = u16::try_from(cluster.nodes().len()).ok()?;
     let needed = guards.nodes_left_min(nodes)?;
-    let until = Instant::now() + limits::TARGET_WAIT_MAX;
+    let until = Deadline::after(limits::TARGET_WAIT_MAX);
     loop {
         let healthy = healthy_nodes(&cluster.statuses().await);
         let left = remaining_count(&healthy, aimed, cluster.links().is_some());
         if left >= usize::from(needed) {
             return None;
         }
-        if healthy.len() == usize::from(nodes) || Instant::now() >= until {
+        if healthy.len() == usize::from(nodes) || until.has_passed() {
             let names: Vec<&str> = aimed.iter().map(|one| one.fault.kind.name()).collect();
             let names = names.join(" and ");
             let healthy = healthy.len();

@@ -16,7 +16,8 @@ use stampede_chaos_host::data_folder::{DeniedFolder, HiddenFolder, destroy_snaps
 use stampede_chaos_host::disk::Disk;
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::Mistake;
-use tokio::time::{Instant, sleep, timeout};
+use stampede_chaos_util::slowdown::{Deadline, timeout};
+use tokio::time::sleep;
 
 use super::{Injection, Target};
 use crate::limits;
@@ -37,8 +38,8 @@ enum Made<'a> {
 impl Made<'_> {
     /// Waits for proof that the node has met the mistake. V19 checks the code of an exit.
     async fn takes_effect(&self, node: &Node) -> anyhow::Result<bool> {
-        let end = Instant::now() + limits::MISTAKE_NOTICED_WITHIN;
-        while Instant::now() < end {
+        let end = Deadline::after(limits::MISTAKE_NOTICED_WITHIN);
+        while !end.has_passed() {
             let is_noticed = match self {
                 Self::LostSnapshots { had_any } => return Ok(*had_any),
                 Self::MissingFolder { waits_logged, .. } => {
@@ -188,8 +189,8 @@ impl Injection<'_> {
 
     /// Returns false if the node exits first, or takes too long.
     async fn rejoins(&self, node: &Node) -> anyhow::Result<bool> {
-        let end = Instant::now() + limits::REPAIRED_WITHIN;
-        while node.is_running() && Instant::now() < end {
+        let end = Deadline::after(limits::REPAIRED_WITHIN);
+        while node.is_running() && !end.has_passed() {
             let status = collect::recorded_status(node, self.recorder).await?;
             if status.as_ref().is_some_and(has_rejoined) {
                 return Ok(true);

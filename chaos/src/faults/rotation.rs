@@ -10,7 +10,8 @@ use stampede_chaos_cluster::{AdminApi, Authority, Certificates, Node, admin_clie
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_network::{Connector, Dialer, Identity};
 use stampede_chaos_proto::admin::GetStatusRequest;
-use tokio::time::{sleep, timeout};
+use stampede_chaos_util::slowdown::timeout;
+use tokio::time::sleep;
 
 use super::{Injection, Target, poll_until};
 use crate::limits;

@@ -2,7 +2,8 @@
 
 use anyhow::Context;
 use stampede_chaos_history::FaultStage;
-use tokio::time::{sleep, timeout};
+use stampede_chaos_util::slowdown::timeout;
+use tokio::time::sleep;
 
 use super::{Injection, Target, poll_until};
 use crate::limits;

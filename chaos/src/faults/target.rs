@@ -7,7 +7,7 @@ use stampede_chaos_cluster::Cluster;
 use stampede_chaos_history::{NodeRole, wire};
 use stampede_chaos_proto::admin::{GetStatusResponse, NodeRole as WireRole};
 use stampede_chaos_scenario::{FaultEffect, FaultKind};
-use tokio::time::Instant;
+use stampede_chaos_util::slowdown::Deadline;
 
 use super::plan::PlannedFault;
 use crate::limits;
@@ -36,7 +36,7 @@ pub(crate) fn nodes(targets: &[Target]) -> Vec<u16> {
 /// Waits until every node is up and there is a leader, and returns the targets of each fault. They
 /// are all empty if the wait times out.
 pub(crate) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<Target>> {
-    let until = Instant::now() + limits::TARGET_WAIT_MAX;
+    let until = Deadline::after(limits::TARGET_WAIT_MAX);
     loop {
         if let Some(statuses) = all_statuses(cluster).await {
             let targets: Vec<Vec<Target>> =
@@ -45,7 +45,7 @@ pub(crate) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
                 return targets;
             }
         }
-        if Instant::now() >= until {
+        if until.has_passed() {
             return vec![Vec::new(); faults.len()];
         }
         tokio::time::sleep(POLL_INTERVAL).await;

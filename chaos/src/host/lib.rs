@@ -3,6 +3,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod bit_flip;
+pub mod contention;
 pub mod data_folder;
 mod deprecated;
 pub mod disk;

@@ -24,3 +24,11 @@ pub const STOP_DEADLINE: Duration = Duration::from_secs(20);
 /// Time for a process that has released its memory to close its files, however busy the machine's
 /// disks are.
 pub const EXITING_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Interval at which contention for the CPU is measured. It is well below the timeouts that end a
+/// run, and spans 50 of each core's ticks.
+pub(crate) const CONTENTION_INTERVAL: Duration = Duration::from_millis(500);
+/// Length of the first measurement, for which the run waits.
+pub(crate) const FIRST_CONTENTION_INTERVAL: Duration = Duration::from_millis(100);
+/// A smaller slowdown counts as none. It may be the kernel's work for the nodes, or rounding.
+pub(crate) const SLOWDOWN_MIN: f64 = 1.5;

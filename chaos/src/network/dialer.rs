@@ -9,8 +9,8 @@ use std::task::{Context, Poll};
 use hyper::Uri;
 use hyper::header::HeaderValue;
 use hyper_util::rt::TokioIo;
+use stampede_chaos_util::slowdown::timeout;
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
-use tokio::time::timeout;
 use tower_service::Service;
 
 use super::{Identity, Namespace, Role};

@@ -4,11 +4,15 @@ use std::io;
 
 use anyhow::Context;
 use stampede_chaos_checks::verdict::FailOn;
+use stampede_chaos_cluster::Nodes;
 use stampede_chaos_history::{RunFacts, RunFolder};
+use stampede_chaos_host::contention::Meter;
+use stampede_chaos_util::say_aside;
 
 use crate::interrupt::Interrupt;
 use crate::monitoring::AlertWatch;
 use crate::outcome::{self, RunResult};
+use crate::progress::Progress;
 use crate::{Options, RunEnd};
 
 /// Runs and checks a drill, with the exit code that `fail_on` selects. `alerts` watches the
@@ -23,7 +27,16 @@ pub fn drill_watching(
     interrupt: &Interrupt,
     revision: &str,
 ) -> anyhow::Result<(RunFolder, RunResult)> {
+    // The load of this machine says nothing about external nodes, and must not delay their guards.
+    let is_local = matches!(options.nodes, Nodes::Started(_));
+    let meter = is_local.then(Meter::start).transpose().context("measuring the machine's load")?;
     let (folder, ended) = crate::run_watching(alerts, options, interrupt, revision)?;
+    if let Some(meter) = meter
+        && let Err(error) = report_slowdown(meter, options, &folder)
+    {
+        // The evidence is complete without it, and the run still needs its verdict.
+        say_aside!("warning: the machine's slowdown was not recorded: {error:#}");
+    }
     let of_run = folder.clone();
     let left = ended.left_behind().to_vec();
     let checked = interrupt
@@ -40,4 +53,15 @@ pub fn drill_watching(
         noted => noted.context("recording the exit code in run.json")?,
     }
     Ok((folder, result))
+}
+
+/// Prints and saves the slowdown, if there was any.
+fn report_slowdown(meter: Meter, options: &Options, folder: &RunFolder) -> anyhow::Result<()> {
+    let summary = meter.finish()?;
+    if summary.peak <= 1.0 {
+        return Ok(());
+    }
+    Progress::new(options.live).say(&format!("machine: {summary}"));
+    let json = serde_json::to_vec_pretty(&summary)?;
+    std::fs::write(folder.root().join("slowdown.json"), json).context("writing slowdown.json")
 }

@@ -13,6 +13,7 @@ use stampede_chaos_history::Recorder;
 use stampede_chaos_host::resources::footprint::bytes_below;
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::{Guards, MoneyAtRisk};
+use stampede_chaos_util::slowdown::{self, Deadline};
 use tokio::time::Instant;
 
 use super::monitoring::AlertWatch;
@@ -53,10 +54,10 @@ fn repair_awaited(log: &str) -> Option<String> {
 }
 
 async fn watch_time_and_disk(guards: &Guards, folder: &Path) -> String {
-    let deadline = Instant::now() + guards.wall_time.get();
+    let deadline = Deadline::after(guards.wall_time.get());
     loop {
-        tokio::time::sleep_until(deadline.min(Instant::now() + limits::GUARD_INTERVAL)).await;
-        if Instant::now() >= deadline {
+        tokio::time::sleep(deadline.remaining().min(limits::GUARD_INTERVAL)).await;
+        if deadline.has_passed() {
             return format!("guards.wall_time: the run took longer than {}", guards.wall_time);
         }
         let bytes = bytes_below(folder);
@@ -82,9 +83,11 @@ async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
         let are_exits_expected = cluster.nodes().iter().all(Node::is_exit_expected);
         let statuses = cluster.statuses().await;
         let now = Instant::now();
-        let silent = silence
-            .as_mut()
-            .and_then(|silence| silence.observe(!statuses.is_empty(), are_exits_expected, now));
+        // The time that other programs took does not count as silence.
+        let slowed_now = now - slowdown::time_lost();
+        let silent = silence.as_mut().and_then(|silence| {
+            silence.observe(!statuses.is_empty(), are_exits_expected, slowed_now)
+        });
         let at_risk = money.as_mut().and_then(|money| money.observe(at_risk_idr(&statuses), now));
         if let Some(reason) = silent.or(at_risk) {
             return reason;

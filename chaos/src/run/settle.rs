@@ -12,7 +12,7 @@ use stampede_chaos_history::cluster::repair::RepairSample;
 use stampede_chaos_history::{EarlierRun, LiveFacts, RunFolder};
 use stampede_chaos_proto::admin::{GetSerialKeysRequest, GetSerialKeysResponse};
 use stampede_chaos_traffic::{Workload, operator};
-use tokio::time::Instant;
+use stampede_chaos_util::slowdown::{Deadline, timeout};
 
 use crate::limits;
 
@@ -42,11 +42,8 @@ pub(crate) async fn rotate_serial_key(market: &Workload, cluster: &Cluster) -> a
     let held: Option<Vec<&String>> =
         members.iter().map(|member| member.key_checks.iter().find(|key| *key != old)).collect();
     let Some(new) = held.as_ref().and_then(|held| held.first()) else { return Ok(()) };
-    let rotated = tokio::time::timeout(
-        limits::FINISH_DEADLINE,
-        operator::rotate_serial_key(market, old, new),
-    )
-    .await;
+    let rotated =
+        timeout(limits::FINISH_DEADLINE, operator::rotate_serial_key(market, old, new)).await;
     Ok(rotated.context("the serial key could not be rotated after the heal")??)
 }
 
@@ -54,11 +51,8 @@ pub(crate) async fn rotate_serial_key(market: &Workload, cluster: &Cluster) -> a
 async fn serial_keys(cluster: &Cluster) -> anyhow::Result<Option<GetSerialKeysResponse>> {
     let mut failures = Vec::new();
     for node in cluster.nodes() {
-        match tokio::time::timeout(
-            ADMIN_DEADLINE,
-            node.admin_api().get_serial_keys(GetSerialKeysRequest {}),
-        )
-        .await
+        match timeout(ADMIN_DEADLINE, node.admin_api().get_serial_keys(GetSerialKeysRequest {}))
+            .await
         {
             Ok(Ok(keys)) => return Ok(Some(keys.into_inner())),
             Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => return Ok(None),
@@ -75,12 +69,13 @@ async fn serial_keys(cluster: &Cluster) -> anyhow::Result<Option<GetSerialKeysRe
 /// Waits until no order awaits payment and every replica has the same applied index. The log of a
 /// live cluster never rests, so there every replica must reach an index that was the highest then.
 pub(crate) async fn converge(cluster: &Cluster, payment_window: Duration) -> anyhow::Result<()> {
-    let start = Instant::now();
+    let end = Deadline::after(limits::CONVERGE_DEADLINE);
     let expiry = if payment_window <= WINDOW_AWAITED_MAX {
         payment_window + EXPIRY_SLACK
     } else {
         Duration::ZERO
     };
+    let expiry = Deadline::after(expiry);
     let mut before = None;
     let mut target = None;
     loop {
@@ -97,7 +92,7 @@ pub(crate) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
             .iter()
             .map(|(_, status)| status.totals.unwrap_or_default().orders_awaiting_payment)
             .sum();
-        let is_quiet = waiting == 0 || start.elapsed() > expiry;
+        let is_quiet = waiting == 0 || expiry.has_passed();
         let has_converged = if cluster.live().is_some() {
             let applied = || positions.iter().map(|(applied, _)| *applied);
             is_quiet
@@ -110,7 +105,7 @@ pub(crate) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
         if has_converged {
             return Ok(());
         }
-        if start.elapsed() > limits::CONVERGE_DEADLINE {
+        if end.has_passed() {
             bail!("the replicas did not converge: their (applied, last) indexes are {positions:?}");
         }
         before = Some(positions);

@@ -21,6 +21,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use serde::{Deserialize, Serialize};
+use stampede_chaos_util::slowdown::Deadline;
 
 use crate::{ioctl, limits};
 
@@ -155,10 +156,10 @@ pub fn heal(
         sleep(quiet);
     }
     let pause = if has_recalls { limits::UNDO_COMMAND_RETRY_INTERVAL } else { RETRY_INTERVAL };
-    let end = Instant::now() + limits::HEAL_DEADLINE;
+    let end = Deadline::after(limits::HEAL_DEADLINE);
     let mut healed = heal_once(&folder, confirmed)?;
     let mut last_seen = Instant::now();
-    while Instant::now() < end && !(healed.left.is_empty() && last_seen.elapsed() >= quiet) {
+    while !end.has_passed() && !(healed.left.is_empty() && last_seen.elapsed() >= quiet) {
         sleep(pause);
         let again = heal_once(&folder, confirmed)?;
         if again != Healed::default() {
