@@ -1,53 +1,9 @@
-//! Summary sections of the report: the verdict banner, the headline statistics, and the run's
-//! details.
+//! Summary sections of the report: the headline statistics, the objectives, and the run's details.
 
 use maud::{Markup, html};
-use stampede_chaos_checks::verdict::{Pause, Ruling, Verdict};
-use stampede_chaos_checks::{Evidence, Finding};
+use stampede_chaos_checks::Evidence;
+use stampede_chaos_checks::verdict::{Pause, Verdict};
 use stampede_chaos_util::stats::{duration, float, grouped, wall_time};
-
-pub(crate) fn banner(verdict: &Verdict) -> Markup {
-    // Red is reserved for safety. A missed objective has the colour of an inconclusive run.
-    let class = if verdict.only_objectives_failed().is_some() {
-        Ruling::Inconclusive
-    } else {
-        verdict.verdict
-    }
-    .word();
-    html! {
-        header class=(class) {
-            p { (verdict.scenario) ", seed " (verdict.seed) }
-            h1 class=(class) { (verdict.headline()) }
-            p { (reason(verdict)) }
-            p id="safety" { b { "Safety " } (verdict.safety_text()) }
-            p id="objectives" { b { "Objectives " } (verdict.objectives_text()) }
-            @if let Some(drill_id) = verdict.drill_id {
-                p { b { "Live drill " } (drill_id) ": " a href="#narrowed" { "some checks were narrowed" } }
-            }
-        }
-    }
-}
-
-fn reason(verdict: &Verdict) -> String {
-    let findings = verdict.findings();
-    let names = |of: fn(&Finding) -> bool| -> Vec<&str> {
-        findings.iter().filter(|finding| of(finding)).map(|finding| finding.id.as_str()).collect()
-    };
-    match verdict.verdict {
-        _ if verdict.only_objectives_failed().is_some() => "Only timing is in question. A slow or \
-                                                            busy machine can cause that, and so \
-                                                            can a slow system."
-            .to_owned(),
-        Ruling::Held => format!("Held: {}.", verdict.held_text()),
-        Ruling::Violated => {
-            format!("Violated: {}.", names(|finding| finding.violations > 0).join(", "))
-        }
-        Ruling::Inconclusive => {
-            let inconclusive = names(|finding| !finding.inconclusive.is_empty());
-            format!("These checks were inconclusive: {}.", inconclusive.join(", "))
-        }
-    }
-}
 
 /// The orders, the longest pause and the slowest restart: each with its name, value and details.
 fn headline_tiles(verdict: &Verdict) -> Vec<(&'static str, String, String)> {

@@ -193,7 +193,7 @@ fn absence_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, findin
             finding.violated(&[op.id(), question.id()], Some(place.log_index), || {
                 format!(
                     "the write was absent at index {index}, long after it was given up, but took \
-                     effect at {place}"
+                     effect at position {place}"
                 )
             });
         }
