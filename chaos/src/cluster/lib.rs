@@ -24,6 +24,7 @@ mod member_commands;
 mod node;
 mod origin;
 mod ports;
+mod previous;
 mod process_state;
 mod program;
 mod remote;
@@ -65,6 +66,7 @@ pub use local::remove_data;
 pub use member_commands::MemberCommands;
 pub use node::{Clock, Node, NodeUnavailable};
 pub use origin::Nodes;
+pub use previous::previous_level;
 pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
 pub(crate) use restore::Spare;
@@ -139,6 +141,7 @@ impl Cluster {
             Certificates::for_scenario(scenario, &binaries.node, &name, &root, &journal).await?;
         let admin_tls_dir = certificates.as_ref().map(Certificates::admin_folder);
 
+        let previous = previous::Previous::find(binaries, scenario).await?;
         let mut nodes = Vec::new();
         for member in &members {
             let directory = create_node_directory(folder, member.id)?;
@@ -189,6 +192,7 @@ impl Cluster {
                 resources: own,
                 journal,
                 has_previous_program,
+                previous,
                 ports,
             };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));

@@ -25,6 +25,7 @@ use super::ports::Hold;
 use super::process_state::{Exit, ProcessState};
 use super::{Binaries, config};
 use crate::limits;
+use crate::previous::Previous;
 
 /// A node's files and its metrics address.
 pub(crate) struct Files {
@@ -54,6 +55,7 @@ pub struct LocalProcess {
     pub(crate) journal: Journal,
     /// The node starts with the program from which an upgrade starts.
     pub(crate) has_previous_program: AtomicBool,
+    pub(crate) previous: Previous,
     pub(crate) ports: Hold,
 }
 
@@ -66,7 +68,7 @@ impl LocalProcess {
     /// The node's program and its environment, without arguments.
     pub(crate) fn command(&self) -> Command {
         if self.has_previous_program.load(Ordering::Relaxed) {
-            self.binaries.previous_command()
+            self.binaries.previous_command(self.previous.level)
         } else {
             self.binaries.node_command()
         }
@@ -118,7 +120,7 @@ impl LocalProcess {
             .envs(environment.iter().copied())
             // The node stops when the tool dies, even before the watchdog knows its process id.
             .args(["node", "--exit-with-stdin", "--config"])
-            .arg(&self.files.config)
+            .arg(self.config_for_program()?)
             .args(shutdown_arguments(&self.files.config, shutdown_timeout))
             .args(arguments)
             // Any files that it leaves in its working directory end up in the run folder.

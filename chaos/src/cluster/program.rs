@@ -22,7 +22,7 @@ pub struct Binaries {
     /// This tool, for its `watchdog` command.
     pub tool: PathBuf,
     /// The `stampede` from which an upgrade starts. With `None`, `node` stands in for it, limited
-    /// to feature level 0, which needs `drill-controls`.
+    /// to a lower feature level, which needs `drill-controls`.
     pub previous: Option<PathBuf>,
 }
 
@@ -59,9 +59,9 @@ impl Binaries {
     }
 
     /// A command that runs the program from which an upgrade starts.
-    pub(crate) fn previous_command(&self) -> Command {
+    pub(crate) fn previous_command(&self, level: u32) -> Command {
         let mut command = self.command_of(self.previous.as_ref().unwrap_or(&self.node));
-        command.envs(self.previous.is_none().then_some(("STAMPEDE_LEVEL_CAP", "0")));
+        command.envs(self.previous.is_none().then(|| ("STAMPEDE_LEVEL_CAP", level.to_string())));
         // A node of release 0.1.0 does not start with a variable that it does not know.
         for of_a_client in [
             "STAMPEDE_CONTEXT",

@@ -14,6 +14,7 @@
 mod clocks;
 mod commands;
 mod condition;
+pub mod conflicts;
 mod corruption;
 mod crashes;
 mod disks;

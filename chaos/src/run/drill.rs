@@ -55,13 +55,12 @@ pub fn drill_watching(
     Ok((folder, result))
 }
 
-/// Prints and saves the slowdown, if there was any.
+/// Saves the slowdown, and prints it if there was any.
 fn report_slowdown(meter: Meter, options: &Options, folder: &RunFolder) -> anyhow::Result<()> {
     let summary = meter.finish()?;
-    if summary.peak <= 1.0 {
-        return Ok(());
+    if summary.peak > 1.0 {
+        Progress::new(options.live).say(&format!("machine: {summary}"));
     }
-    Progress::new(options.live).say(&format!("machine: {summary}"));
     let json = serde_json::to_vec_pretty(&summary)?;
     std::fs::write(folder.root().join("slowdown.json"), json).context("writing slowdown.json")
 }

@@ -41,3 +41,7 @@ pub const MONITORING_DEADLINE: Duration = Duration::from_secs(5);
 pub const MONITORING_BYTES_MAX: usize = 64 << 20;
 /// How often Prometheus is asked for its alerts.
 pub const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A fault that waits this long for an earlier one is noted as late. Shorter waits are common,
+/// because a node takes time to start.
+pub(crate) const FAULT_DELAY_NOTED_MS_MIN: f64 = 1_000.0;

@@ -5,7 +5,9 @@
 pub mod hash;
 pub mod limits;
 pub mod metrics_text;
+pub mod plain;
 mod print;
+pub mod quoted;
 pub mod share;
 pub mod slowdown;
 pub mod stats;
