@@ -47,7 +47,9 @@ const box = document.querySelector('.axis').getBoundingClientRect();
 const point = (type, share) => document.querySelector('.plot .drawing').dispatchEvent(
   new PointerEvent(type, { bubbles: true, button: 0, clientX: box.left + box.width * share }));
 const drag = (from, to) => { point('pointerdown', from); point('pointermove', to); point('pointerup', to); };
-const observed = { failures, overflow: document.documentElement.scrollWidth - innerWidth, whole: views() };
+const marked = isShown('.marker');
+document.querySelector('.reset').click();
+const observed = { failures, marked, overflow: document.documentElement.scrollWidth - innerWidth, whole: views() };
 point('pointermove', 0.5);
 observed.readout = document.querySelector('.plot output').textContent;
 drag(0.75, 0.25);
@@ -186,6 +188,7 @@ fn report_renders_and_zooms_in_a_browser() {
                 observed["overflow"].as_i64().unwrap() <= 0,
                 "{window}: the page is wider than its window: {observed:#}"
             );
+            assert_eq!(observed["marked"], name == "violated", "{window}: the first violation");
             let (start, end) = time_range(&observed, "whole");
             assert_eq!(start, 0.0);
             let near = |at: f64, expected: f64| (at - expected).abs() <= end / 100.0;

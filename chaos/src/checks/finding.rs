@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::Invariant;
+use crate::measurement::Measurements;
 
 /// The number of texts that are kept. Safety and objectives each have this limit, so that neither
 /// can push out the other. All violations are counted.
@@ -18,6 +19,17 @@ pub struct Violation {
     pub ops: Vec<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_index: Option<u64>,
+}
+
+impl Violation {
+    /// The calls and the log entry that prove it, to append to its text. Empty if it cites none.
+    #[must_use]
+    pub fn citations(&self) -> String {
+        let calls = self.ops.iter().map(|op| format!("call {op}"));
+        let entry = self.log_index.map(|index| format!("log entry {index}"));
+        let cited: Vec<String> = calls.chain(entry).collect();
+        if cited.is_empty() { String::new() } else { format!(" ({})", cited.join(", ")) }
+    }
 }
 
 /// The part of a [`Finding`] that concerns objectives: recovery time, latency and goodput.
@@ -44,6 +56,15 @@ pub struct Finding {
     pub inconclusive: Vec<String>,
     #[serde(default)]
     pub objectives: ObjectiveResults,
+    /// The bounds that it tested, each with its worst value.
+    #[serde(default, skip_serializing_if = "Measurements::is_empty")]
+    pub measurements: Measurements,
+    /// What the run lacked to put it to the test. Present only if it otherwise held.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_provoked: Option<String>,
+    /// The times that the check gave for its violations, by their text.
+    #[serde(skip)]
+    seen_ns: BTreeMap<String, u64>,
     /// Counts of items that could not be checked, keyed by their description.
     #[serde(skip)]
     doubts: BTreeMap<String, u64>,
@@ -68,17 +89,32 @@ impl Finding {
     /// Records a safety violation.
     pub fn violated(&mut self, ops: &[u64], log_index: Option<u64>, text: impl FnOnce() -> String) {
         self.violations += 1;
-        self.show(false, || Violation { text: text(), ops: ops.to_vec(), log_index });
+        self.show(false, log_index, || Violation { text: text(), ops: ops.to_vec(), log_index });
+    }
+
+    /// Records a safety violation that no call dates, with the time at which it was seen.
+    pub fn violated_at(&mut self, at_ns: u64, log_index: Option<u64>, text: String) {
+        self.seen_ns.entry(text.clone()).or_insert(at_ns);
+        self.violated(&[], log_index, || text);
+    }
+
+    pub(crate) fn seen_ns(&self, violation: &Violation) -> Option<u64> {
+        self.seen_ns.get(&violation.text).copied()
     }
 
     /// Records a missed objective: a bound that a correct system can exceed on a slow machine.
     pub fn missed(&mut self, ops: &[u64], text: String) {
         self.violations += 1;
         self.objectives.violations += 1;
-        self.show(true, || Violation { text, ops: ops.to_vec(), log_index: None });
+        self.show(true, None, || Violation { text, ops: ops.to_vec(), log_index: None });
     }
 
-    fn show(&mut self, is_objective: bool, violation: impl FnOnce() -> Violation) {
+    fn show(
+        &mut self,
+        is_objective: bool,
+        log_index: Option<u64>,
+        violation: impl FnOnce() -> Violation,
+    ) {
         let objectives_shown = self.objectives.shown.len();
         let shown =
             if is_objective { objectives_shown } else { self.shown.len() - objectives_shown };
@@ -86,7 +122,39 @@ impl Finding {
             let violation = violation();
             self.objectives.shown.extend(is_objective.then(|| violation.text.clone()));
             self.shown.push(violation);
+        } else if log_index.is_some_and(|index| self.is_earliest(index))
+            && let Some(last) = self.shown.iter().rposition(|shown| !self.is_objective(shown))
+        {
+            // Calls are not checked in order of time, and the explanation needs the earliest.
+            self.shown[last] = violation();
         }
+    }
+
+    fn is_earliest(&self, log_index: u64) -> bool {
+        self.shown.iter().filter_map(|shown| shown.log_index).all(|shown| log_index < shown)
+    }
+
+    fn is_objective(&self, violation: &Violation) -> bool {
+        self.objectives.shown.contains(&violation.text)
+    }
+
+    /// The shown violations of safety or, if there are none, the missed objectives.
+    pub fn gravest(&self) -> impl Iterator<Item = &Violation> {
+        self.shown.iter().filter(|shown| self.only_missed_objectives() || !self.is_objective(shown))
+    }
+
+    /// The result in a few words.
+    #[must_use]
+    pub fn state(&self) -> String {
+        let times = match self.violations {
+            0 if !self.inconclusive.is_empty() => return "inconclusive".to_owned(),
+            0 if self.not_provoked.is_some() => return "not provoked".to_owned(),
+            0 => return "held".to_owned(),
+            1 => "once".to_owned(),
+            count => format!("{count} times"),
+        };
+        let failed = if self.only_missed_objectives() { "objective missed" } else { "violated" };
+        format!("{failed} {times}")
     }
 
     /// Records why safety cannot be confirmed.
@@ -151,8 +219,11 @@ impl Finding {
         self.violations += other.violations;
         self.objectives.violations += other.objectives.violations;
         for violation in other.shown {
-            self.show(other.objectives.shown.contains(&violation.text), || violation);
+            let is_objective = other.objectives.shown.contains(&violation.text);
+            self.show(is_objective, violation.log_index, || violation);
         }
+        self.seen_ns.extend(other.seen_ns);
+        self.measurements.merge(other.measurements);
         for why in other.inconclusive {
             match (self.inconclusive.contains(&why), other.objectives.inconclusive.contains(&why)) {
                 (true, _) => {}
@@ -199,6 +270,18 @@ mod tests {
         let mut few = violated(1);
         few.merge(violated(1));
         assert_eq!((few.violations, few.shown.len()), (2, 2));
+    }
+
+    #[test]
+    fn earliest_violation_is_shown_however_late_it_is_found() {
+        let mut finding = violated(SHOWN_MAX);
+        for index in [9, 5, 7] {
+            finding.violated(&[], Some(index), String::new);
+        }
+        let mut merged = violated(SHOWN_MAX);
+        merged.merge(finding);
+        assert_eq!(merged.shown.len(), SHOWN_MAX);
+        assert_eq!(merged.shown[SHOWN_MAX - 1].citations(), " (log entry 5)");
     }
 
     #[test]

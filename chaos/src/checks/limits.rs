@@ -29,3 +29,13 @@ pub const PROMETHEUS_SILENCE_MAX: Duration = Duration::from_secs(15);
 pub(crate) const SECRET_SLACK_MS: i64 = 2_000;
 /// The age of a delivery's timestamp that a receiver accepts, as Standard Webhooks libraries do.
 pub(crate) const WEBHOOK_AGE_MS_MAX: u64 = 300_000;
+
+/// Violations this close in time count as one incident. It covers the second of writes that a disk
+/// fault takes away, and the interval between status samples.
+pub(crate) const SAME_INCIDENT_MS: f64 = 1_500.0;
+/// A node's error may concern a violation for this long: time for a restart and an election.
+pub(crate) const NODE_ERROR_WITHIN_MS: f64 = 10_000.0;
+/// Characters of a violation or a node's error that a summary quotes: three lines of a terminal.
+pub(crate) const QUOTE_CHARS_MAX: usize = 300;
+/// Rows of one list in the summary of a failed run, which must fit on a screen.
+pub const SUMMARY_ROWS_MAX: usize = 4;

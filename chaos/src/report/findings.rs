@@ -17,7 +17,12 @@ pub(crate) fn invariants(findings: &[Finding]) -> Markup {
                     tr {
                         td { (finding.id) }
                         td { (state(finding)) }
-                        td { (finding.name) @for why in &finding.inconclusive { br; small { (why) } } }
+                        td {
+                            (finding.name)
+                            @for why in finding.inconclusive.iter().chain(&finding.not_provoked) {
+                                br; small { (why) }
+                            }
+                        }
                         td.n { (grouped(finding.checked)) }
                         td.n {
                             @if finding.violations == 0 { "0" }
@@ -39,6 +44,8 @@ fn state(finding: &Finding) -> Markup {
         ("warn", "objective missed")
     } else if finding.violations > 0 {
         ("bad", Ruling::Violated.word())
+    } else if finding.not_provoked.is_some() {
+        ("hint", "not provoked")
     } else if finding.inconclusive.is_empty() {
         ("good", Ruling::Held.word())
     } else {

@@ -11,28 +11,40 @@ use stampede_chaos_checks::verdict::Verdict;
 /// The XML cannot be serialised.
 pub fn render(verdict: &Verdict) -> io::Result<String> {
     let mut suite = TestSuite::new(format!("{} seed {}", verdict.scenario, verdict.seed));
-    suite.add_test_cases(verdict.findings().iter().map(case));
+    suite.add_test_cases(verdict.findings().iter().map(|finding| case(finding, verdict)));
     let mut report = Report::new("stampede-chaos");
     report.add_test_suite(suite);
     report.to_string().map_err(io::Error::other)
 }
 
-fn case(finding: &Finding) -> TestCase {
+/// A CI system shows this line first, so the likely cause has the run's explanation.
+fn failure_message(finding: &Finding, verdict: &Verdict) -> String {
+    if let Some(explanation) = &verdict.explanation
+        && explanation.checks.first().is_some_and(|cause| cause.id == finding.id)
+    {
+        return explanation.sentence.clone();
+    }
+    finding.state()
+}
+
+fn case(finding: &Finding, verdict: &Verdict) -> TestCase {
     let status = if finding.violations > 0 {
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
         let proofs: Vec<String> = finding
             .shown
             .iter()
-            .map(|shown| format!("{} (ops {:?})", shown.text, shown.ops))
+            .map(|shown| format!("{}{}", shown.text, shown.citations()))
             .collect();
-        status
-            .set_message(format!("{} violations", finding.violations))
-            .set_description(proofs.join("\n"));
+        status.set_message(failure_message(finding, verdict)).set_description(proofs.join("\n"));
         status
     } else if !finding.inconclusive.is_empty() {
         // Not a failure of the system, and not a pass.
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
         status.set_message("inconclusive").set_description(finding.inconclusive.join("\n"));
+        status
+    } else if let Some(why) = &finding.not_provoked {
+        let mut status = TestCaseStatus::skipped();
+        status.set_message(format!("not provoked: {why}"));
         status
     } else {
         TestCaseStatus::success()

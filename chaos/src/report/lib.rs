@@ -3,6 +3,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod alerts;
+mod banner;
 mod faults;
 mod findings;
 pub mod junit;

@@ -1,9 +1,10 @@
 // Zoom for the plots. All drawings show the same time range, which is the x part of their view box,
 // in milliseconds since the start of the run. This script draws only the labels of the time axis.
-// Without it the page shows the whole run.
+// Without it the page shows the whole run. With it, a failed run opens on its first violation.
 "use strict";
 (() => {
   const SPAN_MIN_MS = 100;
+  const AROUND_VIOLATION_MS = 5000;
   const DRAG_MIN_PX = 5;
   const TICK_PX = 90;
   // A label beyond this point would not fit.
@@ -17,6 +18,10 @@
   const reset = document.querySelector(".reset");
   const lengthMs = Number(stack.dataset.lengthMs);
   const fineBelowMs = Number(stack.dataset.fineBelowMs);
+  const violationMs = Number(document.querySelector("#explanation")?.dataset.atMs);
+  const marker = stack.appendChild(document.createElement("div"));
+  marker.className = "marker";
+  marker.textContent = "first violation";
   let shown = { from: 0, to: lengthMs };
   let dragFrom = null;
 
@@ -40,6 +45,8 @@
       phase.style.left = percent(begins);
       phase.style.width = percent(ends - begins);
     }
+    marker.hidden = !(shown.from <= violationMs && violationMs <= shown.to);
+    marker.style.right = `${stack.clientWidth - leftOf(violationMs)}px`;
     drawAxis(span);
   }
 
@@ -126,5 +133,6 @@
   for (const link of document.querySelectorAll("a[data-from-ms]")) {
     link.addEventListener("click", () => show(Number(link.dataset.fromMs), Number(link.dataset.toMs)));
   }
-  show(0, lengthMs);
+  if (Number.isNaN(violationMs)) show(0, lengthMs);
+  else show(violationMs - AROUND_VIOLATION_MS, violationMs + AROUND_VIOLATION_MS);
 })();

@@ -10,7 +10,7 @@ use stampede_chaos_checks::liveness::timeline::Acknowledged;
 use stampede_chaos_checks::verdict::{Ruling, Verdict};
 
 use super::proof::Proof;
-use super::{alerts, faults, findings, over_time, summary};
+use super::{alerts, banner, faults, findings, over_time, summary};
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
@@ -51,16 +51,25 @@ fn body(
     let all = verdict.findings();
     let proof = Proof::of(pointed, &all);
     let is_violated = verdict.verdict == Ruling::Violated;
+    let overview = html! {
+        (summary::tiles(verdict))
+        (summary::hypothesis(evidence))
+    };
     html! {
-        (summary::banner(verdict))
+        (banner::banner(verdict))
         main {
-            (summary::tiles(verdict))
+            @if !is_violated { (overview) }
+            h2 id="over-time" { "Over time" }
+            (over_time::over_time(evidence, writes, &verdict.fault_times))
             @if is_violated {
+                (overview)
+                @if let Some(explanation) = &verdict.explanation {
+                    (banner::chronology(explanation))
+                }
                 h2 { "Violations" }
                 (findings::violations(&all, &proof))
             }
-            h2 id="over-time" { "Over time" }
-            (over_time::over_time(evidence, writes, &verdict.fault_times))
+            (summary::bounds(verdict))
             h2 { "Faults" }
             (faults::faults(&verdict.fault_times))
             @if let Some(spans) = &verdict.alerts {

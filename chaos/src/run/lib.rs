@@ -15,6 +15,7 @@ pub mod drill;
 mod fsync_probe;
 mod guard;
 pub mod interrupt;
+mod late_faults;
 pub mod limits;
 mod load;
 mod metrics;
@@ -27,6 +28,7 @@ pub mod recheck;
 mod reconcile;
 mod settle;
 mod sizing;
+mod terminal;
 pub mod tui;
 
 pub(crate) use guard::at_risk_idr;

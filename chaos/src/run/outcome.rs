@@ -4,15 +4,12 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use stampede_chaos_checks::Violation;
 use stampede_chaos_checks::folder::exits_prove_violation;
-use stampede_chaos_checks::liveness::overload::Goodput;
-use stampede_chaos_checks::portals::PortalResults;
-use stampede_chaos_checks::verdict::{Exit, FailOn, Pause, Verdict};
+use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
 use stampede_chaos_history::{RunFacts, RunFolder};
 use stampede_chaos_util::say;
 
-use crate::{RunEnd, RunProblems, recheck};
+use crate::{RunEnd, RunProblems, late_faults, recheck, terminal};
 
 /// The result of a run.
 #[derive(Debug)]
@@ -80,10 +77,7 @@ fn from_verdict(folder: &RunFolder, verdict: Verdict) -> RunResult {
         .filter(|finding| finding.violations > 0)
         .map(|finding| finding.id.clone())
         .collect();
-    let inconclusive = findings.iter().flat_map(|finding| {
-        finding.inconclusive.iter().map(move |why| format!("{}: {why}", finding.id))
-    });
-    let reasons = inconclusive.collect();
+    let reasons = verdict.doubts();
     RunResult {
         exit: verdict.exit(),
         violated,
@@ -127,8 +121,12 @@ impl RunResult {
     /// The result in one line.
     #[must_use]
     pub fn summary(&self) -> String {
-        let violated = (!self.violated.is_empty()).then(|| self.violated.join(" "));
-        let why: Vec<String> = violated.into_iter().chain(self.reasons.iter().cloned()).collect();
+        let explanation = self.verdict.as_ref().and_then(|verdict| verdict.explanation.as_ref());
+        let opening = match explanation {
+            Some(explanation) => Some(explanation.sentence.trim_end_matches('.').to_owned()),
+            None => (!self.violated.is_empty()).then(|| self.violated.join(" ")),
+        };
+        let why: Vec<String> = opening.into_iter().chain(self.notes()).collect();
         let why = if why.is_empty() { String::new() } else { format!(": {}", why.join("; ")) };
         let folder = self
             .folder
@@ -138,102 +136,28 @@ impl RunResult {
         format!("{:?}{why}{folder}", self.exit)
     }
 
+    /// The reasons that the verdict does not give, such as leftovers. None is ever left out.
+    fn notes(&self) -> Vec<String> {
+        let doubts = self.verdict.as_ref().map(Verdict::doubts).unwrap_or_default();
+        self.reasons.iter().filter(|reason| !doubts.contains(reason)).cloned().collect()
+    }
+
     /// Prints the summary on standard output.
     pub fn print(&self) {
         if let Some(verdict) = &self.verdict {
-            print_verdict(verdict);
+            terminal::print_verdict(verdict);
         }
-        for reason in &self.reasons {
-            say!("note    {reason}");
+        for note in self.notes() {
+            say!("note    {note}");
+        }
+        if let (Some(folder), Some(verdict)) = (&self.folder, &self.verdict)
+            && let Some(late) = late_faults::note(folder, &verdict.fault_times)
+        {
+            say!("note    {late}");
         }
         if let Some(folder) = &self.folder {
             say!("folder  {}", folder.display());
         }
-    }
-}
-
-fn print_verdict(verdict: &Verdict) {
-    let faults: Vec<String> =
-        verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    say!("");
-    for finding in &verdict.invariants {
-        let state = match (finding.violations, finding.inconclusive.is_empty()) {
-            (0, true) => "held".to_owned(),
-            (0, false) => "inconclusive".to_owned(),
-            (count, _) if finding.only_missed_objectives() => {
-                format!("objective missed {count} times")
-            }
-            (count, _) => format!("VIOLATED {count} times"),
-        };
-        say!("{:<4} {:<75} {:>9} checked  {state}", finding.id, finding.name, finding.checked);
-        print_violations(&finding.shown);
-    }
-    say!("");
-    for failure in &verdict.failures_2024 {
-        let state = failure.state();
-        let shown_by = failure.shown_by.join(" ");
-        say!(
-            "2024    {:<18} {:>9} checked  {state}  (by {shown_by})",
-            failure.name,
-            failure.checked
-        );
-        print_violations(&failure.shown);
-    }
-    say!("");
-    verdict.narrowed.iter().for_each(|narrowed| say!("narrowed    {narrowed}"));
-    say!("safety      {}", verdict.safety_text());
-    say!("objectives  {}", verdict.objectives_text());
-    say!("");
-    say!("verdict {}", verdict.headline());
-    if let Some(bulk) = verdict.bulk {
-        say!("bulk    {bulk}");
-    }
-    if let Some(sizing) = verdict.sizing {
-        say!("load    {sizing}");
-    }
-    say!(
-        "orders  {} issued, {} orders/s over {} s of traffic",
-        verdict.orders_issued,
-        verdict.orders_per_s,
-        verdict.traffic_s
-    );
-    if let Some(recovered) = verdict.payments_recovered {
-        say!("money   {recovered} payments recovered by reconciliation");
-    }
-    if let Some(refunds) = &verdict.refunds {
-        say!("refunds {refunds}");
-    }
-    if let Some(documents) = &verdict.documents {
-        say!("sealed  {documents}");
-    }
-    for (label, line) in verdict.portals.iter().flat_map(PortalResults::lines) {
-        say!("{label:<7} {line}");
-    }
-    if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
-        say!(
-            "goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge; peak \
-             {peak_per_s}"
-        );
-    }
-    verdict.footprints.iter().for_each(|growth| say!("taken   {growth}"));
-    say!("checked {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
-    if let Some(calls) = verdict.rest_calls {
-        say!("REST    {calls}");
-    }
-    say!("faults  {}", if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
-    if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
-        say!("pauses  in writes around {count} leader kills: median {median} ms, longest {max} ms");
-    }
-}
-
-fn print_violations(shown: &[Violation]) {
-    for violation in shown {
-        say!(
-            "       {} (ops {:?}, log index {:?})",
-            violation.text,
-            violation.ops,
-            violation.log_index
-        );
     }
 }
 

@@ -4,6 +4,7 @@
 mod fixtures;
 
 mod earlier_runs;
+mod explanation;
 mod export;
 mod mutations;
 mod report_page;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Exit, Ruling, Verdict};
 use crate::Finding;
+use crate::limits::SUMMARY_ROWS_MAX;
 
 /// The verdicts that decide the exit code.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -94,9 +95,11 @@ impl Verdict {
     /// The result in a few words, which never lets a missed objective read like a lost order.
     #[must_use]
     pub fn headline(&self) -> String {
-        match self.only_objectives_failed() {
-            Some(objectives) => format!("safety held, objectives {}", objectives.word()),
-            None => self.verdict.word().to_owned(),
+        match (self.safety, self.objectives) {
+            (Some(safety), Some(objectives)) if safety != self.verdict => {
+                format!("safety {}, objectives {}", safety.word(), objectives.word())
+            }
+            _ => self.verdict.word().to_owned(),
         }
     }
 
@@ -135,9 +138,17 @@ impl Verdict {
     }
 
     fn with_ids(&self, word: &str, wanted: impl Fn(&Finding) -> bool) -> String {
-        let ids: Vec<String> =
+        let mut ids: Vec<String> =
             self.findings().into_iter().filter(wanted).map(|finding| finding.id).collect();
-        if ids.is_empty() { word.to_owned() } else { format!("{word}: {}", ids.join(", ")) }
+        let cause = self.explanation.as_ref().and_then(|explanation| explanation.checks.first());
+        ids.sort_by_key(|id| cause.is_none_or(|cause| cause.id != *id));
+        match ids.as_slice() {
+            [] => word.to_owned(),
+            [first, others @ ..] if others.len() > SUMMARY_ROWS_MAX => {
+                format!("{word}: {first} and {} other checks", others.len())
+            }
+            all => format!("{word}: {}", all.join(", ")),
+        }
     }
 }
 

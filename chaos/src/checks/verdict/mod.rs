@@ -1,7 +1,12 @@
 //! The verdict of a run: the contents of `verdict.json`, and the tool's exit codes.
 
 mod calls;
+mod chronology;
+mod explanation;
 mod gate;
+mod headlines;
+mod node_logs;
+mod promise;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -22,12 +27,16 @@ use crate::liveness::bulk::BulkResult;
 use crate::liveness::fault_times::{FaultTimes, fault_times};
 use crate::liveness::overload::{Goodput, goodput};
 use crate::liveness::resource_growth::{Growth, growths};
+use crate::liveness::run_stats::RunStats;
 use crate::liveness::timeline::{self, Acknowledged};
 use crate::portals::PortalResults;
+use crate::provoked::mark_unprovoked;
 use crate::{Evidence, Finding, Replay, ShardResults, coverage};
 
 pub use calls::Calls;
+pub use explanation::{Explanation, FirstViolation, excerpt};
 pub use gate::{FailOn, Objectives};
+pub use promise::outside_promise;
 
 /// Schema version of `verdict.json`. Fields are only ever added.
 pub const VERDICT_SCHEMA: u32 = 1;
@@ -73,7 +82,7 @@ impl Exit {
     pub const fn meaning(self) -> &'static str {
         match self {
             Self::Held => "held",
-            Self::Violated => "an invariant was violated",
+            Self::Violated => "an invariant was violated, or an objective missed",
             Self::Inconclusive => "inconclusive",
             Self::ToolFailed => "the tool or its environment failed",
             Self::Guarded => "stopped by a guard, cleaned up",
@@ -130,6 +139,9 @@ pub struct Verdict {
     /// Recovery time, latency and goodput. Absent in verdicts of older tools.
     #[serde(default)]
     pub objectives: Option<Objectives>,
+    /// Absent if the run held, and in verdicts of older tools.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub explanation: Option<Explanation>,
     pub scenario: String,
     pub seed: u64,
     /// The id of the run's own ledger. Present for a live drill.
@@ -165,6 +177,9 @@ pub struct Verdict {
     pub leader_kills: u64,
     /// Gaps between acknowledged writes, around each leader kill that left a majority.
     pub write_pause_ms: Pause,
+    /// Absent in verdicts of older tools.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stats: Option<RunStats>,
     pub invariants: Vec<Finding>,
     /// Results for the failures of September 2024.
     #[serde(default)]
@@ -279,6 +294,7 @@ impl Verdict {
             verdict: overall_ruling(&findings),
             safety: Some(gate::safety(&findings)),
             objectives: Some(Objectives::of(&findings)),
+            explanation: None,
             scenario: facts.scenario.clone(),
             seed: facts.seed,
             drill_id: facts.live.map(|live| live.drill_id),
@@ -301,7 +317,8 @@ impl Verdict {
             faults: coverage::faults_by_kind(evidence),
             leader_kills: leader_kills as u64,
             write_pause_ms: pause(timeline::write_pauses(evidence, writes)),
-            invariants,
+            stats: Some(RunStats::measure(evidence, writes, issued_in_traffic as u64)),
+            invariants: mark_unprovoked(evidence, invariants),
             failures_2024,
             goodput: goodput(evidence),
             footprints: growths(evidence),

@@ -7,14 +7,14 @@ use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::limits::MACHINE_SYNC_BYTES;
 use stampede_chaos_checks::liveness::fault_times::{FaultTimes, by_kind};
 use stampede_chaos_checks::liveness::overload::Goodput;
-use stampede_chaos_checks::verdict::{Pause, Verdict};
+use stampede_chaos_checks::verdict::{Explanation, Pause, Verdict, excerpt};
 use stampede_chaos_util::stats::{Spread, duration, timestamp, wall_time};
 
 use super::table::table;
 use super::{Format, PastRun};
 
 /// Violations of one invariant that are printed; `report.html` has more.
-const VIOLATIONS_SHOWN: usize = 3;
+const VIOLATIONS_SHOWN: usize = 2;
 
 #[must_use]
 pub fn render(run: &PastRun, format: Format) -> String {
@@ -40,6 +40,11 @@ pub fn render(run: &PastRun, format: Format) -> String {
 
 fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
     let facts = &run.facts;
+    if let Some(verdict) = &run.verdict
+        && let Some(explanation) = &verdict.explanation
+    {
+        write_explanation(text, explanation)?;
+    }
     writeln!(text, "run       {}", run.folder.root().display())?;
     writeln!(text, "scenario  {}, seed {}", facts.scenario, facts.seed)?;
     writeln!(text, "started   {}", wall_time(facts.started_at_ms))?;
@@ -65,7 +70,7 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
             write_statistics(text, verdict)?;
             write_faults(text, &verdict.fault_times)?;
             write_held(text, verdict)?;
-            write_findings(text, &verdict.findings())?;
+            write_findings(text, verdict)?;
             writeln!(text, "\nreport    {}", run.folder.report().display())?;
         }
         None => {
@@ -73,6 +78,14 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
         }
     }
     writeln!(text, "again     {}", facts.command)
+}
+
+fn write_explanation(text: &mut String, explanation: &Explanation) -> fmt::Result {
+    writeln!(text, "{}\n", explanation.sentence)?;
+    if let Some(why) = &explanation.outside_promise {
+        writeln!(text, "note      {why}")?;
+    }
+    Ok(())
 }
 
 fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
@@ -90,11 +103,9 @@ fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
     if let Some(sizing) = verdict.sizing {
         writeln!(text, "load      {sizing}")?;
     }
-    writeln!(
-        text,
-        "orders    {} issued, {} orders/s",
-        verdict.orders_issued, verdict.orders_per_s
-    )?;
+    for (label, line) in verdict.headlines() {
+        writeln!(text, "{label:<9} {line}")?;
+    }
     if let Some(recovered) = verdict.payments_recovered {
         writeln!(text, "payments  {recovered} recovered by reconciliation")?;
     }
@@ -193,9 +204,7 @@ fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
 }
 
 fn write_held(text: &mut String, verdict: &Verdict) -> fmt::Result {
-    let is_held = |finding: &Finding| finding.violations == 0 && finding.inconclusive.is_empty();
-    let held = verdict.invariants.iter().filter(|finding| is_held(finding)).count();
-    writeln!(text, "\nheld      {held} of {} invariants", verdict.invariants.len())?;
+    writeln!(text, "\nheld      {}", verdict.held_text())?;
     for failure in &verdict.failures_2024 {
         writeln!(
             text,
@@ -208,27 +217,18 @@ fn write_held(text: &mut String, verdict: &Verdict) -> fmt::Result {
     Ok(())
 }
 
-fn write_findings(text: &mut String, findings: &[Finding]) -> fmt::Result {
-    for finding in findings {
-        for why in &finding.inconclusive {
-            writeln!(text, "unsure    {} {}: {why}", finding.id, finding.name)?;
-        }
-        if finding.violations > 0 {
-            let state = if finding.only_missed_objectives() { "missed" } else { "VIOLATED" };
-            writeln!(
-                text,
-                "{state}    {} {}: {} times",
-                finding.id, finding.name, finding.violations
-            )?;
-        }
-        let (timing, safety): (Vec<_>, Vec<_>) =
-            finding.shown.iter().partition(|shown| finding.objectives.shown.contains(&shown.text));
-        for shown in safety.into_iter().chain(timing).take(VIOLATIONS_SHOWN) {
-            let ops: Vec<String> = shown.ops.iter().map(u64::to_string).collect();
-            let index =
-                shown.log_index.map(|index| format!(" [log entry {index}]")).unwrap_or_default();
-            writeln!(text, "          {} [calls {}]{index}", shown.text, ops.join(" "))?;
+/// The likely cause comes first, and then its consequences.
+fn write_findings(text: &mut String, verdict: &Verdict) -> fmt::Result {
+    let place = |finding: &Finding| {
+        verdict.explanation.as_ref()?.checks.iter().position(|check| check.id == finding.id)
+    };
+    let mut findings = verdict.findings();
+    findings.sort_by_key(|finding| place(finding).unwrap_or(usize::MAX));
+    for finding in findings.iter().filter(|finding| finding.violations > 0) {
+        writeln!(text, "{:<9} {}: {}", finding.id, finding.name, finding.state())?;
+        for shown in finding.gravest().take(VIOLATIONS_SHOWN) {
+            writeln!(text, "          {}{}", excerpt(&shown.text), shown.citations())?;
         }
     }
-    Ok(())
+    verdict.doubts().iter().try_for_each(|why| writeln!(text, "note      {why}"))
 }

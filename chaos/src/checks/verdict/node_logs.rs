@@ -1,0 +1,79 @@
+//! Errors from the nodes' own logs, which an explanation quotes. No verdict depends on them.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
+use std::ops::Range;
+use std::time::{Duration, UNIX_EPOCH};
+
+use serde_json::{Map, Value};
+use stampede_chaos_history::{RunFacts, RunFolder};
+
+/// Events that report a wrong ledger or history, which a node may notice long afterwards.
+const DIAGNOSES: [&str; 5] =
+    ["history_forked", "history_lost", "ledger_differs", "ledgers_disagree", "invariant_violated"];
+/// Warnings that report damage.
+const WARNINGS: [&str; 2] = ["repair_started", "derived_data_discarded"];
+/// Fields that are not quoted after the message.
+const OMITTED: [&str; 6] = ["timestamp", "level", "event", "message", "target", "next"];
+
+pub(super) struct NodeError {
+    pub(super) node: u16,
+    /// Since the start of the run.
+    pub(super) at_ms: f64,
+    pub(super) text: String,
+    is_diagnosis: bool,
+}
+
+/// The first diagnosis since `period_ms` began, or else the first error within it.
+///
+/// # Errors
+/// A log exists, but cannot be read.
+pub(super) fn first_error(
+    folder: &RunFolder,
+    facts: &RunFacts,
+    period_ms: &Range<f64>,
+) -> io::Result<Option<NodeError>> {
+    let is_related = |error: &NodeError| {
+        period_ms.contains(&error.at_ms) || error.is_diagnosis && error.at_ms >= period_ms.start
+    };
+    let mut errors = Vec::new();
+    for node in &facts.nodes {
+        let log = match File::open(folder.nodes().join(format!("node-{node}/stderr.log"))) {
+            // An external cluster keeps its own logs.
+            Err(cause) if cause.kind() == io::ErrorKind::NotFound => continue,
+            opened => opened?,
+        };
+        for line in BufReader::new(log).split(b'\n') {
+            errors.extend(parse(&line?, *node, facts.started_at_ms).filter(is_related));
+        }
+    }
+    Ok(errors.into_iter().min_by(|one, other| {
+        other.is_diagnosis.cmp(&one.is_diagnosis).then(one.at_ms.total_cmp(&other.at_ms))
+    }))
+}
+
+/// Returns `None` for any other line, such as one that a kill cut short.
+fn parse(line: &[u8], node: u16, started_at_ms: u64) -> Option<NodeError> {
+    let fields: Map<String, Value> = serde_json::from_slice(line).ok()?;
+    // A library's lines have no event. The node repeats those that matter in its own words.
+    let event = fields.get("event")?.as_str()?;
+    if fields.get("level")?.as_str()? != "ERROR" && !WARNINGS.contains(&event) {
+        return None;
+    }
+    let logged = humantime::parse_rfc3339(fields.get("timestamp")?.as_str()?).ok()?;
+    let since_1970 = logged.duration_since(UNIX_EPOCH).ok()?;
+    let since_start = since_1970.checked_sub(Duration::from_millis(started_at_ms))?;
+    let details: Vec<String> = fields
+        .iter()
+        .filter(|(name, _)| !OMITTED.contains(&name.as_str()))
+        .map(|(name, value)| format!("{} {value}", name.replace('_', " ")))
+        .collect();
+    let message = fields.get("message")?;
+    let text = if details.is_empty() {
+        message.to_string()
+    } else {
+        format!("{message} ({})", details.join(", "))
+    };
+    let at_ms = since_start.as_secs_f64() * 1_000.0;
+    Some(NodeError { node, at_ms, text, is_diagnosis: DIAGNOSES.contains(&event) })
+}

@@ -1,0 +1,35 @@
+//! Faults that the product does not promise to survive (`docs/concepts/disk-faults.md`).
+
+use stampede_chaos_scenario::FaultKind;
+
+/// A note on the first of `kinds` that is outside the promise, with the setting that covers it.
+#[must_use]
+pub fn outside_promise(
+    kinds: impl IntoIterator<Item = FaultKind>,
+    distrusts_restarts: bool,
+) -> Option<String> {
+    if distrusts_restarts {
+        return None;
+    }
+    // An old copy looks intact, and in an outage no running peer knows better.
+    let kind = kinds.into_iter().find(|kind| kind.reverts_disk() && kind.is_in_outage())?;
+    Some(format!(
+        "{} is outside the promise, and can fork the history, unless the scenario sets \
+         `cluster.config.repair.distrust_restarts = true`",
+        kind.name()
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_old_disk_in_an_outage_needs_the_setting() {
+        for kind in FaultKind::ALL {
+            let is_outside = outside_promise([kind], false).is_some();
+            assert_eq!(is_outside, kind == FaultKind::OldDiskInOutage, "{}", kind.name());
+        }
+        assert_eq!(outside_promise(FaultKind::ALL, true), None);
+    }
+}

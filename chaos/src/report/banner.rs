@@ -1,0 +1,63 @@
+//! The opening of the report: the verdict, its explanation, and the order in which checks failed.
+
+use maud::{Markup, html};
+use stampede_chaos_checks::verdict::{Explanation, Ruling, Verdict, excerpt};
+use stampede_chaos_util::stats::timestamp;
+
+pub(crate) fn banner(verdict: &Verdict) -> Markup {
+    // Red is reserved for safety. A missed objective has the colour of an inconclusive run.
+    let class = match (verdict.verdict, verdict.safety) {
+        (Ruling::Violated, Some(Ruling::Held | Ruling::Inconclusive)) => {
+            Ruling::Inconclusive.word()
+        }
+        (ruling, _) => ruling.word(),
+    };
+    html! {
+        header class=(class) {
+            p { (verdict.scenario) ", seed " (verdict.seed) }
+            h1 class=(class) { (verdict.headline()) }
+            @if let Some(explanation) = &verdict.explanation {
+                @let at_ms = explanation.checks.first().and_then(|cause| cause.at_ms);
+                p id="explanation" data-at-ms=[at_ms] { (explanation.sentence) }
+                @if let Some(why) = &explanation.outside_promise { p { b { "Note " } (why) } }
+            } @else {
+                p { b { "Held " } (verdict.held_text()) }
+            }
+            @if verdict.only_objectives_failed().is_some() {
+                p {
+                    "Only timing is in question. "
+                    "A slow or busy machine can cause that, and so can a slow system."
+                }
+            }
+            p id="safety" { b { "Safety " } (verdict.safety_text()) }
+            p id="objectives" { b { "Objectives " } (verdict.objectives_text()) }
+            @if let Some(drill_id) = verdict.drill_id {
+                p {
+                    b { "Live drill " } (drill_id) ": "
+                    a href="#narrowed" { "some checks were narrowed" }
+                }
+            }
+        }
+    }
+}
+
+/// The first violation of each check, with a link to the others.
+pub(crate) fn chronology(explanation: &Explanation) -> Markup {
+    html! {
+        @if explanation.checks.len() > 1 {
+            h2 { "The likely cause, and then its consequences" }
+            div class="wide" {
+                table {
+                    tr { th { "check" } th { "at" } th { "first violation" } }
+                    @for check in &explanation.checks {
+                        tr {
+                            td { a href={ "#violations-" (check.id) } { (check.id) } }
+                            td.n { (check.at_ms.map_or_else(|| "-".to_owned(), timestamp)) }
+                            td { (excerpt(&check.text)) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

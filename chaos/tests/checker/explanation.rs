@@ -1,0 +1,84 @@
+//! The opening sentence of a failed run, in the terminal, in `show` and in the report.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::json;
+use stampede_chaos_history::{Outcome, Record, RunFolder};
+use stampede_chaos_run::recheck::recheck;
+use stampede_chaos_util::stats::{MS, ms, wall_time};
+
+use crate::fixtures::{Run, clean};
+
+fn printed(command: &str, run: &RunFolder) -> String {
+    let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
+    let output = tool.arg(command).arg(run.root()).output().unwrap();
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// Gives every response beyond entry 50 a wrong position, and returns the time of the first.
+fn fork(run: &mut Run) -> u64 {
+    let mut first_ns = u64::MAX;
+    for record in &mut run.records {
+        if let Record::Return(answer) = record
+            && let Outcome::Written(written) = &mut answer.outcome
+            && written.receipt.place.log_index > 50
+        {
+            written.receipt.place.log_index += 1;
+            first_ns = first_ns.min(answer.at_ns);
+        }
+    }
+    first_ns
+}
+
+#[test]
+fn many_violations_open_with_one_sentence_and_fit_on_a_screen() {
+    let drills = tempfile::tempdir().unwrap();
+    let mut run = clean(7, 600, 12);
+    let forked_ns = fork(&mut run);
+    let folder = run.write(&drills.path().join("run"));
+    let error = |after_ms: u64, event: &str, message: &str| {
+        let timestamp = wall_time(run.facts.started_at_ms + forked_ns / MS + after_ms);
+        json!({
+            "timestamp": timestamp, "level": "ERROR", "event": event, "message": message,
+            "log_index": 51,
+        })
+    };
+    let noise = error(0, "disk_low", "the disk is low");
+    let diagnosis = error(60_000, "history_forked", "two nodes differ");
+    let node = folder.nodes().join("node-2");
+    fs::create_dir_all(&node).unwrap();
+    fs::write(node.join("stderr.log"), format!("{noise}\n{{\"torn\n{diagnosis}\n")).unwrap();
+
+    let explanation = recheck(&folder).unwrap().explanation.unwrap();
+    let sentence = explanation.sentence.as_str();
+    let at_ms = explanation.checks[0].at_ms.unwrap();
+    assert!((at_ms - ms(forked_ns)).abs() < 2_000.0, "{sentence}");
+    assert!(sentence.starts_with("At ") && sentence.contains(") was violated: "), "{sentence}");
+    assert!(sentence.ends_with("node 2 logged \"two nodes differ\" (log index 51)."), "{sentence}");
+
+    let summary = printed("recheck", &folder);
+    assert!(summary.lines().count() <= 20 && summary.contains("\nthen    "), "{summary}");
+    for text in [summary, printed("show", &folder)] {
+        assert!(text.trim_start().starts_with(sentence), "{text}");
+        assert!(!text.contains("Some(") && !text.contains(" { "), "{text}");
+    }
+    let page = fs::read_to_string(folder.report()).unwrap();
+    assert!(page.contains("<p id=\"explanation\" data-at-ms=\""));
+}
+
+#[test]
+fn inconclusive_run_opens_with_its_problem_even_if_it_missed_an_objective() {
+    let drills = tempfile::tempdir().unwrap();
+    let mut run = clean(7, 600, 12);
+    assert_eq!(recheck(&run.write(&drills.path().join("held"))).unwrap().explanation, None);
+
+    run.facts.problems.push("node 2 ended by itself".into());
+    run.facts.bounds.first_success_ms = 1;
+    let verdict = recheck(&run.write(&drills.path().join("run"))).unwrap();
+    assert_eq!(verdict.headline(), "safety inconclusive, objectives missed");
+    assert_eq!(
+        verdict.explanation.unwrap().sentence,
+        "A check was inconclusive: V20: node 2 ended by itself."
+    );
+}
