@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use syn::punctuated::Punctuated;
 use syn::visit::{self, Visit};
 
-use super::source::{CODE, SOURCES, assert_clean, files_under, parse, read};
+use super::source::{CODE, SOURCES, assert_clean, files_under, parse, read, without_tests};
 
 /// Phrases that have a standard equivalent. `docs/reference/glossary.md` has the project's terms.
 const BANNED: [(&[&str], &str); 14] = [
@@ -102,6 +102,22 @@ fn banned_phrases_are_found_across_lines_but_not_inside_names() {
         banned_phrases("stampede_webhook_turned_away_total, recommended for every node"),
         []
     );
+}
+
+#[test]
+fn findings_of_a_drill_have_no_debug_text() {
+    let mut violations = Vec::new();
+    for path in files_under(&["chaos/src/checks"], "rs") {
+        if path.ends_with("tests.rs") || path.ends_with("fixtures.rs") {
+            continue;
+        }
+        for (number, line) in (1..).zip(without_tests(&read(&path)).lines()) {
+            if line.contains(":?}") {
+                violations.push(format!("{path}:{number}: describe the value with `plain`"));
+            }
+        }
+    }
+    assert_clean(&violations);
 }
 
 /// The names that a file declares, each with whether it may be public. Uses are left out, so the

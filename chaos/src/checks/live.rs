@@ -8,6 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use stampede_chaos_history::{EarlierRun, LedgerTotals, RealTotals, Retried};
+use stampede_chaos_util::plain::{differing, plain};
 
 use super::{Evidence, Finding, Invariant};
 
@@ -98,7 +99,7 @@ pub fn real_totals_move_as_they_may(evidence: &Evidence) -> Option<Finding> {
         finding.checked += 1;
         if totals.unaccounted_idr() != 0 {
             finding.violated(&[], Some(*log_index), || {
-                format!("node {node}: the real totals do not balance: {totals:?}")
+                format!("node {node}: the real totals do not balance: {}", plain(&totals))
             });
         }
     }
@@ -133,7 +134,9 @@ fn wrong_move(
 ) -> Option<String> {
     if commands == Some(0) && before != after {
         return Some(format!(
-            "the real totals changed without a real command, from {before:?} to {after:?}"
+            "the real totals changed without a real command, from {} to {}",
+            differing(&before, &after),
+            differing(&after, &before)
         ));
     }
     for ((name, was, step), (_, is, _)) in counts(before).into_iter().zip(counts(after)) {

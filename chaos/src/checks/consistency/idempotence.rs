@@ -178,7 +178,8 @@ fn never_refused_after_success(
         if let Some((reason, place)) = refused {
             finding.violated(&[first_op.id(), op.id()], Some(place.log_index), || {
                 format!(
-                    "a request succeeded at {} and its repeat was refused at {place} with {reason}",
+                    "a request succeeded at position {} and its repeat was refused at \
+                     position {place} with {reason}",
                     first.receipt.place
                 )
             });
@@ -222,7 +223,7 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
                     || {
                         let one = first.receipt.place;
                         let two = written.receipt.place;
-                        format!("one notification took effect at {one} and again at {two}")
+                        format!("one notification took effect at position {one} and again at {two}")
                     },
                 );
             }
@@ -243,8 +244,8 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
             {
                 finding.violated(&[op.id()], Some(place.log_index), || {
                     format!(
-                        "a notification was reported as recorded at {place}, but the committed \
-                         log does not have it there"
+                        "a notification was reported as recorded at position {place}, but the \
+                         committed log does not have it there"
                     )
                 });
             }

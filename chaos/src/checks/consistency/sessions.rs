@@ -6,6 +6,7 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_model::order_text;
 use stampede_chaos_util::hash::Set;
+use stampede_chaos_util::plain::plain;
 
 use crate::case::{IN_A_SCAN, Transfers};
 use crate::evidence::{Listed, Loss, Op, Page};
@@ -45,8 +46,11 @@ pub fn transitions_are_valid(case: &Case) -> Finding {
             finding.violated(&ops, Some(after.place.log_index), || {
                 let order = order_text(after.order);
                 format!(
-                    "order {order} was {:?} at {} and {:?} at {}",
-                    before.state, before.place, after.state, after.place
+                    "order {order} was {} at log index {} and {} at log index {}",
+                    plain(&before.state),
+                    before.place.log_index,
+                    plain(&after.state),
+                    after.place.log_index
                 )
             });
         }

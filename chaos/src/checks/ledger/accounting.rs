@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use stampede_chaos_history::{OrderState, SerialsSeen, SeriesCode};
 use stampede_chaos_model::{order_text, series_code, series_text};
 use stampede_chaos_proto::admin::Series;
+use stampede_chaos_util::plain::plain;
 
 use crate::evidence::{Evidence, ScanRecords};
 use crate::{Case, Finding, Invariant};
@@ -105,8 +106,9 @@ fn held_by_orders(
             (OrderState::Cancelled | OrderState::Expired, None) => {}
             (state, _) => finding.violated(&[], Some(index), || {
                 format!(
-                    "node {node}: order {} is {state:?}, but its serials do not match that state",
-                    order_text(order.order)
+                    "node {node}: order {} is {}, but its serials do not match that state",
+                    order_text(order.order),
+                    plain(&state)
                 )
             }),
         }
@@ -162,8 +164,10 @@ fn apply_recovery(
             let code = &series.series_code;
             let sums = (restored, replacements);
             format!(
-                "node {node}: series {code} counts (restored, replacements) {kept:?}, but its \
-                 records sum to {sums:?}"
+                "node {node}: series {code} counts (restored, replacements) {}, but its \
+                 records sum to {}",
+                plain(&kept),
+                plain(&sums)
             )
         });
     }
@@ -196,8 +200,10 @@ fn adds_up(node: u16, index: u64, series: &Series, mut held: SerialCounts, findi
         finding.violated(&[], Some(index), || {
             let capacity = series.capacity;
             format!(
-                "node {node}: series {code} counts (issued, voided, reserved) {kept:?} of \
-                 {capacity}, but its orders sum to {sums:?}"
+                "node {node}: series {code} counts (issued, voided, reserved) {} of \
+                 {capacity}, but its orders sum to {}",
+                plain(&kept),
+                plain(&sums)
             )
         });
     }

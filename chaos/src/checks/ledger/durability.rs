@@ -9,6 +9,7 @@ use stampede_chaos_history::{
     Text, WriteAnswer, Written, read_requests, undone_reversals,
 };
 use stampede_chaos_model::{order_text, series_text};
+use stampede_chaos_util::plain::plain;
 
 use crate::evidence::{Op, Scan, ScanRecords};
 use crate::{Case, Evidence, Finding, Invariant, Replay};
@@ -49,7 +50,9 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
                     .or_else(|| find_wrong_method(case, records, op, written))
                 {
                     finding.violated(&[op.id()], Some(place.log_index), || {
-                        format!("node {node}: {lost}; the write was acknowledged at {place}")
+                        format!(
+                            "node {node}: {lost}; the write was acknowledged at position {place}"
+                        )
                     });
                     break;
                 }
@@ -104,7 +107,7 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
                         || seen.account != *account =>
                 {
                     Some(format!(
-                        "order {} differs from the request, and was placed at {}",
+                        "order {} differs from the request, and was placed at position {}",
                         order_text(*order),
                         seen.placed
                     ))
@@ -126,8 +129,9 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
                 || seen.outcome != *outcome
             {
                 return Some(format!(
-                    "payment {id} differs from the response: it is {:?} at {}",
-                    seen.outcome, seen.recorded
+                    "payment {id} differs from the response: it is {} at position {}",
+                    plain(&seen.outcome),
+                    seen.recorded
                 ));
             }
             if *outcome != PaymentOutcome::Applied {
@@ -139,9 +143,11 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
             Some(seen) if seen.state == OrderState::Cancelled && seen.settled == Some(place) => {
                 None
             }
-            Some(seen) => {
-                Some(format!("order {} is {:?}, not cancelled", order_text(*order), seen.state))
-            }
+            Some(seen) => Some(format!(
+                "order {} is {}, not cancelled",
+                order_text(*order),
+                plain(&seen.state)
+            )),
             None => Some(format!("cancelled order {} is missing", order_text(*order))),
         },
         (Request::VoidOrder { order } | Request::VoidForSellerFault { order }, _) => match records
@@ -150,7 +156,7 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
         {
             Some(seen) if seen.state == OrderState::Voided && seen.settled == Some(place) => None,
             Some(seen) => {
-                Some(format!("order {} is {:?}, not voided", order_text(*order), seen.state))
+                Some(format!("order {} is {}, not voided", order_text(*order), plain(&seen.state)))
             }
             None => Some(format!("voided order {} is missing", order_text(*order))),
         },
@@ -184,7 +190,11 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
                     .get(payment)
                     .is_some_and(|seen| seen.failures.iter().any(has_bounced));
             (!kept).then(|| {
-                format!("the refund of payment {} is stored as {settled:?}", payment.payment_id)
+                format!(
+                    "the refund of payment {} is stored as {}",
+                    payment.payment_id,
+                    plain(&settled)
+                )
             })
         }
         (Request::SetPolicy { version, .. }, _) => {
@@ -193,7 +203,8 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
                 .iter()
                 .find(|policy| policy.version == *version)
                 .and_then(|policy| policy.set);
-            (set != Some(place)).then(|| format!("policy {version} is stored as set at {set:?}"))
+            (set != Some(place))
+                .then(|| format!("policy {version} is stored as set at {}", plain(&set)))
         }
         (request, _) => find_lost_return(records, request, place),
     }
@@ -219,8 +230,10 @@ fn find_wrong_method(
         matches!(written.answer, WriteAnswer::Noticed { .. }) && stored == Some("virtual_account");
     (!written.receipt.replayed && stored != stated && !is_derived).then(|| {
         format!(
-            "payment {} has the method {stored:?}, but was reported with {stated:?}",
-            payment.payment_id
+            "payment {} has the method {}, but was reported with {}",
+            payment.payment_id,
+            plain(&stored),
+            plain(&stated)
         )
     })
 }
@@ -259,11 +272,13 @@ fn find_lost_return(records: &ScanRecords, request: &Request, place: Place) -> O
                     failure.is_some() || others.any(|other| *other == **reference)
                 }
             });
-            (!is_kept).then(|| format!("{step:?} of payment {} is missing", payment.payment_id))
+            (!is_kept)
+                .then(|| format!("{} of payment {} is missing", plain(&step), payment.payment_id))
         }
         Request::CorrectEntry { entry, .. } => {
             let is_kept = records.corrections.get(entry).is_some_and(|seen| seen.place == place);
-            (!is_kept).then(|| format!("the correction of the entry at {entry} is missing"))
+            (!is_kept)
+                .then(|| format!("the correction of the entry at position {entry} is missing"))
         }
         Request::RedeemReceipt { order, stamping, .. } => {
             let has_document =
@@ -315,9 +330,11 @@ fn find_lost_issue(
         (is_last_step || seen.state == OrderState::Voided) && there.is_some() && there == issued;
     (!kept).then(|| {
         format!(
-            "order {} is {:?} with serials {there:?}, but was issued {issued:?}",
+            "order {} is {} with serials {}, but was issued {}",
             text(),
-            seen.state
+            plain(&seen.state),
+            plain(&there),
+            plain(&issued)
         )
     })
 }

@@ -8,6 +8,7 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_model::order_text;
 use stampede_chaos_util::hash::{Map, Set};
+use stampede_chaos_util::plain::plain;
 
 use super::reversals::{fits_undone_reversal, money_is_given_once};
 use crate::case::{IN_A_SCAN, Mistakes, Transfers};
@@ -78,7 +79,11 @@ impl<'a> Observations<'a> {
         let first = *self.outcomes.entry(key).or_insert((outcome, op));
         if first.0 != outcome {
             finding.violated(&op_ids([first.1, op]), None, || {
-                format!("payment {id} was reported both as {:?} and as {outcome:?}", first.0)
+                format!(
+                    "payment {id} was reported both as {} and as {}",
+                    plain(&first.0),
+                    plain(&outcome)
+                )
             });
         }
         if outcome != PaymentOutcome::Applied {
@@ -108,9 +113,9 @@ impl<'a> Observations<'a> {
         if owed(first.0) != owed(shown) && !may_grow {
             finding.violated(&op_ids([first.1, op]), None, || {
                 format!(
-                    "the refund due for payment {id} was reported both as {:?} and as {:?}",
-                    owed(first.0),
-                    owed(shown)
+                    "the refund due for payment {id} was reported both as {} and as {}",
+                    plain(&owed(first.0)),
+                    plain(&owed(shown))
                 )
             });
         }
@@ -240,9 +245,10 @@ impl<'a> Observations<'a> {
             {
                 finding.violated(&op_ids([*op, *other]), None, || {
                     format!(
-                        "payment {} was reported as {outcome:?}, but its refund has the reason \
-                         {:?}",
-                        payment.payment_id, refund.reason
+                        "payment {} was reported as {}, but its refund has the reason {}",
+                        payment.payment_id,
+                        plain(&outcome),
+                        plain(&refund.reason)
                     )
                 });
             }
@@ -272,9 +278,9 @@ impl<'a> Observations<'a> {
             };
             finding.violated(&op_ids([*op, IN_A_SCAN]), Some(*index), || {
                 format!(
-                    "order {} was voided, but node {node} holds it as {:?}",
+                    "order {} was voided, but node {node} holds it as {}",
                     order_text(*order),
-                    there.state
+                    plain(&there.state)
                 )
             });
         }
@@ -364,9 +370,9 @@ fn orders_match_payments(finding: &mut Finding, node: u16, records: &ScanRecords
         if paid != matches!(order.state, OrderState::Issued | OrderState::Voided) {
             finding.violated(&[], None, || {
                 format!(
-                    "node {node}: order {} is {:?}, paid: {paid}",
+                    "node {node}: order {} is {}, paid: {paid}",
                     order_text(order.order),
-                    order.state
+                    plain(&order.state)
                 )
             });
         }
@@ -434,9 +440,11 @@ fn refunds_match_payments(finding: &mut Finding, node: u16, records: &ScanRecord
             let owed = refund.map(|refund| (refund.amount_idr, refund.reason));
             finding.violated(&[], None, || {
                 format!(
-                    "node {node}: payment {id} is {:?} and its order is {state:?}, but its refund \
-                     is {owed:?}",
-                    payment.outcome
+                    "node {node}: payment {id} is {} and its order is {}, but its refund \
+                     is {}",
+                    plain(&payment.outcome),
+                    plain(&state),
+                    plain(&owed)
                 )
             });
         }

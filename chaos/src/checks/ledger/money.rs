@@ -5,6 +5,7 @@ use stampede_chaos_history::{
     withdrawn_idr,
 };
 use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::plain::{differing, plain};
 
 use super::reversals::given_idr;
 use crate::evidence::ScanRecords;
@@ -53,14 +54,19 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
             finding.violated(&[], Some(index), || {
                 format!(
                     "node {node}: received + lost does not equal issued + fees + held + refund \
-                     due + refunded + reversed: {totals:?}"
+                     due + refunded + reversed: {}",
+                    plain(&totals)
                 )
             });
         } else if let Some(expected) = replay.totals_at(index)
             && *expected != totals
         {
             finding.violated(&[], Some(index), || {
-                format!("node {node}: the totals are {totals:?}, but the log gives {expected:?}")
+                format!(
+                    "node {node}: the totals have {}, but the log gives {}",
+                    differing(&totals, expected),
+                    differing(expected, &totals)
+                )
             });
         }
     }
@@ -76,8 +82,9 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
             let index = Some(scan.header.applied_index);
             finding.violated(&[], index, || {
                 format!(
-                    "node {node}: its records sum to {counted:?}, but its stored totals are \
-                     {kept:?}"
+                    "node {node}: its records sum to {}, but its stored totals have {}",
+                    differing(&counted, &kept),
+                    differing(&kept, &counted)
                 )
             });
         }

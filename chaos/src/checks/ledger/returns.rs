@@ -5,6 +5,7 @@ use stampede_chaos_history::{
     PaymentName, PaymentSeen, ProviderStep, Request, ReversalKind, Text, undone_reversals,
 };
 use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::plain::plain;
 
 use crate::case::NaturalId;
 use crate::{Case, Finding};
@@ -119,7 +120,9 @@ fn difference(
             Ok((missing.len() + untold_failures) as u64)
         }
         _ => Err(format!(
-            "had the reversals {returns:?} at the gateway, but has {recorded:?} in the ledger"
+            "had the reversals {} at the gateway, but has {} in the ledger",
+            plain(&returns),
+            plain(&recorded)
         )),
     }
 }

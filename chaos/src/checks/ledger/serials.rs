@@ -10,6 +10,7 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_model::{order_id, order_text, series_code, series_text};
 use stampede_chaos_util::hash::{Map, Set};
+use stampede_chaos_util::plain::plain;
 
 use crate::case::{IN_A_SCAN, Sighting};
 use crate::evidence::Op;
@@ -356,7 +357,7 @@ fn check_qr_images(case: &Case, finding: &mut Finding) {
         finding.checked += 1;
         if !matches!(&**report, Report::Qr { url, is_png: true } if url.ends_with(&**code)) {
             finding.violated(&[op.id()], None, || {
-                format!("the QR image of code {code} is wrong: {report:?}")
+                format!("the QR image of code {code} is wrong: {}", plain(&report))
             });
         }
     }

@@ -4,6 +4,7 @@ use std::time::UNIX_EPOCH;
 
 use stampede_chaos_model::{Books, Ledger, LoggedCommand, Reply, day_in_jakarta};
 use stampede_chaos_proto::admin::{Book, GetBooksResponse};
+use stampede_chaos_util::plain::differing;
 
 use crate::Finding;
 
@@ -71,7 +72,13 @@ fn difference(expected: &[Book], shown: &[&Book]) -> Option<String> {
     (0..expected.len().max(shown.len())).find_map(|index| {
         let expected = expected.get(index);
         let shown = shown.get(index).copied();
-        (expected != shown).then(|| format!("show {shown:?}, but the log gives {expected:?}"))
+        (expected != shown).then(|| {
+            format!(
+                "show {}, but the log gives {}",
+                differing(&shown, &expected),
+                differing(&expected, &shown)
+            )
+        })
     })
 }
 

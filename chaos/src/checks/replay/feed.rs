@@ -12,6 +12,7 @@ use std::collections::VecDeque;
 use stampede_chaos_history::{EventSeen, Place, wire};
 use stampede_chaos_model::{Ledger, LoggedCommand, REFUNDS_RELEASED, Reply, is_newer_type};
 use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::plain::{differing, plain};
 
 use crate::Finding;
 use crate::case::CommitProgress;
@@ -98,8 +99,13 @@ impl FeedCheck {
                     || page.complete_through.is_some_and(|index| place.log_index <= index);
                 self.finding.checked += 1;
                 if is_due && seen != expected {
-                    let text =
-                        || format!("the log gives the event {expected:?}; the feed had {seen:?}");
+                    let text = || {
+                        format!(
+                            "the log gives the event {}; the feed had {}",
+                            differing(&expected, &seen),
+                            differing(&seen, &expected)
+                        )
+                    };
                     self.finding.violated(&[page.op], Some(place.log_index), text);
                 }
                 is_due && seen == expected
@@ -114,9 +120,9 @@ impl FeedCheck {
                 Some(event) if event.place.log_index > last_index => {
                     self.finding.doubt(1, "events are beyond the exported log")
                 }
-                Some(event) => self
-                    .finding
-                    .violated(&[op], None, || format!("the log lacks the feed's event {event:?}")),
+                Some(event) => self.finding.violated(&[op], None, || {
+                    format!("the log lacks the feed's event {}", plain(&event))
+                }),
                 None => {}
             }
         }

@@ -11,6 +11,7 @@ use stampede_chaos_proto::v1::{
     PresentPayment, PresentRefund, PresentStamp, PresentState, SerialStatus,
 };
 use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::plain::plain;
 
 use crate::Finding;
 
@@ -67,7 +68,7 @@ impl PresentCheck {
                 }
                 Some(subject) => subject
                     .difference(ledger, seen)
-                    .map(|part| format!("has the wrong {part}: {seen:?}")),
+                    .map(|part| format!("has the wrong {part}: {}", plain(&seen))),
                 None => None,
             };
             if let Some(fault) = fault {

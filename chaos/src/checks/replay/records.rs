@@ -6,6 +6,7 @@ use stampede_chaos_history::{Digest, OrderId, OrderSeen, PaymentName, Place, Sta
 use stampede_chaos_model::{Ledger, Series, Stamping, order_text, series_code, series_text};
 use stampede_chaos_proto::admin::{self, ScanHeader};
 use stampede_chaos_util::hash::{Map, Set};
+use stampede_chaos_util::plain::plain;
 
 use super::differences::{
     order_difference, policy_difference, whole_payment_difference, whole_refund_difference,
@@ -111,7 +112,7 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
     let time_ms = header.totals.as_ref().map(|totals| totals.ledger_time_ms);
     if time_ms != Some(ledger.now_ms) {
         faults.add(|| {
-            format!("the ledger's time is {time_ms:?}, but the log gives {}", ledger.now_ms)
+            format!("the ledger's time is {}, but the log gives {}", plain(&time_ms), ledger.now_ms)
         });
     }
 }
@@ -278,7 +279,7 @@ fn report_missing(ledger: &Ledger, there: &Presence, faults: &mut Mismatches) {
 }
 
 fn correction_name(entry: Place) -> String {
-    format!("the correction of the entry at {entry}")
+    format!("the correction of the entry at position {entry}")
 }
 
 fn order_name(id: OrderId) -> String {

@@ -13,6 +13,7 @@
 use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{Phase, ProcessEvent, ProcessStep, StatusSample};
 use stampede_chaos_scenario::{FaultEffect, Mistake};
+use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
 
 use super::periods::{FaultPeriod, fault_periods, is_during};
@@ -96,12 +97,11 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
             }
             (None, Some(CORRUPT), _) if is_during(&without_folder, node, event.at_ns) => {}
             (None, Some(code @ (CORRUPT | UNUSABLE)), _) => {
-                finding.violated(&[], None, || {
-                    format!(
-                        "node {node} rejected its data with exit code {code}, but no fault had \
-                         corrupted it"
-                    )
-                });
+                let text = format!(
+                    "node {node} rejected its data with exit code {code}, but no fault had \
+                     corrupted it"
+                );
+                finding.violated_at(event.at_ns, None, text);
             }
             (None, ..) => {}
         }
@@ -231,7 +231,8 @@ fn keeps_vote_and_log(
                 format!(
                     "fault {number}: corrupted node {node} takes part with a vote for {voted_for} \
                      in term {term} and a log up to {last_log_index}; its earlier term and vote \
-                     were {had:?}, and {committed} was committed"
+                     were {}, and {committed} was committed",
+                    plain(&had)
                 )
             });
             // Once is enough.

@@ -11,6 +11,7 @@ use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{NodeRole, Outcome, ProcessEvent, ProcessStep, StatusSample};
 use stampede_chaos_scenario::{FaultEffect, Mistake};
 use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
 
 use super::lost_disks::Losses;
@@ -134,9 +135,9 @@ fn one_leader_per_term(evidence: &Evidence, finding: &mut Finding) {
         if first != leader {
             let node = sample.node;
             let term = sample.term;
-            finding.violated(&[], None, || {
-                format!("term {term} has leaders {first} and {leader} (seen at node {node})")
-            });
+            let text =
+                format!("term {term} has leaders {first} and {leader} (seen at node {node})");
+            finding.violated_at(sample.at_ns, None, text);
         }
     }
 }
@@ -155,8 +156,9 @@ fn indexes_are_in_order(sample: &StatusSample, finding: &mut Finding) {
         finding.violated(&[], Some(applied_index), || {
             format!(
                 "node {}: the purged, snapshot, applied, committed and last indexes are out of \
-                 order: {order:?}",
-                sample.node
+                 order: {}",
+                sample.node,
+                plain(&order)
             )
         });
     }

@@ -9,6 +9,7 @@ use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, ProcessStep, StatusSample};
 use stampede_chaos_scenario::{FaultEffect, FaultKind};
 use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
 
 use super::corruption::{CORRUPT, UNUSABLE};
@@ -34,11 +35,10 @@ pub(crate) fn repairs_match_faults(evidence: &Evidence) -> Finding {
         if !is_explained(evidence, sighting) {
             let node = sighting.node;
             let cause = &sighting.repair.cause;
-            finding.violated(&[], None, || {
-                format!(
-                    "node {node} repaired itself because of {cause}, but no fault explains that"
-                )
-            });
+            let text = format!(
+                "node {node} repaired itself because of {cause}, but no fault explains that"
+            );
+            finding.violated_at(*sighting.times.end(), None, text);
         }
     }
     for kind in FaultKind::ALL.into_iter().filter(|kind| kind.effect() == FaultEffect::LosesWrites)
@@ -190,7 +190,8 @@ fn names_the_leader(
         let named = &last.repair.waits_for;
         finding.violated(&[], None, || {
             format!(
-                "fault {fault}: node {node} needs member {member}, but says it waits for {named:?}"
+                "fault {fault}: node {node} needs member {member}, but says it waits for {}",
+                plain(&named)
             )
         });
     }
@@ -201,8 +202,8 @@ fn repairs_finish(evidence: &Evidence, node: u16, finding: &mut Finding) {
         samples_of(evidence, node).find_map(|sample| Some((sample, sample.repair.dead_end()?)))
     {
         finding.checked += 1;
-        return finding
-            .violated(&[], Some(sample.applied_index), || format!("node {node} reports {why}"));
+        let text = format!("node {node} reports {why}");
+        return finding.violated_at(sample.at_ns, Some(sample.applied_index), text);
     }
     for (before, after) in samples_of(evidence, node).zip(samples_of(evidence, node).skip(1)) {
         let is_repair = before.repair.is_in_progress()

@@ -2,6 +2,7 @@
 //! digest. A live drill scans only its own ledger, whose records do not add up to the digest.
 
 use stampede_chaos_util::hash::{Map, Set};
+use stampede_chaos_util::plain::plain;
 
 use crate::{Evidence, Finding, Invariant};
 
@@ -66,7 +67,8 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
         evidence.facts.nodes.iter().copied().filter(|node| !compared.contains(node)).collect();
     if !alone.is_empty() && evidence.facts.nodes.len() > 1 {
         finding.mark_inconclusive(format!(
-            "no digest of nodes {alone:?} could be compared with another node's"
+            "no digest of nodes {} could be compared with another node's",
+            plain(&alone)
         ));
     }
     no_digest_is_skipped(evidence, &mut finding);

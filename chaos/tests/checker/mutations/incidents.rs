@@ -123,7 +123,7 @@ fn v5_loss_is_not_reported() {
 
 #[test]
 fn v5_seller_keeps_a_part() {
-    violates(&[("V5", "SellerFault")], |run| {
+    violates(&[("V5", "seller fault")], |run| {
         in_records(run, SELLER_FAULT, |item| {
             if let Item::Refund(refund) = item {
                 refund.amount_idr -= 1;
@@ -147,7 +147,7 @@ fn v1_v7_acknowledged_reversal_is_lost() {
 
 #[test]
 fn v7_reversal_that_the_gateway_never_made() {
-    violates(&[("V7", "had the reversals [] at the gateway")], |run| {
+    violates(&[("V7", "had the reversals none at the gateway")], |run| {
         run.records.retain(|record| {
             !matches!(
                 record,
@@ -199,7 +199,7 @@ fn v8_v17_repeated_reversal_takes_effect_again() {
 
 #[test]
 fn v11_revoked_stamp_verifies_as_valid() {
-    violates(&[("V11", "but was reported as SerialIssued")], |run| {
+    violates(&[("V11", "but was reported as serial issued")], |run| {
         let is_revoked = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialVoided { order: id, .. }, .. }) if *id == order(PARTLY_REFUNDED));
         let Outcome::Read(read) = &mut answer(run, 0, is_revoked).outcome else { unreachable!() };
         let ReadAnswer::SerialVoided { order, issued_at_ms, .. } = read.answer else {

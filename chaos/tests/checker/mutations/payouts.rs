@@ -40,7 +40,7 @@ fn run_with_every_course_of_a_payout_holds() {
 #[test]
 fn v1_v7_failed_transfers_leave_no_record() {
     let expected = [
-        ("V1", "FailTransfer(\"back-1\") of payment incident-1 is missing"),
+        ("V1", "fail transfer \"back-1\" of payment incident-1 is missing"),
         ("V1", "the refund of payment incident-1 is stored as"),
         ("V1", "reversal r-1 of payment incident-2 is missing"),
         ("V6", "its records sum to"),
@@ -57,8 +57,8 @@ fn v1_v7_failed_transfers_leave_no_record() {
 #[test]
 fn v1_dispute_method_claim_and_attempt_are_lost() {
     let expected = [
-        ("V1", "OpenDispute(\"d-1\") of payment incident-3 is missing"),
-        ("V1", "has the method None, but was reported with Some(\"qris\")"),
+        ("V1", "open dispute \"d-1\" of payment incident-3 is missing"),
+        ("V1", "has the method none, but was reported with \"qris\""),
         ("V1", "incident-4: claim differs"),
         ("V1", "incident-5: attempt differs"),
     ];
@@ -88,7 +88,7 @@ fn v5_v7_bounced_refund_stays_settled() {
 
 #[test]
 fn v5_void_stamp_of_an_undone_reversal_is_not_owed() {
-    violates(&[("V5", "but its refund is Some((20000, SellerFault))")], |run| {
+    violates(&[("V5", "but its refund is (20000, seller fault)")], |run| {
         in_refund(run, WON_BACK, |refund| (refund.returned_idr, refund.parts) = Default::default());
     });
 }
@@ -125,7 +125,7 @@ fn v7_part_that_was_never_paid_out() {
 #[test]
 fn v7_v9_reversal_without_a_call_or_a_transfer() {
     violates(
-        &[("V9", "no client sent the command"), ("V7", "had the reversals [] at the gateway")],
+        &[("V9", "no client sent the command"), ("V7", "had the reversals none at the gateway")],
         |run| {
             drop_from_books(run, |event| {
                 matches!(event.step, ProviderStep::TransferAccepted { .. })

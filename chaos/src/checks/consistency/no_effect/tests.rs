@@ -162,7 +162,7 @@ fn violation_says_why_no_call_is_the_cause() {
     for (message, expected) in [
         (texts(sent(not_done()), false, None), "whose response was: not done: NO_LEADER"),
         (texts(Some(forged), false, None), "is a forged notification"),
-        (texts(None, false, None), "no client sent the command at 5.0"),
+        (texts(None, false, None), "no client sent the command at position 5.0"),
         (texts(sent(unknown()), false, Some(9)), "no call accounts for the effect"),
         (
             texts(sent(not_done()), true, Some(9)),
