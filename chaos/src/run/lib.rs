@@ -20,6 +20,7 @@ pub mod limits;
 mod load;
 mod metrics;
 pub mod monitoring;
+mod outage;
 pub mod outcome;
 mod phases;
 pub mod production;
