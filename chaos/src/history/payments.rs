@@ -11,7 +11,7 @@ pub struct PaymentDetails {
     pub other_ids: Vec<PaymentId>,
     /// An id that no other payment may have.
     pub exclusive_id: Option<PaymentId>,
-    /// How the buyer paid, by the ledger's name for it. A webhook notification does not send it.
+    /// How the buyer paid, by the ledger's name for it.
     pub method: Option<Text>,
 }
 

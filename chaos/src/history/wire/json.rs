@@ -68,6 +68,8 @@ impl Serialize for Variant {
 /// Writes a struct as an object. `field as Enum` marks the number of a protocol's enum.
 macro_rules! json_struct {
     ($($name:ident { $($field:ident $(as $enumeration:ty)?),* })*) => {$(
+        #[cfg(test)]
+        $crate::wire::shapes::shape_struct! { $name { $($field $(as $enumeration)?),* } }
         const _: () = {
             use serde::ser::{SerializeMap, Serializer};
 
@@ -95,6 +97,10 @@ macro_rules! json_struct {
 /// variant has fields.
 macro_rules! json_enum {
     ($($name:ident { $($variant:ident $({ $($field:ident),* })? $(( $($inner:ident),* ))?),* $(,)? })*) => {$(
+        #[cfg(test)]
+        $crate::wire::shapes::shape_enum! {
+            $name { $($variant [$({ $($field),* })? $(( $($inner),* ))?])* }
+        }
         const _: () = {
             use serde::ser::{Serialize, SerializeMap, Serializer};
             use $crate::wire::json::{Json, Variant};

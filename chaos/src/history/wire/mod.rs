@@ -7,6 +7,8 @@ pub(super) mod json;
 mod payments;
 pub mod portals;
 mod refunds;
+#[cfg(test)]
+pub(super) mod shapes;
 pub mod uploads;
 
 pub use payments::*;

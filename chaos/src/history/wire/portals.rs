@@ -26,7 +26,7 @@ pub const fn portal_index(buyer: u32, portals: u32) -> u32 {
 
 #[derive(Clone, PartialEq, Message)]
 pub struct Entry {
-    #[prost(oneof = "Seen", tags = "1, 2, 3, 4, 5, 6, 7")]
+    #[prost(oneof = "Seen", tags = "1, 2, 3, 4, 5, 6, 7, 14, 15")]
     pub seen: Option<Seen>,
 }
 
@@ -47,6 +47,12 @@ pub enum Seen {
     /// Every feed was read to its end after this log index was committed.
     #[prost(uint64, tag = "7")]
     FeedsReadThrough(u64),
+    /// The Unix time in milliseconds of a disaster. Earlier records are from the old cluster.
+    #[prost(int64, tag = "14")]
+    ClusterLost(i64),
+    /// The Unix time in milliseconds from which the admin enables the restored endpoints.
+    #[prost(int64, tag = "15")]
+    HoldEnded(i64),
 }
 
 /// A `SetQuota` with its final response. These calls and the lists are sequential.

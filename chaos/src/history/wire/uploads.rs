@@ -12,6 +12,22 @@ use crate::values::Digest;
 pub const ACCOUNT_MARK: &str = "documents-";
 /// The reason of an upload whose connection ended before its response did.
 pub const CONNECTION_BROKEN: &str = "CONNECTION_BROKEN";
+/// The end of each digest that an account buyer sends directly to the nodes. No file has it.
+const DIRECT_MARK: [u8; 8] = *b"no-file!";
+
+/// Marks a made-up digest, so that the checker can tell its commands from those of a sealer.
+#[must_use]
+pub fn mark_direct(mut digest: Digest) -> Digest {
+    let start = digest.len() - DIRECT_MARK.len();
+    digest[start..].copy_from_slice(&DIRECT_MARK);
+    digest
+}
+
+/// Whether the calls about this digest are in the history, and not in `uploads.bin`.
+#[must_use]
+pub fn is_direct(digest: &[u8]) -> bool {
+    digest.ends_with(&DIRECT_MARK)
+}
 
 #[derive(Clone, PartialEq, Message)]
 pub struct Entry {
@@ -81,6 +97,9 @@ pub struct Response {
     pub sha256: String,
     #[prost(bytes = "vec", tag = "7")]
     pub file: Vec<u8>,
+    /// The header `Stampede-Recovery-Receipt`.
+    #[prost(string, tag = "8")]
+    pub recovery_receipt: String,
 }
 
 /// The outcome of an upload.
