@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::time::Instant;
 
-use stampede_chaos_history::{HistoryReader, Record, RestoreFacts, RunFolder};
+use stampede_chaos_history::{HistoryReader, Record, RestoreFacts, RunFacts, RunFolder};
 use stampede_chaos_model::serial_code::SerialCodes;
 
 use crate::evidence::{Evidence, Parts, Scratch, join};
@@ -15,7 +15,7 @@ use crate::liveness::fault_times::fault_times;
 use crate::liveness::timeline::{self, Acknowledged};
 use crate::replication::{corruption, operator_mistakes};
 use crate::verdict::{CheckDurations, Verdict};
-use crate::{Finding, Replay, ShardResults, check_all, documents, portals};
+use crate::{Finding, Replay, ShardResults, check_all, documents, final_state, portals};
 
 /// Writes the reports of a verdict.
 pub type WriteReports = fn(&RunFolder, &Evidence, &[Acknowledged], &Verdict) -> io::Result<()>;
@@ -36,6 +36,7 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
     if let (Some(old), Some(loss)) = (&old, &evidence.loss) {
         restore::combine(&mut findings, old, loss.kept_through());
     }
+    final_state::check_final_state(folder, &evidence, &mut findings);
     findings.extend(recovery::clients_lose_nothing_twice(folder, &evidence));
     let (paid_once, refunds) = payouts::refunds_are_paid_once(folder, &evidence).unzip();
     findings.extend(paid_once);
@@ -52,21 +53,25 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
     verdict.portals = portals;
     verdict.alerts = alerts.map(|alerts| alerts.spans);
     if let Some(guard) = &evidence.facts.stopped_by {
-        let mut finding = proved_without_calls(&evidence);
+        let (mut finding, other) = proved_without_calls(folder, &evidence);
         finding.mark_inconclusive(format!(
             "nothing else was checked because a guard stopped the run: {guard}"
         ));
         verdict.rest_on(finding);
+        verdict.invariants.extend(other);
     }
+    verdict.explain(folder, &evidence);
     write_reports(folder, &evidence, &writes, &verdict)?;
     Ok(verdict)
 }
 
-/// Whether the faults and exits alone prove a violation. An unreadable history proves none.
+/// Whether the faults, and what the nodes did and said, prove a violation without any call. An
+/// unreadable run proves none.
 #[must_use]
 pub fn exits_prove_violation(folder: &RunFolder) -> bool {
     let Ok(history) = HistoryReader::open(&folder.history()) else { return false };
-    let mut evidence = Evidence::default();
+    let Ok(facts) = RunFacts::read(folder) else { return false };
+    let mut evidence = Evidence { facts, ..Evidence::default() };
     for record in history.map_while(Result::ok) {
         match record {
             Record::Fault(event) => evidence.faults.push(event),
@@ -75,14 +80,22 @@ pub fn exits_prove_violation(folder: &RunFolder) -> bool {
             _ => {}
         }
     }
-    proved_without_calls(&evidence).violations > 0
+    let (finding, _) = proved_without_calls(folder, &evidence);
+    finding.violations > 0
 }
 
-/// The checks that hold even for a run that a guard stopped.
-fn proved_without_calls(evidence: &Evidence) -> Finding {
-    let mut finding = corruption::proved_by_exits(evidence);
-    finding.merge(operator_mistakes::correction_is_enough(evidence));
-    finding
+/// The checks that hold even for a run that a guard stopped. If only one is violated, it is
+/// returned alone.
+fn proved_without_calls(folder: &RunFolder, evidence: &Evidence) -> (Finding, Option<Finding>) {
+    let mut damage = corruption::proved_by_exits(evidence);
+    damage.merge(operator_mistakes::correction_is_enough(evidence));
+    damage.merge(final_state::faults_explain_rebuilds(folder, evidence));
+    let outage = final_state::service_came_back(folder);
+    if outage.violations == 0 {
+        return (damage, None);
+    }
+    let is_damage_proved = damage.violations > 0;
+    (outage, is_damage_proved.then_some(damage))
 }
 
 /// The results of all checks on one body of evidence.

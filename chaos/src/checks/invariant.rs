@@ -48,7 +48,8 @@ macro_rules! invariants {
 invariants! {
     Durability, "V1", "no acknowledged write is lost, on any replica",
     "Every acknowledged write is in the final scan of every replica. Each scan holds exactly the \
-     records that result from replaying the committed log up to its index.";
+     records that result from replaying the committed log up to its index. \
+     Each replica's lists and indexes return exactly those records.";
 
     UniqueSerials, "V2", "a serial belongs to one order and at most one document",
     "Across all responses and scans, no serial appears with two orders, and an order always has \
@@ -116,13 +117,15 @@ invariants! {
     ReplicasAgree, "V13", "replicas have the same digest at the same index",
     "All nodes report the same state digest at the same log index, and none skips an index. In the \
      final scans, each digest matches the replica's records, and replicas at the same index hold \
-     the same records.";
+     the same records. \
+     `stampede check invariants` passes on every node that the tool started.";
 
     Recovery, "V14", "writes resume and become fast again once a majority is healthy",
     "Once a majority is healthy after a fault, a write succeeds within `first_success`, p99 latency \
      is back to normal within `p99_back`, and no later stall exceeds `first_success`. While every \
      disk is low, new orders are rejected and payments accepted. After the heal, every node accepts \
-     a fresh write.";
+     a fresh write. \
+     A cluster that stays without a leader, although no fault is active, has not come back.";
 
     SteadyState, "V15", "after the last fault, service returns to its earlier level",
     "From `whole_again` after the last fault, the share of orders that are served in time is at \
@@ -151,7 +154,8 @@ invariants! {
      exits with the matching code. No node reports a fork, lost history, or damage that no fault \
      explains. A node that lost its disk never takes part under its old id, and rejoins as a \
      learner that becomes a voter. So does one that was given up. After an operator's mistake is \
-     corrected, every node rejoins by itself.";
+     corrected, every node rejoins by itself. \
+     No node has to rebuild an index or its books, unless its bits were flipped.";
 
     FaultCoverage, "V20", "the required faults took effect, in the required state",
     "Each required fault took effect often enough, on a node in the required role. The evidence has \

@@ -25,6 +25,7 @@
 //! | [`live`] | the real ledger and earlier drills of a live cluster | V26, V27 |
 //! | `documents` | stamped PDFs, their references and their seals | V31 |
 //! | `portals` | events and webhooks, quotas, shares of the capacity | V32, V33 |
+//! | `final_state` | read-back, lasting outages, rebuilt indexes | V1, V13, V14, V19 |
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
@@ -35,6 +36,7 @@ mod deprecated;
 mod documents;
 pub mod evidence;
 pub mod failures_2024;
+mod final_state;
 pub mod finding;
 pub mod folder;
 pub mod invariant;
@@ -42,7 +44,9 @@ pub mod ledger;
 pub mod limits;
 pub mod live;
 pub mod liveness;
+pub mod measurement;
 pub mod portals;
+mod provoked;
 pub mod replay;
 pub mod replication;
 pub mod sharded;

@@ -17,7 +17,7 @@ use stampede_chaos_proto::storage::audit_record::Body;
 use stampede_chaos_proto::storage::command::Command as Stored;
 use stampede_chaos_proto::storage::recovery_command::Command as StoredRecovery;
 use stampede_chaos_proto::storage::{self, AuditRecord, CommandBatch};
-use tokio::time::timeout;
+use stampede_chaos_util::slowdown::timeout;
 
 /// The hash of each audit record from `from_index` on, in hexadecimal.
 pub fn hashes(

@@ -10,7 +10,8 @@ use stampede_chaos_cluster::Node;
 use stampede_chaos_history::{DelimitedWriter, RunFolder};
 use stampede_chaos_proto::admin::book_service_client::BookServiceClient;
 use stampede_chaos_proto::admin::{GetBooksRequest, GetBooksResponse};
-use tokio::time::{sleep, timeout};
+use stampede_chaos_util::slowdown::timeout;
+use tokio::time::sleep;
 use tonic::{Code, Status};
 
 use crate::limits;
@@ -66,7 +67,7 @@ async fn read(node: &Node, request: GetBooksRequest) -> Result<GetBooksResponse,
     let attempts = async {
         loop {
             match client.get_books(request.clone()).await {
-                Err(status) if is_temporary(&status) => sleep(limits::BOOKS_RETRY_PAUSE).await,
+                Err(status) if is_temporary(&status) => sleep(limits::READ_RETRY_PAUSE).await,
                 other => return other.map(tonic::Response::into_inner),
             }
         }
@@ -75,6 +76,6 @@ async fn read(node: &Node, request: GetBooksRequest) -> Result<GetBooksResponse,
     result.map_err(|_| Status::deadline_exceeded("no response"))?
 }
 
-fn is_temporary(status: &Status) -> bool {
+pub(crate) fn is_temporary(status: &Status) -> bool {
     matches!(status.code(), Code::Unavailable | Code::ResourceExhausted | Code::DeadlineExceeded)
 }

@@ -12,8 +12,9 @@ use stampede_chaos_cluster::{Cluster, Node};
 use stampede_chaos_history::{DelimitedWriter, RunFolder};
 use stampede_chaos_proto::admin::{WatchLedgerRequest, WatchLedgerResponse};
 use stampede_chaos_scenario::limits::EXPORT_INTERVAL;
+use stampede_chaos_util::slowdown::timeout;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::stopped;
 use crate::limits;

@@ -2,6 +2,7 @@
 //!
 //! Statuses and digests go into the history (`watch`), the committed log into `log.bin` (`log`),
 //! ledger events into `events.bin` (`events`), and each replica's ledger and books into `scans/`.
+//! Each replica's lists and indexes are then compared with its scan (`read_back`).
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
@@ -11,6 +12,7 @@ mod events;
 pub mod limits;
 mod log;
 mod metric;
+mod read_back;
 mod watch;
 
 use std::time::Duration;
@@ -21,7 +23,7 @@ use stampede_chaos_cluster::Node;
 use stampede_chaos_history::{DelimitedWriter, Record, Recorder, RunFolder};
 use stampede_chaos_proto::admin::scan_ledger_response::Item;
 use stampede_chaos_proto::admin::{ScanHeader, ScanLedgerRequest};
-use tokio::time::timeout;
+use stampede_chaos_util::slowdown::timeout;
 
 use log::ReadError;
 
@@ -29,6 +31,7 @@ pub use books::save_books;
 pub use events::EventTail;
 pub use log::{LogFile, LogTail};
 pub use metric::payments_shed;
+pub use read_back::read_back;
 pub use watch::{record_logged_repair, recorded_status};
 pub use watch::{record_status, sample_status, watch_footprints, watch_node};
 

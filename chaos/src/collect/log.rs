@@ -17,6 +17,7 @@ use stampede_chaos_cluster::{Cluster, Node};
 use stampede_chaos_history::{DelimitedReader, DelimitedWriter, RunFolder};
 use stampede_chaos_proto::admin::{ExportLogRequest, ExportLogResponse};
 use stampede_chaos_scenario::limits::EXPORT_INTERVAL;
+use stampede_chaos_util::slowdown::timeout;
 use tokio::sync::watch;
 use tonic::Code;
 
@@ -243,13 +244,12 @@ impl Export {
         let mut admin = node.admin_api();
         let id = node.id();
         let opening = admin.export_log(ExportLogRequest { from_index });
-        let opened =
-            tokio::time::timeout(ADMIN_DEADLINE, opening).await.map_err(|_| no_response(id))?;
+        let opened = timeout(ADMIN_DEADLINE, opening).await.map_err(|_| no_response(id))?;
         Ok(Self { node: id, entries: opened.map_err(|status| refused(id, &status))?.into_inner() })
     }
 
     async fn next(&mut self) -> Result<Option<ExportLogResponse>, ReadError> {
-        let next = tokio::time::timeout(ADMIN_DEADLINE, self.entries.message()).await;
+        let next = timeout(ADMIN_DEADLINE, self.entries.message()).await;
         next.map_err(|_| no_response(self.node))?.map_err(|status| refused(self.node, &status))
     }
 }

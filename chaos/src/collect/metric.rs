@@ -9,6 +9,7 @@ use stampede_chaos_client::limits::ADMIN_DEADLINE;
 use stampede_chaos_cluster::Node;
 use stampede_chaos_network::Connector;
 use stampede_chaos_util::metrics_text::samples;
+use stampede_chaos_util::slowdown::timeout;
 
 use crate::limits;
 
@@ -32,7 +33,7 @@ pub async fn payments_shed(node: &Node) -> anyhow::Result<Option<u64>> {
         payments_shed_in(std::str::from_utf8(&page)?)
             .with_context(|| format!("{SHED_COUNTER}{{class=\"{PAYMENTS_CLASS}\"}} is missing"))
     };
-    let answered = tokio::time::timeout(ADMIN_DEADLINE, asked).await.context("no response")?;
+    let answered = timeout(ADMIN_DEADLINE, asked).await.context("no response")?;
     answered.map(Some).with_context(|| format!("reading the metrics of node {}", node.id()))
 }
 

@@ -11,6 +11,7 @@ use stampede_chaos_history::{
     Appended, HistoryClosed, RealTotals, Record, Recorder, StatusSample, Text, wire,
 };
 use stampede_chaos_proto::admin::{GetStatusResponse, IndexDigest, ListDigestsRequest};
+use stampede_chaos_util::slowdown::timeout;
 use tokio::sync::{Mutex, watch};
 
 use super::{interval, stopped};
@@ -159,7 +160,7 @@ async fn sample_digests(
 ) -> Result<u64, HistoryClosed> {
     let mut admin = node.admin_api();
     let request = admin.list_digests(ListDigestsRequest { from_index });
-    let Ok(Ok(response)) = tokio::time::timeout(STATUS_DEADLINE, request).await else {
+    let Ok(Ok(response)) = timeout(STATUS_DEADLINE, request).await else {
         return Ok(from_index);
     };
     let digests = response.into_inner().digests;

@@ -5,6 +5,8 @@
 //!   scenario.toml  run.json  history.bin  log.bin  events.bin  scans/node-<id>.bin  nodes/…
 //!   verdict.json   junit.xml  report.html
 //!   scans/books-<id>.bin                            (not in a live drill)
+//!   scans/read-back-<id>.json                       (only if the cluster settled)
+//!   outage.json                                     (only if it did not come back)
 //!   restore.json   old-log.bin  old-events.bin      (only after a disaster)
 //!   statement.csv                                   (only if notifications can be lost)
 //!   uploads.bin    signing.crt                      (only with sealers)
@@ -206,8 +208,8 @@ pub struct RunFacts {
     /// The tool's exit code. Absent while it runs, and permanently if it was killed or failed.
     #[serde(default)]
     pub exit: Option<u8>,
-    /// The guard that stopped a run in which the nodes' exit codes violated V19. Nothing else is
-    /// checked in such a run.
+    /// The guard that stopped a run whose nodes had violated V14 or V19. Nothing else is checked
+    /// in such a run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped_by: Option<String>,
     /// The command that repeats this run.

@@ -15,6 +15,7 @@ mod codec;
 pub mod coded;
 pub mod delimited;
 mod deprecated;
+pub mod final_state;
 pub mod folder;
 pub mod lists;
 mod live;

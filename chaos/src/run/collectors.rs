@@ -8,6 +8,7 @@ use stampede_chaos_cluster::Cluster;
 use stampede_chaos_collect::{self as collect, EventTail, LogFile, LogTail};
 use stampede_chaos_history::{HistoryClosed, Recorder, RunFolder};
 use stampede_chaos_scenario::Scenario;
+use stampede_chaos_util::slowdown::timeout;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
@@ -78,7 +79,7 @@ impl Collectors {
                 join_reader(&mut self.events, "events").await?,
             ))
         };
-        tokio::time::timeout(ADMIN_DEADLINE, readers)
+        timeout(ADMIN_DEADLINE, readers)
             .await
             .context("the log or event reader did not stop in time")?
     }

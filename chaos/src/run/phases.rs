@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use futures_util::future::OptionFuture;
+use futures_util::future::{OptionFuture, join_all};
 use serde_json::json;
 use stampede_chaos_client::{Client, RestShare};
 use stampede_chaos_cluster::{Cluster, Node, NodeUnavailable, Nodes};
@@ -37,6 +37,7 @@ use super::collectors::Collectors;
 use super::disaster::Rehearsal;
 use super::load::Load;
 use super::monitoring::AlertWatch;
+use super::outage::OutageWatch;
 use super::reconcile::reconcile;
 use super::settle::{converge, dead_end, revisit_earlier_runs, rotate_serial_key};
 use super::sizing::{provoked, size_load};
@@ -46,8 +47,6 @@ use crate::progress::Progress;
 
 /// Polling interval for nodes that exited unexpectedly. They are restarted, as by a supervisor.
 const SUPERVISE_INTERVAL: Duration = Duration::from_millis(500);
-/// Restarts of one node after unexpected exits.
-const SUPERVISED_RESTARTS_MAX: usize = 3;
 
 /// Runs every phase, unless a guard forbids a fault.
 ///
@@ -111,6 +110,7 @@ pub(crate) async fn run_phases(
         .context("measuring the cluster's capacity")?;
     facts.write(folder).context("writing run.json")?;
     let mut aftermath = RunProblems::default();
+    let outage = OutageWatch::new(scenario.disaster.is_some());
     let phases = Phases {
         options,
         folder,
@@ -121,6 +121,7 @@ pub(crate) async fn run_phases(
         progress,
         planned: &planned,
         alerts,
+        outage: &outage,
         refunds: refunds.as_deref(),
         documents: documents.as_ref(),
         portals: portals.as_ref(),
@@ -129,6 +130,7 @@ pub(crate) async fn run_phases(
         result = phases.run(epoch_ms, log, &mut collectors, &mut aftermath) => result?,
         () = progress.print(cluster, gauges) => unreachable!("progress prints until it is dropped"),
         result = supervise(cluster) => match result? {},
+        result = outage.watch(cluster, &recorder, folder) => match result? {},
     };
     if let Some(reason) = refused {
         return Ok(RunEnd::Guard(reason));
@@ -284,6 +286,7 @@ fn initial_facts(
         required_documents: scenario.required_documents(),
         required_portals: scenario.required_portals(),
         plan: json!({
+            "hypothesis": scenario.hypothesis,
             "buyers": scenario.buyers(),
             "traffic": scenario.traffic_length().as_millis().to_string() + " ms",
             "faults": planned.faults,
@@ -322,6 +325,7 @@ struct Phases<'a> {
     progress: &'a Progress,
     planned: &'a Plan,
     alerts: Option<&'a AlertWatch>,
+    outage: &'a OutageWatch,
     refunds: Option<&'a RefundProvider>,
     documents: Option<&'a Arc<DocumentTraffic>>,
     portals: Option<&'a Arc<PortalTraffic>>,
@@ -349,6 +353,7 @@ impl Phases<'_> {
             folder,
             cluster,
             market,
+            portals: self.portals.map(Arc::as_ref),
         }
     }
 
@@ -417,6 +422,7 @@ impl Phases<'_> {
 
         aftermath.note_unavailable_node(self.cluster.heal().await)?;
         self.enter("heal", Phase::Heal)?;
+        self.outage.note_heal();
         load.finish(scenario.phases.settle.get(), aftermath).await?;
         self.finish_calls(actors, epoch_ms, aftermath).await.map(|()| None)
     }
@@ -429,7 +435,7 @@ impl Phases<'_> {
         aftermath: &mut RunProblems,
     ) -> anyhow::Result<()> {
         let scenario = self.scenario;
-        if let Some(problem) = dead_end(self.cluster).await {
+        if let Some(problem) = self.lasting_outage().await {
             // Every wait from here on would time out, and a guard would then hide the violation.
             aftermath.problems.push(problem);
             actors.stop(Duration::ZERO).await?;
@@ -456,6 +462,15 @@ impl Phases<'_> {
         aftermath
             .note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
         self.settle(epoch_ms, aftermath).await
+    }
+
+    /// Waits for the healed cluster to serve. Returns the problem if it does not.
+    async fn lasting_outage(&self) -> Option<String> {
+        if let Some(problem) = dead_end(self.cluster).await {
+            return Some(problem);
+        }
+        let problem = "the cluster did not come back, so unknown outcomes were not looked up";
+        self.outage.is_service_lost().await.then(|| problem.to_owned())
     }
 
     /// Resolves what the traffic left open, and waits for the replicas.
@@ -499,7 +514,8 @@ impl Phases<'_> {
         Ok(())
     }
 
-    /// Saves each replica's ledger, and the rest of the log and its events.
+    /// Saves each replica's ledger and the rest of the log and its events. If the cluster has
+    /// settled, it then reads the records back.
     async fn scan(
         &self,
         mut collectors: Collectors,
@@ -529,6 +545,24 @@ impl Phases<'_> {
         }
         aftermath.note(log.finish(self.cluster, applied).await);
         aftermath.note(events.finish(self.cluster, applied).await);
+        if aftermath.problems.is_empty() {
+            let reads = self.cluster.nodes().iter().map(|node| self.read_back(node));
+            for result in join_all(reads).await {
+                aftermath.note(result);
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a scanned replica's records back, and has the product check them too.
+    async fn read_back(&self, node: &Node) -> anyhow::Result<()> {
+        let mut report = collect::read_back(node, self.folder).await?;
+        report.write(self.folder, node.id()).context("writing the read-back")?;
+        // On a live cluster, the command would replay the whole history of the real ledger.
+        if node.is_local() && self.cluster.live().is_none() {
+            report.self_check = Some(node.check_invariants().await?);
+            report.write(self.folder, node.id()).context("writing the read-back")?;
+        }
         Ok(())
     }
 }
@@ -538,7 +572,9 @@ async fn supervise(cluster: &Cluster) -> anyhow::Result<Infallible> {
     loop {
         tokio::time::sleep(SUPERVISE_INTERVAL).await;
         for node in cluster.nodes() {
-            if node.ended_by_itself() && node.unexpected_exits().len() <= SUPERVISED_RESTARTS_MAX {
+            if node.ended_by_itself()
+                && node.unexpected_exits().len() <= limits::SUPERVISED_RESTARTS_MAX
+            {
                 node.start().await?;
             }
         }

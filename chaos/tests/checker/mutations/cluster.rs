@@ -1,5 +1,6 @@
 //! Mutations of the cluster's state (V13, V16, V19 to V21), and the verdict's statistics.
 
+use stampede_chaos_history::final_state::Outage;
 use stampede_chaos_run::RunEnd;
 use stampede_chaos_run::outcome::check_run;
 
@@ -312,6 +313,22 @@ fn v19_outranks_a_guard_only_if_an_exit_proves_it() {
             );
         }
     }
+}
+
+#[test]
+fn v14_outage_outranks_a_guard_and_quotes_the_nodes() {
+    let mut run = clean(SEED, ORDERS, PER_ROUND);
+    run.scans.clear();
+    run.records.retain(|record| !matches!(record, Record::Phase { phase: Phase::End, .. }));
+    let root = tempfile::tempdir().unwrap();
+    let folder = run.write(&root.path().join("run"));
+    let reason = "node 1 logged: an index lacks entries";
+    Outage { since_ns: 1, reasons: vec![reason.to_owned()] }.write(&folder).unwrap();
+    let result = check_run(&folder, &RunEnd::Guard("guards.wall_time".into())).unwrap();
+    assert_eq!(result.exit, Exit::Violated);
+    assert_eq!(result.violated, ["V14"]);
+    let findings = recheck(&folder).unwrap().findings();
+    assert!(findings[0].shown[0].text.ends_with(reason), "{findings:?}");
 }
 
 #[test]

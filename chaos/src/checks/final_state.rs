@@ -1,0 +1,228 @@
+//! Checks of the state in which a run left the cluster: every record can be read back (V1), the
+//! product's own check passes (V13), service came back (V14), and no node had to rebuild an index
+//! or its books (V19). A rebuild leaves nothing for the first two to find, so it counts by itself.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
+
+use stampede_chaos_history::final_state::{Outage, ReadBack, SelfCheck};
+use stampede_chaos_history::{FaultStage, RunFolder};
+use stampede_chaos_scenario::{FaultEffect, FaultKind};
+
+use crate::{Evidence, Finding, Invariant};
+
+/// The log event of a node that builds derived data again.
+const DISCARDED: &str = "derived_data_discarded";
+
+/// Merges the results into the findings of their invariants.
+pub(crate) fn check_final_state(folder: &RunFolder, evidence: &Evidence, findings: &mut [Finding]) {
+    let [records, self_checks] = records_can_be_read_back(folder, evidence);
+    let rebuilds = faults_explain_rebuilds(folder, evidence);
+    for mut result in [records, self_checks, service_came_back(folder), rebuilds] {
+        if let Some(finding) = findings.iter_mut().find(|finding| finding.id == result.id) {
+            // These come first, because they have the nodes' own words.
+            if result.violations > 0 {
+                std::mem::swap(finding, &mut result);
+            }
+            finding.merge(result);
+        }
+    }
+}
+
+fn records_can_be_read_back(folder: &RunFolder, evidence: &Evidence) -> [Finding; 2] {
+    let mut records = Finding::of(Invariant::Durability);
+    let mut self_checks = Finding::of(Invariant::ReplicasAgree);
+    for (node, scan) in &evidence.scans {
+        for fault in scan.header.index_check.iter().flat_map(|check| &check.faults) {
+            records.violated(&[], None, || format!("node {node} reports that {}", one_line(fault)));
+        }
+    }
+    for &node in &evidence.facts.nodes {
+        let report = match ReadBack::read(folder, node) {
+            Ok(report) => report.unwrap_or_default(),
+            Err(cause) => {
+                records.mark_inconclusive(format!("the read-back of node {node}: {cause}"));
+                continue;
+            }
+        };
+        records.checked += report.compared;
+        for difference in &report.differences {
+            records.violated(&[], None, || format!("on node {node}, {}", one_line(difference)));
+        }
+        self_checks.checked += u64::from(report.self_check.is_some());
+        if let Some(SelfCheck::Failed(message)) = &report.self_check {
+            self_checks.violated(&[], None, || {
+                format!("`stampede check invariants` fails on node {node}: {}", one_line(message))
+            });
+        }
+    }
+    [records, self_checks]
+}
+
+/// It needs no call, so it also holds for a run that a guard stopped.
+pub(crate) fn service_came_back(folder: &RunFolder) -> Finding {
+    let mut finding = Finding::of(Invariant::Recovery);
+    match Outage::read(folder) {
+        Ok(None) => {}
+        Ok(Some(outage)) => {
+            finding.checked += 1;
+            let reasons = one_line(&outage.reasons.join("; "));
+            let text = format!("the cluster did not come back: {reasons}");
+            finding.violated_at(outage.since_ns, None, text);
+        }
+        Err(cause) => finding.mark_inconclusive(format!("outage.json: {cause}")),
+    }
+    finding
+}
+
+/// Only flipped bits explain a faulty row. Every other fault leaves the ledger as of some entry.
+pub(crate) fn faults_explain_rebuilds(folder: &RunFolder, evidence: &Evidence) -> Finding {
+    let mut finding = Finding::of(Invariant::DiskFaults);
+    for &node in evidence.facts.nodes.iter().filter(|node| !was_damaged(evidence, **node)) {
+        match logged_rebuilds(folder, node) {
+            Ok(causes) => {
+                for cause in causes {
+                    finding.checked += 1;
+                    finding.violated(&[], None, || {
+                        format!("node {node} rebuilt data that no fault had damaged: {cause}")
+                    });
+                }
+            }
+            // The log of an external node is not in the folder.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => finding.mark_inconclusive(format!("the log of node {node}: {error}")),
+        }
+    }
+    finding
+}
+
+fn was_damaged(evidence: &Evidence, node: u16) -> bool {
+    let own = evidence.faults.iter().filter(|event| event.node == node);
+    own.filter(|event| event.stage == FaultStage::Injected)
+        .filter_map(|event| FaultKind::named(&event.kind))
+        .any(|kind| kind.effect() == FaultEffect::Damages)
+}
+
+/// Returns the cause of each rebuild of indexes or books, in any process of the node.
+fn logged_rebuilds(folder: &RunFolder, node: u16) -> io::Result<Vec<String>> {
+    let log = File::open(folder.nodes().join(format!("node-{node}/stderr.log")))?;
+    let mut causes = Vec::new();
+    for line in BufReader::new(log).split(b'\n') {
+        causes.extend(rebuild_cause(&String::from_utf8_lossy(&line?)));
+    }
+    Ok(causes)
+}
+
+fn rebuild_cause(line: &str) -> Option<String> {
+    if !line.contains(DISCARDED) {
+        return None;
+    }
+    let Ok(fields) = serde_json::from_str::<serde_json::Value>(line) else {
+        // The scenario has chosen the text format.
+        let is_rebuild = ["data=\"indexes\"", "data=\"books\""].iter().any(|it| line.contains(it));
+        return is_rebuild.then(|| one_line(line));
+    };
+    let is_rebuild = fields["event"] == DISCARDED && fields["data"] != "snapshot";
+    is_rebuild.then(|| one_line(fields["cause"].as_str().unwrap_or_default()))
+}
+
+fn one_line(text: &str) -> String {
+    text.replace(char::is_control, " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_chaos_history::{FaultEvent, NodeRole};
+    use stampede_chaos_proto::admin::{IndexCheck, ScanHeader};
+    use tempfile::TempDir;
+
+    use super::*;
+    use crate::evidence::Scan;
+
+    fn empty_run() -> (TempDir, RunFolder, Evidence) {
+        let root = tempfile::tempdir().unwrap();
+        let folder = RunFolder::create(&root.path().join("run")).unwrap();
+        let mut evidence = Evidence::default();
+        evidence.facts.nodes = vec![1, 2];
+        (root, folder, evidence)
+    }
+
+    fn violations(folder: &RunFolder, evidence: &Evidence) -> Vec<String> {
+        let mut findings: Vec<_> = Invariant::ALL.iter().copied().map(Finding::of).collect();
+        check_final_state(folder, evidence, &mut findings);
+        let mut texts = Vec::new();
+        for finding in findings {
+            assert!(finding.inconclusive.is_empty(), "{finding:?}");
+            texts.extend(finding.shown.iter().map(|it| format!("{} {}", finding.id, it.text)));
+        }
+        texts
+    }
+
+    #[test]
+    fn faulty_index_missing_record_and_failed_self_check_are_violations() {
+        let (_root, folder, mut evidence) = empty_run();
+        let mut report = ReadBack { self_check: Some(SelfCheck::Passed), ..ReadBack::default() };
+        report.write(&folder, 1).unwrap();
+        assert!(violations(&folder, &evidence).is_empty());
+
+        report.differences.push("ListOrders lacks order 7".into());
+        report.self_check = Some(SelfCheck::Failed("money is missing".into()));
+        report.write(&folder, 2).unwrap();
+        let index_check = Some(IndexCheck { faults: vec!["an index lacks entries".into()] });
+        let scan = Scan {
+            header: ScanHeader { index_check, ..ScanHeader::default() },
+            series: Vec::new(),
+            policies: Vec::new(),
+            fingerprint: [0; 32],
+            kept_as: 1,
+        };
+        evidence.scans.insert(1, scan);
+        assert_eq!(
+            violations(&folder, &evidence),
+            [
+                "V1 node 1 reports that an index lacks entries",
+                "V1 on node 2, ListOrders lacks order 7",
+                "V13 `stampede check invariants` fails on node 2: money is missing",
+            ]
+        );
+    }
+
+    #[test]
+    fn rebuild_is_a_violation_unless_that_node_had_flipped_bits() {
+        let (_root, folder, mut evidence) = empty_run();
+        let lines = ["snapshot", "indexes", "books"]
+            .map(|data| format!(r#"{{"event":"{DISCARDED}","data":"{data}","cause":"why"}}"#));
+        std::fs::create_dir(folder.nodes().join("node-2")).unwrap();
+        std::fs::write(folder.nodes().join("node-2/stderr.log"), lines.join("\n")).unwrap();
+        for (kind, node, count) in [
+            (FaultKind::KillFollower, 2, 2),
+            (FaultKind::FlipLedgerFollower, 1, 2),
+            (FaultKind::FlipLedgerFollower, 2, 0),
+        ] {
+            evidence.faults = vec![FaultEvent {
+                at_ns: 1,
+                fault: 1,
+                stage: FaultStage::Injected,
+                kind: kind.name().into(),
+                node,
+                role: NodeRole::Follower,
+                term: 1,
+            }];
+            let expected = "V19 node 2 rebuilt data that no fault had damaged: why";
+            assert_eq!(violations(&folder, &evidence), vec![expected; count]);
+        }
+    }
+
+    #[test]
+    fn outage_is_a_violation_unless_it_ended() {
+        let (_root, folder, evidence) = empty_run();
+        let reasons = vec!["node 1 logged: no\nspace".into(), "node 2 has no leader".into()];
+        Outage { since_ns: 5, reasons }.write(&folder).unwrap();
+        assert_eq!(
+            violations(&folder, &evidence),
+            ["V14 the cluster did not come back: node 1 logged: no space; node 2 has no leader"]
+        );
+        Outage::remove(&folder).unwrap();
+        assert!(violations(&folder, &evidence).is_empty());
+    }
+}

@@ -1,0 +1,226 @@
+//! Detection of a cluster that does not come back, with the reasons that its nodes give.
+//!
+//! The watch runs beside the phases, and keeps its report on disk for as long as the outage lasts.
+//! So a guard that stops the run cannot hide it.
+
+use std::convert::Infallible;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use anyhow::Context;
+use futures_util::future::join_all;
+use nix::sys::signal::Signal;
+use stampede_chaos_cluster::{Cluster, Node};
+use stampede_chaos_history::cluster::repair::RepairSample;
+use stampede_chaos_history::final_state::Outage;
+use stampede_chaos_history::{Recorder, RunFolder};
+use stampede_chaos_proto::admin::GetStatusResponse;
+use stampede_chaos_util::slowdown::Deadline;
+use tokio::sync::watch;
+
+use crate::limits;
+
+/// The exit code of a node whose disk failed, which may be the machine's own.
+const STORAGE_IO: i32 = 20;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Service {
+    /// The cluster serves, or the tool cannot tell that it does not.
+    Presumed,
+    /// The cluster does not serve, but still has time.
+    Awaited,
+    Lost,
+}
+
+pub(crate) struct OutageWatch {
+    /// A disaster has steps without a cluster and without an active fault.
+    has_disaster: bool,
+    is_healed: AtomicBool,
+    service: watch::Sender<Service>,
+}
+
+impl OutageWatch {
+    pub(crate) fn new(has_disaster: bool) -> Self {
+        let service = watch::Sender::new(Service::Presumed);
+        Self { has_disaster, is_healed: AtomicBool::new(false), service }
+    }
+
+    /// From here on no fault excuses an outage, not even one whose node never came back.
+    pub(crate) fn note_heal(&self) {
+        self.is_healed.store(true, Ordering::Relaxed);
+    }
+
+    /// Waits until the healed cluster serves or its time is up. [`Self::watch`] must be running.
+    pub(crate) async fn is_service_lost(&self) -> bool {
+        let mut receiver = self.service.subscribe();
+        let decided = receiver.wait_for(|service| *service != Service::Awaited).await;
+        decided.is_ok_and(|service| *service == Service::Lost)
+    }
+
+    /// Returns only if the report cannot be written.
+    pub(crate) async fn watch(
+        &self,
+        cluster: &Cluster,
+        recorder: &Recorder,
+        folder: &RunFolder,
+    ) -> anyhow::Result<Infallible> {
+        let nodes = cluster.nodes();
+        let mut start_ns = None;
+        let mut timer = GraceTimer::default();
+        loop {
+            tokio::time::sleep(limits::OUTAGE_POLL_INTERVAL).await;
+            let statuses = join_all(nodes.iter().map(Node::status_patiently)).await;
+            let serves = statuses.iter().flatten().any(is_serving);
+            // The silence of an external node may be a fault of the tool's own connection.
+            let is_hidden = !nodes.iter().all(Node::is_local) && statuses.contains(&None);
+            if serves || is_hidden {
+                start_ns = None;
+                timer = GraceTimer::default();
+                Outage::remove(folder).context("removing outage.json")?;
+                self.service.send_replace(Service::Presumed);
+                continue;
+            }
+            let since_ns = *start_ns.get_or_insert_with(|| recorder.now_ns());
+            let is_overdue = timer.is_overdue(self.is_excused(recorder), limits::OUTAGE_DEADLINE);
+            let failed = nodes.iter().filter(|node| keeps_exiting(node)).count();
+            if is_overdue || 2 * failed >= nodes.len() {
+                let outage = Outage { since_ns, reasons: reasons(nodes, &statuses).await };
+                outage.write(folder).context("writing outage.json")?;
+                self.service.send_replace(Service::Lost);
+            } else {
+                self.service.send_replace(Service::Awaited);
+            }
+        }
+    }
+
+    fn is_excused(&self, recorder: &Recorder) -> bool {
+        let has_fault = self.has_disaster || !recorder.faults().now().is_empty();
+        has_fault && !self.is_healed.load(Ordering::Relaxed)
+    }
+}
+
+/// The time that a cluster without service has left. It starts again after each fault.
+#[derive(Default)]
+struct GraceTimer(Option<Deadline>);
+
+impl GraceTimer {
+    fn is_overdue(&mut self, is_excused: bool, grace: Duration) -> bool {
+        if is_excused {
+            self.0 = None;
+            return false;
+        }
+        self.0.get_or_insert_with(|| Deadline::after(grace)).has_passed()
+    }
+}
+
+fn is_serving(status: &GetStatusResponse) -> bool {
+    status.hears_leader && !status.ledger_differs && status.fork.is_none()
+}
+
+/// Whether the supervisor has given the node up, after exits that the machine did not cause.
+fn keeps_exiting(node: &Node) -> bool {
+    let exits = node.unexpected_exits();
+    let own = exits.iter().filter(|ended| {
+        ended.exit.signal != Some(Signal::SIGKILL as i32) && ended.exit.code != Some(STORAGE_IO)
+    });
+    node.ended_by_itself() && own.count() > limits::SUPERVISED_RESTARTS_MAX
+}
+
+/// Returns a sentence for each node. The nodes that name a cause come first.
+async fn reasons(nodes: &[Node], statuses: &[Option<GetStatusResponse>]) -> Vec<String> {
+    let mut causes = Vec::new();
+    let mut symptoms = Vec::new();
+    for (node, status) in nodes.iter().zip(statuses) {
+        let id = node.id();
+        let cause = match node.wait_down(Duration::ZERO).await {
+            Some(exit) => Some(format!("exited with {}", node.describe(exit))),
+            None => status.as_ref().and_then(reported_cause).or_else(|| logged_cause(node)),
+        };
+        match (cause, status) {
+            (Some(cause), _) => causes.push(format!("node {id} {cause}")),
+            (None, Some(_)) => symptoms.push(format!("node {id} has no leader")),
+            (None, None) => symptoms.push(format!("node {id} does not respond")),
+        }
+    }
+    causes.append(&mut symptoms);
+    causes
+}
+
+fn reported_cause(status: &GetStatusResponse) -> Option<String> {
+    if let Some(dead_end) = RepairSample::of(status).dead_end() {
+        return Some(format!("reports {dead_end}"));
+    }
+    if let Some(repair) = &status.repair {
+        return Some(format!("waits for a repair ({}: {})", repair.cause, repair.detail));
+    }
+    if status.ledger_differs {
+        return Some("reports that its ledger differs from the others".to_owned());
+    }
+    // An unreachable peer is a symptom, and that peer gives the cause.
+    let is_own = |cause: &str| !matches!(cause, "refused" | "timeout" | "backup");
+    let problem = status.problems.iter().find(|problem| is_own(&problem.cause))?;
+    Some(format!("reports: {}", problem.description))
+}
+
+/// Only a local node has a log that the tool can read.
+fn logged_cause(node: &Node) -> Option<String> {
+    last_error(&node.last_words().ok()?)
+}
+
+/// Skips the lines without an event, which are a library's.
+fn last_error(log: &str) -> Option<String> {
+    log.lines().rev().find_map(|line| {
+        let line: serde_json::Value = serde_json::from_str(line).ok()?;
+        let event = line["event"].as_str()?;
+        let text =
+            ["reason", "detail", "message"].into_iter().find_map(|key| line[key].as_str())?;
+        (line["level"] == "ERROR" || event == "repair_waiting").then(|| format!("logged: {text}"))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_chaos_proto::admin::{Fork, RepairStatus};
+
+    use super::*;
+
+    #[test]
+    fn fault_excuses_an_outage_and_restarts_its_time() {
+        let hour = Duration::from_secs(3_600);
+        let mut timer = GraceTimer::default();
+        assert!(timer.is_overdue(false, Duration::ZERO));
+        assert!(timer.is_overdue(false, hour), "the first deadline stands");
+        assert!(!timer.is_overdue(true, Duration::ZERO));
+        assert!(!timer.is_overdue(false, hour));
+    }
+
+    #[test]
+    fn status_gives_the_cause_of_an_outage() {
+        let mut status = GetStatusResponse { hears_leader: true, ..GetStatusResponse::default() };
+        assert!(is_serving(&status));
+        assert_eq!(reported_cause(&status), None);
+        status.repair = Some(RepairStatus {
+            cause: "corruption".into(),
+            detail: "an index lacks entries".into(),
+            ..RepairStatus::default()
+        });
+        assert_eq!(
+            reported_cause(&status).unwrap(),
+            "waits for a repair (corruption: an index lacks entries)"
+        );
+        status.fork = Some(Fork::default());
+        assert!(!is_serving(&status));
+        assert!(reported_cause(&status).unwrap().starts_with("reports a fork"));
+    }
+
+    #[test]
+    fn log_gives_the_last_error_of_the_node_itself() {
+        let log = [
+            r#"{"level":"ERROR","event":"fatal","message":"exiting","reason":"no space"}"#,
+            r#"{"level":"ERROR","message":"a library"}"#,
+            r#"{"level":"WARN","event":"peer_gone","message":"peer is unreachable"}"#,
+        ];
+        assert_eq!(last_error(&log.join("\n")).unwrap(), "logged: no space");
+        assert_eq!(last_error(&log[1..].join("\n")), None);
+    }
+}
