@@ -50,7 +50,7 @@ const LOSES_WRITES: &[&str] = &[Durability.id(), UniqueSerials.id(), DiskFaults.
 /// The invariants that a forgotten request violates.
 const REPEATS: &[&str] = &[Idempotence.id(), Linearizability.id()];
 
-/// The bugs that a drill can find. The simulation and the storage tests find the others.
+/// The first bugs that a drill can find. The length is part of a released type.
 pub const PLANTED_BUGS: [PlantedBug; 45] = [
     PlantedBug {
         number: 1,
@@ -344,6 +344,28 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
     },
 ];
 
+/// The bugs that follow [`PLANTED_BUGS`].
+const FURTHER_BUGS: &[PlantedBug] = &[
+    PlantedBug {
+        number: 55,
+        what: "drops one index entry at each flush",
+        scenario: "old-data",
+        breaks: &[Durability.id(), DiskFaults.id()],
+    },
+    PlantedBug {
+        number: 56,
+        what: "does not put a sealed file's receipt back",
+        scenario: "restore-from-backup",
+        breaks: &[DocumentsStampedOnce.id()],
+    },
+];
+
+/// The bugs that a drill can find. The simulation and the storage tests find the others.
+fn all_bugs() -> impl Iterator<Item = &'static PlantedBug> {
+    const FIRST_BUGS: &[PlantedBug] = &PLANTED_BUGS;
+    FIRST_BUGS.iter().chain(FURTHER_BUGS)
+}
+
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
 /// that also appears without the bug proves nothing.
 const CLEAN_SCENARIOS: [&str; 23] = [
@@ -393,15 +415,14 @@ pub struct Options {
 /// A build is missing, or the tool itself failed.
 pub fn run(options: &Options, interrupt: &Interrupt, revision: &str) -> anyhow::Result<Exit> {
     ensure!(
-        options.only.iter().all(|number| PLANTED_BUGS.iter().any(|bug| bug.number == *number)),
+        options.only.iter().all(|number| all_bugs().any(|bug| bug.number == *number)),
         "--only contains a bug that no drill looks for; the numbers are {}",
-        PLANTED_BUGS.map(|bug| bug.number.to_string()).join(", ")
+        all_bugs().map(|bug| bug.number.to_string()).collect::<Vec<_>>().join(", ")
     );
     let mut all_well = true;
     let mut rows = Vec::new();
-    for bug in PLANTED_BUGS
-        .iter()
-        .filter(|bug| options.only.is_empty() || options.only.contains(&bug.number))
+    for bug in
+        all_bugs().filter(|bug| options.only.is_empty() || options.only.contains(&bug.number))
     {
         let mut row = Row::of(bug);
         for find in 0..options.finds {
@@ -536,7 +557,7 @@ mod tests {
     #[test]
     fn every_bug_scenario_also_runs_on_the_bug_free_build() {
         let runs = usize::try_from(CLEAN_RUNS).unwrap();
-        for bug in &PLANTED_BUGS {
+        for bug in all_bugs() {
             assert!(
                 CLEAN_SCENARIOS.iter().take(runs).any(|name| *name == bug.scenario),
                 "{}",
