@@ -4,6 +4,7 @@ use stampede_chaos_history::{
     Digest, DocumentCall, FailureSeen, OrderList, Outcome, PaymentList, PaymentName, Purpose,
     ReadAnswer, Request, ReversalEffect, WriteAnswer, Written,
 };
+use stampede_chaos_util::plain::plain;
 
 use crate::{Answer, DocumentCommand, LoggedCommand, order_text, series_text};
 
@@ -36,8 +37,10 @@ pub fn request(request: &Request) -> String {
             )
         }
         Request::RecordPayment { payment, order, amount_idr, details } => {
-            let details =
-                details.as_ref().map(|details| format!(" with {details:?}")).unwrap_or_default();
+            let details = details
+                .as_ref()
+                .map(|details| format!(" with {}", plain(&details)))
+                .unwrap_or_default();
             format!(
                 "record payment {} of {amount_idr} IDR for order {}{details}",
                 name(payment),
@@ -45,10 +48,15 @@ pub fn request(request: &Request) -> String {
             )
         }
         Request::ReversePayment { payment, reference, kind, amount } => {
-            format!("record {} {reference} of payment {}: {amount:?}", kind.name(), name(payment))
+            format!(
+                "record {} {reference} of payment {}: {}",
+                kind.name(),
+                name(payment),
+                plain(&amount)
+            )
         }
         Request::CorrectEntry { payment, entry, .. } => {
-            format!("correct the entry at {entry} of payment {}", name(payment))
+            format!("correct the entry at position {entry} of payment {}", name(payment))
         }
         Request::VoidForSellerFault { order } => {
             format!("void order {} for the seller's fault", order_text(*order))
@@ -70,8 +78,10 @@ pub fn request(request: &Request) -> String {
                  back"
             )
         }
-        Request::SetRefundPolicy(policy) => format!("set {policy:?}"),
-        Request::Refund { payment, step } => format!("for payment {}: {step:?}", name(payment)),
+        Request::SetRefundPolicy(policy) => format!("set {}", plain(&policy)),
+        Request::Refund { payment, step } => {
+            format!("for payment {}: {}", name(payment), plain(&step))
+        }
         Request::RedeemReceipt { order, stamping, .. } => match stamping.as_deref() {
             Some((_, series, number)) => {
                 format!(
@@ -100,7 +110,7 @@ pub fn request(request: &Request) -> String {
         Request::RotateSerialKey { from, to } => {
             format!("rotate the serial key from {from} to {to}")
         }
-        Request::Query(query) => format!("{query:?}"),
+        Request::Query(query) => plain(query),
         Request::Document(call) => match (**call).clone() {
             DocumentCall::StampFromAccount { account, document, reference } => {
                 document_command(&DocumentCommand::FromAccount { account, document, reference })
@@ -162,9 +172,9 @@ fn document_command(command: &DocumentCommand) -> String {
 pub fn command(command: &LoggedCommand) -> String {
     match command {
         LoggedCommand::Client(of_client) => request(of_client),
-        LoggedCommand::Recovery(command) => format!("recovery: {command:?}"),
+        LoggedCommand::Recovery(command) => format!("recovery: {}", plain(&command)),
         LoggedCommand::Document(command) => document_command(command),
-        LoggedCommand::SetQuota(request) => format!("set {request:?}"),
+        LoggedCommand::SetQuota(request) => format!("set {}", plain(&request)),
         LoggedCommand::Endpoint => "change a webhook endpoint, or record its deliveries".into(),
         LoggedCommand::OfOtherLedger => "a command of another ledger".into(),
         LoggedCommand::ExpireOrders { limit } => format!("expire up to {limit} orders"),
@@ -200,7 +210,7 @@ pub fn outcome(outcome: &Outcome) -> String {
         }
         Outcome::Refused { reason, field, place, .. } => {
             let field = if field.is_empty() { String::new() } else { format!(" ({field})") };
-            let place = place.map(|place| format!(" at {place}")).unwrap_or_default();
+            let place = place.map(|place| format!(" at position {place}")).unwrap_or_default();
             format!("refused: {reason}{field}{place}")
         }
         Outcome::NotDone { reason } => format!("not done: {reason}"),
@@ -346,6 +356,6 @@ fn read_answer(answer: &ReadAnswer) -> String {
         ReadAnswer::RefundsDue { refunds, .. } => format!("{} refunds due", refunds.len()),
         ReadAnswer::Orders { orders, .. } => format!("{} orders", orders.len()),
         ReadAnswer::Payments { payments, .. } => format!("{} payments", payments.len()),
-        ReadAnswer::Report(report) => format!("{report:?}"),
+        ReadAnswer::Report(report) => plain(report),
     }
 }

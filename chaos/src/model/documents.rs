@@ -11,11 +11,13 @@ use stampede_chaos_proto::admin::SealedFile;
 use stampede_chaos_util::hash::Map;
 
 use super::ledger::{Ledger, Order, Settled};
-use super::recovery::{Serial, Stamping};
+use super::recovery::{Serial, Stamping, conflict, done};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 
 /// Set by the protocol.
 const SEALS_MAX: usize = 8;
+/// A receipt's file exists whether or not its stamp has room, so its limit is higher.
+const RESTORED_SEALS_MAX: usize = 32;
 
 /// A stamping with a reference or from an account, or a seal. An empty reference is none.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,6 +55,9 @@ struct Earlier {
 
 impl Ledger {
     pub(crate) fn execute_for_sealer(&mut self, place: Place, command: &DocumentCommand) -> Reply {
+        if let Some(reason) = self.hold(true) {
+            return refused(place, reason, vec![]);
+        }
         match command {
             DocumentCommand::FromOrder { order, document, reference } => {
                 match self.orders.get(order) {
@@ -66,7 +71,7 @@ impl Ledger {
                 self.stamp_for(place, account, None, *document, reference)
             }
             DocumentCommand::RecordSeal { serial, document, file } => {
-                self.record_seal(place, *serial, *document, *file)
+                self.record_seal(place, *serial, *document, *file, SEALS_MAX)
             }
         }
     }
@@ -87,15 +92,34 @@ impl Ledger {
         id: OrderId,
         document: Digest,
     ) -> Option<Stamping> {
-        let (key, _) = self
-            .orders
-            .get(&id)?
-            .issued
-            .as_ref()?
-            .documents
-            .iter()
-            .find(|(key, _)| self.document_of(key).0 == document)?;
+        let keys = self.stamping_keys(id, self.orders.get(&id)?);
+        let (_, key) = keys.filter(|(_, key)| self.document_of(key).0 == document).min()?;
         self.stamping(id, key)
+    }
+
+    /// An order's stampings with their keys, in the order of the log.
+    pub fn stampings_of(&self, id: OrderId) -> Vec<(Digest, Stamping)> {
+        let Some(order) = self.orders.get(&id) else { return Vec::new() };
+        let mut keys: Vec<_> = self.stamping_keys(id, order).collect();
+        keys.sort_unstable();
+        keys.into_iter().filter_map(|(_, key)| Some((*key, self.stamping(id, key)?))).collect()
+    }
+
+    /// The position and the key of each stamping of an order.
+    fn stamping_keys<'a>(
+        &'a self,
+        id: OrderId,
+        order: &'a Order,
+    ) -> impl Iterator<Item = (Place, &'a Digest)> {
+        let counted = order.issued.iter().flat_map(|issued| &issued.documents);
+        counted.map(|(key, stamped)| (stamped.place, key)).chain(self.surplus_keys(id))
+    }
+
+    pub(crate) fn note_reference(&mut self, document: Digest, reference: &str) {
+        if !reference.is_empty() {
+            let key = wire::stamping_key(document, reference);
+            self.documents.references.insert(key, (document, reference.into()));
+        }
     }
 
     /// The document and the reference that a stamping's key stands for.
@@ -134,9 +158,7 @@ impl Ledger {
         let key = wire::stamping_key(document, reference);
         let reply = self.stamp_document(place, order, key);
         let Answer::Stamped { series, number } = reply.answer else { return reply };
-        if !reference.is_empty() {
-            self.documents.references.insert(key, (document, reference.clone()));
-        }
+        self.note_reference(document, reference);
         Reply { answer: Answer::StampUsed { order, serial: (series, number) }, ..reply }
     }
 
@@ -144,11 +166,7 @@ impl Ledger {
     fn earlier(&mut self, account: &Text, document: Digest, reference: &str) -> Option<Earlier> {
         self.index_accounts();
         let keys = self.orders_of(account).flat_map(|(id, order)| {
-            order
-                .issued
-                .iter()
-                .flat_map(|issued| &issued.documents)
-                .map(move |(key, stamped)| (stamped.place, id, key))
+            self.stamping_keys(id, order).map(move |(place, key)| (place, id, key))
         });
         let is_repeated = |key: &Digest| match self.document_of(key) {
             (there, _) if reference.is_empty() => there == document,
@@ -190,9 +208,14 @@ impl Ledger {
         self.documents.indexed = self.orders.len();
     }
 
-    /// The document that a stamp is on. No drill combines sealers with a restore, so the stamp is
-    /// its order's own.
-    fn document_with(&self, (series, number): Serial) -> Option<Digest> {
+    /// The document that a stamp is on.
+    fn document_with(&self, serial @ (series, number): Serial) -> Option<Digest> {
+        if let Some((_, key)) = self.unusual_document(serial) {
+            return Some(self.document_of(key).0);
+        }
+        if self.is_lost_or_replaced(serial) {
+            return None;
+        }
         // A seal follows its sale closely, so the search begins with the newest orders.
         let (key, _) = self.orders.values().rev().filter(|order| order.series == series).find_map(
             |order| {
@@ -205,12 +228,18 @@ impl Ledger {
         Some(self.document_of(key).0)
     }
 
-    pub(crate) fn recorded_seal(&self, seal: &SealedFile) -> Option<Place> {
-        let files = self.documents.seals.get(&(series_code(&seal.series_code)?, seal.number))?;
-        files
-            .iter()
-            .find(|(file, _)| *file == *seal.sealed_sha256)
-            .map(|(_, recorded)| recorded.place)
+    /// Returns `None` if the command is malformed.
+    pub(crate) fn restore_seal(&mut self, place: Place, seal: &SealedFile) -> Option<Reply> {
+        let serial = (series_code(&seal.series_code)?, seal.number);
+        let document = wire::digest(&seal.document_sha256)?;
+        let file = wire::digest(&seal.sealed_sha256)?;
+        // A ledger that was never restored cannot lack a genuine seal.
+        let seals_max = if self.has_begun_recovery() { RESTORED_SEALS_MAX } else { 0 };
+        let reply = self.record_seal(place, serial, document, file, seals_max);
+        if reply.answer != Answer::SealRecorded {
+            return Some(conflict(place));
+        }
+        Some(Reply { answer: done(vec![]), ..reply })
     }
 
     fn record_seal(
@@ -219,19 +248,20 @@ impl Ledger {
         serial: Serial,
         document: Digest,
         file: Digest,
+        seals_max: usize,
     ) -> Reply {
         if self.document_with(serial) != Some(document) {
             return refused(place, "STAMP_NOT_ON_DOCUMENT", vec![]);
         }
         let now = self.now(place);
-        let files = self.documents.seals.entry(serial).or_default();
+        let files = self.documents.seals.get(&serial).map_or(&[][..], Vec::as_slice);
         if let Some((_, recorded)) = files.iter().find(|(there, _)| *there == file) {
             return replay(recorded.place, Answer::SealRecorded);
         }
-        if files.len() == SEALS_MAX {
+        if files.len() >= seals_max {
             return refused(place, "SEALS_FULL", vec![]);
         }
-        files.push((file, now));
+        self.documents.seals.entry(serial).or_default().push((file, now));
         executed(place, Answer::SealRecorded)
     }
 }

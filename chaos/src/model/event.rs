@@ -6,6 +6,7 @@ use stampede_chaos_history::{
     read_requests, wire,
 };
 use stampede_chaos_proto::admin::ledger_event::Event;
+use stampede_chaos_proto::admin::recovery_command::Command as Recovery;
 use stampede_chaos_proto::admin::refund_command::RecordPayout;
 use stampede_chaos_proto::admin::refund_command::record_payout::Amount;
 use stampede_chaos_proto::{admin, v1};
@@ -21,7 +22,7 @@ pub fn command_events(command: &LoggedCommand, reply: &Reply) -> SmallVec<[Event
         (LoggedCommand::Document(command), _) => {
             document_event(command, reply).into_iter().collect()
         }
-        (LoggedCommand::Recovery(_), _) => recovery_events(reply).into(),
+        (LoggedCommand::Recovery(command), _) => recovery_events(command, reply).into(),
         (
             LoggedCommand::ExpireOrders { .. }
             | LoggedCommand::RecordRestore { .. }
@@ -218,9 +219,33 @@ fn document_event(command: &DocumentCommand, reply: &Reply) -> Option<Event> {
     }
 }
 
-/// The events of a command of a recovery: those of its steps.
-fn recovery_events(reply: &Reply) -> Vec<Event> {
+/// The events of a command of a recovery.
+fn recovery_events(command: &Recovery, reply: &Reply) -> Vec<Event> {
     let Answer::Recovered { steps, .. } = &reply.answer else { return Vec::new() };
+    if reply.replayed {
+        return Vec::new();
+    }
+    match command {
+        // Its step has only the stamping's key.
+        Recovery::RestoreStamping(lost) => vec![Event::DocumentStamped(admin::DocumentStamped {
+            order_id: lost.order_id.clone(),
+            document_sha256: lost.document_sha256.clone(),
+            series_code: lost.series_code.clone(),
+            number: lost.number,
+            document_ref: lost.document_ref.clone(),
+        })],
+        Recovery::RestoreSeal(seal) => vec![Event::SealRecorded(seal.clone())],
+        Recovery::Begin(_)
+        | Recovery::Resume(_)
+        | Recovery::Finish(_)
+        | Recovery::RestoreSale(_)
+        | Recovery::ReapplyPayment(_)
+        | Recovery::RecordLostPayout(_)
+        | Recovery::SetLeases(_) => step_events(steps, reply),
+    }
+}
+
+fn step_events(steps: &[(Request, Answer)], reply: &Reply) -> Vec<Event> {
     let is_issued =
         steps.iter().any(|(_, answer)| matches!(answer, Answer::Recorded { serials: Some(_), .. }));
     let of_step = |(request, answer): &(Request, Answer)| {

@@ -37,7 +37,7 @@ pub use ledger::quotas::{
 };
 pub use ledger::{Issued, Ledger, Order, Payment, Policy, Refund, Series, Settled};
 pub use log::{Entry, Log, LoggedCommand, Outline};
-pub use portal_events::{REFUNDS_RELEASED, is_newer_type};
+pub use portal_events::{LEDGER_RESTORED, REFUNDS_RELEASED, is_newer_type};
 pub use recovery::{Serial, Stamping, receipt_of};
 pub use refunds::manual_entry;
 pub use reply::{Answer, Reply};

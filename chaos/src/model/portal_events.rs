@@ -17,6 +17,8 @@ const STAMPS_VOIDED: &str = "stamps.voided";
 const REFUND_UPDATED: &str = "refund.updated";
 /// Every portal gets the events of this type, although they have no account.
 pub const REFUNDS_RELEASED: &str = "ledger.refunds_released";
+/// Every portal gets these too.
+pub const LEDGER_RESTORED: &str = "ledger.restored";
 
 /// Whether release 0.3.0 lacks this type of event. A feed lists such events last in their entry.
 pub fn is_newer_type(kind: &str) -> bool {
@@ -97,10 +99,12 @@ impl Ledger {
             LedgerEvent::PaymentReversed(it) => return self.about_reversal(it),
             LedgerEvent::EntryCorrected(it) => self.about_correction(it),
             LedgerEvent::RefundStep(it) => self.about_refund_step(it),
+            LedgerEvent::HistoryRestored(_) => {
+                Some(Event { r#type: LEDGER_RESTORED.into(), ..Event::default() })
+            }
             LedgerEvent::SeriesOpened(..)
             | LedgerEvent::OrderPlaced(..)
             | LedgerEvent::PolicySet(..)
-            | LedgerEvent::HistoryRestored(..)
             | LedgerEvent::SerialsSkipped(..)
             | LedgerEvent::SerialKeyRotated(..)
             | LedgerEvent::SealRecorded(..) => None,

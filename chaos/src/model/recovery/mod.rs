@@ -58,11 +58,11 @@ pub struct SeriesRecovery {
     pub restored: u64,
 }
 
-fn done(steps: Vec<(Request, Answer)>) -> Answer {
+pub(crate) fn done(steps: Vec<(Request, Answer)>) -> Answer {
     Answer::Recovered { steps, is_surplus: false }
 }
 
-fn conflict(place: Place) -> Reply {
+pub(crate) fn conflict(place: Place) -> Reply {
     refused(place, "RECEIPT_CONFLICT", vec![])
 }
 
@@ -72,18 +72,25 @@ fn malformed(place: Place) -> Reply {
 }
 
 /// The part of a `RedeemReceipt` call that a logged command shows. `None` for other commands.
+/// A stamping is named by its key.
 pub fn receipt_of(command: &Command) -> Option<Request> {
     let (order, stamping) = match command {
         Command::RestoreSale(sale) => (&sale.payment.as_ref()?.order_id, None),
         Command::RestoreStamping(lost) => (
             &lost.order_id,
             Some(Box::new((
-                wire::digest(&lost.document_sha256)?,
+                wire::stamping_key(wire::digest(&lost.document_sha256)?, &lost.document_ref),
                 series_code(&lost.series_code)?,
                 lost.number,
             ))),
         ),
-        _ => return None,
+        Command::Begin(_)
+        | Command::Resume(_)
+        | Command::Finish(_)
+        | Command::RestoreSeal(_)
+        | Command::ReapplyPayment(_)
+        | Command::RecordLostPayout(_)
+        | Command::SetLeases(_) => return None,
     };
     Some(Request::RedeemReceipt {
         order: order_id(order)?,
@@ -129,10 +136,9 @@ impl Ledger {
             Command::RestoreStamping(lost) => {
                 self.restore_stamping(place, lost).unwrap_or_else(|| malformed(place))
             }
-            // No drill combines seals with a disaster, so the ledger has every seal already.
-            Command::RestoreSeal(seal) => self
-                .recorded_seal(seal)
-                .map_or_else(|| malformed(place), |at| replay(at, done(vec![]))),
+            Command::RestoreSeal(seal) => {
+                self.restore_seal(place, seal).unwrap_or_else(|| malformed(place))
+            }
             Command::ReapplyPayment(name) => self.reapply_payment(place, &wire::payment_name(name)),
             Command::RecordLostPayout(payout) => self.record_lost_payout(place, payout),
             Command::SetLeases(change) => self.set_leases(place, change),
@@ -164,14 +170,14 @@ impl Ledger {
         }
     }
 
-    fn hold(&self, is_traffic: bool) -> Option<&'static str> {
+    pub(crate) fn hold(&self, is_traffic: bool) -> Option<&'static str> {
         let RecoveryTerms { is_rehearsal, holds_traffic, .. } = self.recovery.terms;
         is_rehearsal
             .then_some("REHEARSAL")
             .or((is_traffic && holds_traffic).then_some("TRAFFIC_HELD"))
     }
 
-    const fn has_begun_recovery(&self) -> bool {
+    pub(crate) const fn has_begun_recovery(&self) -> bool {
         self.recovery.began_at_index > 0
     }
 
@@ -191,7 +197,7 @@ impl Ledger {
         self.is_recovery_open() || self.recovery.terms.is_rehearsal
     }
 
-    /// No drill rotates the serial key, so only the restore itself can then open a series.
+    /// No drill opens a series after it has rotated the key, so only the restore can open one.
     pub(crate) fn needs_new_key(&self) -> bool {
         self.recovery.terms.needs_new_key
             && self.restored_at_index < self.recovery.began_at_index

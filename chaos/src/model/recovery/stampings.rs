@@ -50,6 +50,14 @@ impl Ledger {
         self.recovery.stampings.iter()
     }
 
+    /// The position and the key of each stamping that used none of the order's stamps.
+    pub(crate) fn surplus_keys(&self, id: OrderId) -> impl Iterator<Item = (Place, &Digest)> {
+        let unusual = self.recovery.stampings.range((id, [0; 32])..=(id, [u8::MAX; 32]));
+        unusual
+            .filter(|(_, stamping)| stamping.origin == StampingOrigin::Surplus)
+            .map(|((_, key), stamping)| (stamping.stamped.place, key))
+    }
+
     /// The order and the document of a serial of [`Self::unusual_stampings`].
     pub fn unusual_document(&self, serial: Serial) -> Option<&(OrderId, Digest)> {
         self.recovery.documents.get(&serial)
@@ -97,7 +105,8 @@ impl Ledger {
     /// Returns `None` if the command is malformed.
     pub(super) fn restore_stamping(&mut self, place: Place, lost: &LostStamping) -> Option<Reply> {
         let id = order_id(&lost.order_id)?;
-        let document = wire::digest(&lost.document_sha256)?;
+        let digest = wire::digest(&lost.document_sha256)?;
+        let document = wire::stamping_key(digest, &lost.document_ref);
         let serial @ (code, number) = (series_code(&lost.series_code)?, lost.number);
         if !self.series.contains_key(&code) {
             return Some(refused(place, "SERIES_UNKNOWN", vec![]));
@@ -131,6 +140,7 @@ impl Ledger {
                 if is_surplus { StampingOrigin::Surplus } else { StampingOrigin::Restored };
             self.add_stamping(id, document, serial, stamped, origin);
         }
+        self.note_reference(digest, &lost.document_ref);
         self.series.get_mut(&code).expect("found above").seal_if_reached(number);
         let steps = vec![(
             Request::StampDocument { order: id, document },

@@ -2,13 +2,13 @@
 
 use stampede_chaos_history::{order_text, series_text};
 use stampede_chaos_proto::admin::{
-    FinishRecoveryRequest, LostSale, LostStamping, ResumeTrafficRequest, SeriesCeiling,
+    FinishRecoveryRequest, LostSale, LostStamping, ResumeTrafficRequest, SealedFile, SeriesCeiling,
 };
 use stampede_chaos_proto::v1;
 
 use super::*;
 use crate::ledger::tests::{SERIES, outcomes, pay, place, replayed};
-use crate::{LoggedCommand, describe};
+use crate::{DocumentCommand, LoggedCommand, describe};
 
 fn recovery(command: Command) -> LoggedCommand {
     LoggedCommand::Recovery(Box::new(command))
@@ -260,4 +260,43 @@ fn series_issues_only_below_its_ceiling() {
         (lease(3, 102), "done"),
         (place(2, 1), "LEASE_EXHAUSTED"),
     ]);
+}
+
+#[test]
+fn receipt_of_a_file_puts_back_its_reference_and_its_seal() {
+    let lost = recovery(Command::RestoreStamping(LostStamping {
+        order_id: order_text([1; 16]),
+        document_sha256: vec![7; 32],
+        series_code: series_text(SERIES),
+        number: 100,
+        stamped_at_ms: 0,
+        document_ref: "a".into(),
+    }));
+    let seal = recovery(Command::RestoreSeal(SealedFile {
+        series_code: series_text(SERIES),
+        number: 100,
+        document_sha256: vec![7; 32],
+        sealed_sha256: vec![8; 32],
+    }));
+    let repeat = LoggedCommand::Document(Box::new(DocumentCommand::FromAccount {
+        account: "buyer".into(),
+        document: [7; 32],
+        reference: "a".into(),
+    }));
+    let held = RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() };
+    let ledger = check(&[
+        (skip_to(102), "skipped"),
+        (recovery(Command::Begin(held)), "done"),
+        (sale(1, 100), "done"),
+        (seal.clone(), "RECEIPT_CONFLICT"),
+        (lost, "done"),
+        (seal.clone(), "done"),
+        (seal, "again"),
+        (repeat.clone(), "TRAFFIC_HELD"),
+        (recovery(Command::Resume(ResumeTrafficRequest {})), "done"),
+        (repeat, "again"),
+    ]);
+    let key = wire::stamping_key([7; 32], "a");
+    let verifies = |digest| ledger.verifies_with((SERIES, 100), &key, &[digest; 32]);
+    assert_eq!([7, 8, 9].map(verifies), [true, true, false]);
 }
