@@ -85,7 +85,10 @@ fn check_positions(case: &Case, finding: &mut Finding) {
             if first {
                 firsts.push((place, op.id()));
             }
+            let may_lack_repeat = matches!(op.invoke.request, Request::Document(_))
+                && case.evidence.loss.as_ref().is_some_and(|loss| loss.is_old_replay(answer));
             match case.lot.named_by(place, &op.invoke.request, !first) {
+                None if may_lack_repeat => {}
                 None if log.holds(place) => {
                     finding.violated(&[op.id()], Some(place.log_index), || {
                         format!(

@@ -1,4 +1,4 @@
-//! The parts of V9 and V11 for `RedeemReceipt`, which the log shows as one or two other commands.
+//! The parts of V9 and V11 for `RedeemReceipt`, which the log shows as up to three other commands.
 
 use stampede_chaos_history::{Digest, OrderId, Outcome, Place, Request, SeriesCode, WriteAnswer};
 use stampede_chaos_model::{Answer, describe};
@@ -43,7 +43,7 @@ pub(super) fn restored_writes_have_a_receipt(case: &Case, finding: &mut Finding)
             );
         } else {
             finding.violated(&[], Some(command.place.log_index), || {
-                format!("no portal sent the receipt at {}", command.place)
+                format!("no portal sent the receipt at position {}", command.place)
             });
         }
     }
@@ -52,7 +52,11 @@ pub(super) fn restored_writes_have_a_receipt(case: &Case, finding: &mut Finding)
 /// The model gives each response to one of the receipt's commands in the log.
 pub(super) fn responses_match_the_log(case: &Case, finding: &mut Finding) {
     for (op, asked) in calls(case) {
-        for outcome in op.answers.iter().map(|answer| &answer.outcome) {
+        for answer in &op.answers {
+            if case.evidence.loss.as_ref().is_some_and(|loss| loss.is_old_replay(answer)) {
+                continue;
+            }
+            let outcome = &answer.outcome;
             let place = match outcome {
                 Outcome::Written(written) => written.receipt.place,
                 Outcome::Refused { place: Some(place), .. } => *place,

@@ -2,9 +2,11 @@
 //!
 //! Three records are compared, one account at a time: the uploads with their responses, the stamps
 //! and seals of a final scan, and what the nodes' public calls said. V1 vouches for the scan. An
-//! upload whose outcome is unknown may have used a stamp, and may have left a seal.
+//! upload whose outcome is unknown may have used a stamp, and may have left a seal. After a
+//! `restore`, the receipts must have made all of that true again.
 
 mod observed;
+mod restore;
 mod results;
 mod signature;
 #[cfg(test)]
@@ -15,13 +17,15 @@ use std::collections::BTreeMap;
 use std::io;
 
 use stampede_chaos_history::wire::uploads::{Check, Ending, Entry, Response};
-use stampede_chaos_history::{DelimitedReader, RunFolder};
+use stampede_chaos_history::{DelimitedReader, HistoryReader, RunFolder};
 use stampede_chaos_model::describe;
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_proto::admin::ScanLedgerResponse;
 use stampede_chaos_proto::v1::{SerialStatus, UsedStamp};
+use stampede_chaos_scenario::FaultKind;
 
 use self::observed::{Account, Attempt, Observed, Stamp};
+use self::restore::Restore;
 use super::case::CommitProgress;
 use super::liveness::timeline;
 use super::{Evidence, Finding, Invariant};
@@ -68,7 +72,17 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Observed> {
         entries.map(|entry| entry?.call.ok_or_else(|| missing("a call is of an unknown kind")));
     let items = DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(*node))?
         .filter_map(|it| it.map(|it| it.item).transpose());
-    Observed::of(calls.map(|call| call.map_err(in_file("uploads.bin"))), items, &codes, &public_key)
+    let calls = calls.map(|call| call.map_err(in_file("uploads.bin")));
+    let mut seen = Observed::of(calls, items, &codes, &public_key)?;
+    if let Some(loss) = &evidence.loss {
+        // V20 reports a history that cannot be read to its end.
+        let history = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
+        seen.restore = Restore::read(history, loss.restore.restored_ns, loss.kept_through());
+    }
+    let faults = timeline::windows(evidence);
+    let finalized = faults.iter().find(|fault| *fault.kind == *FaultKind::FinalizeUpgrade.name());
+    seen.level_change_ns = finalized.map_or(0..0, |fault| fault.injected_ns..fault.undone_ns);
+    Ok(seen)
 }
 
 fn check(
@@ -79,18 +93,22 @@ fn check(
 ) -> Finding {
     let mut finding = Finding::of(Invariant::DocumentsStampedOnce);
     for (id, account) in &seen.accounts {
+        if account.attempts.iter().any(|attempt| seen.restore.awaits_receipt(&attempt.upload)) {
+            finding.doubt(1, "accounts have receipts that got no response after the restore");
+            continue;
+        }
         finding.checked += (account.attempts.len() + account.stamps.len()) as u64;
         for stamp in &account.stamps {
             let fault =
                 second_stamp(account, stamp).or_else(|| missing_cause(account, stamp, progress));
-            if let Some(fault) = fault.or_else(|| stray_seal(account, stamp)) {
+            if let Some(fault) = fault.or_else(|| stray_seal(seen, account, stamp)) {
                 finding.violated(&[], Some(stamp.place.log_index), || {
                     format!("{id}: stamp {} {fault}", stamp.used.code)
                 });
             }
         }
         for attempt in &account.attempts {
-            let fault = wrong_outcome(attempt).or_else(|| wrong_file(account, attempt));
+            let fault = wrong_outcome(seen, attempt).or_else(|| wrong_file(seen, account, attempt));
             if let Some(fault) = fault.or_else(|| wrong_verdict(seen, attempt, &mut finding)) {
                 finding.violated(&[], None, || {
                     format!("{id}: document {} {fault}", describe::digest(&attempt.document))
@@ -176,10 +194,12 @@ fn missing_cause(
 }
 
 /// A request is repeated until it has its file, so even a seal whose response was lost is known.
-fn stray_seal(account: &Account, Stamp { used, .. }: &Stamp) -> Option<String> {
+/// Only a rise of the feature level can give its repeat another file.
+fn stray_seal(seen: &Observed, account: &Account, Stamp { used, .. }: &Stamp) -> Option<String> {
     let attempts = || account.attempts.iter().filter(|attempt| is_asked_for(used, attempt));
     let is_open = attempts()
-        .any(|attempt| attempt.ending() == Ending::Unknown && is_unresolved(account, attempt));
+        .filter(|attempt| attempt.ending() == Ending::Unknown)
+        .any(|attempt| is_unresolved(account, attempt) || attempt.overlaps(&seen.level_change_ns));
     let was_served = |seal: &Vec<u8>| {
         attempts().any(|attempt| attempt.has_stamped_file() && *seal == attempt.file)
     };
@@ -187,13 +207,14 @@ fn stray_seal(account: &Account, Stamp { used, .. }: &Stamp) -> Option<String> {
         .then(|| "has a seal of a file that no request got".to_owned())
 }
 
-fn wrong_outcome(attempt: &Attempt) -> Option<String> {
+fn wrong_outcome(seen: &Observed, attempt: &Attempt) -> Option<String> {
     let Response { status, reason, effect, .. } = &attempt.upload.response;
     let refusal = &attempt.upload.refusal;
     match attempt.ending() {
         Ending::Served if !refusal.is_empty() => {
             Some(format!("was accepted, but must be refused with {refusal}"))
         }
+        Ending::Refused if seen.restore.explains_refusal(&attempt.upload) => None,
         Ending::Refused if refusal.is_empty() => {
             Some(format!("was refused with {reason}, but must be accepted"))
         }
@@ -207,7 +228,7 @@ fn wrong_outcome(attempt: &Attempt) -> Option<String> {
     }
 }
 
-fn wrong_file(account: &Account, attempt: &Attempt) -> Option<String> {
+fn wrong_file(seen: &Observed, account: &Account, attempt: &Attempt) -> Option<String> {
     if attempt.ending() != Ending::Served {
         return None;
     }
@@ -218,7 +239,12 @@ fn wrong_file(account: &Account, attempt: &Attempt) -> Option<String> {
         .attempts
         .iter()
         .find(|other| other.ending() == Ending::Served && other.request() == attempt.request());
-    if first.is_some_and(|first| first.file != attempt.file) {
+    // Two attempts that are in flight while the level rises may get a layout each.
+    let may_differ = |first: &Attempt| {
+        first.overlaps(&(attempt.upload.sent_ns..attempt.upload.ended_ns))
+            && [first, attempt].iter().any(|it| it.overlaps(&seen.level_change_ns))
+    };
+    if first.is_some_and(|first| first.file != attempt.file && !may_differ(first)) {
         return Some("got different files for the same request".to_owned());
     }
     let Response { code, order_id, .. } = &attempt.upload.response;
@@ -229,6 +255,12 @@ fn wrong_file(account: &Account, attempt: &Attempt) -> Option<String> {
             "got stamp {code}, which the ledger has for another document, reference or order"
         )),
         Some(used) if !used.sealed_sha256.iter().any(|seal| *seal == attempt.file) => {
+            if seen.restore.has_acknowledged(&attempt.upload) {
+                return Some(format!(
+                    "got a file whose receipt was acknowledged, but whose seal was not put back \
+                     on stamp {code}"
+                ));
+            }
             Some(format!("got a file that is no seal of stamp {code}"))
         }
         Some(_) => None,
@@ -254,7 +286,9 @@ fn wrong_verdict(seen: &Observed, attempt: &Attempt, finding: &mut Finding) -> O
         response.status() == SerialStatus::Stamped
             && [response.seal_matches, response.document_matches] == [!is_of_changed_copy; 2]
     };
-    let wrong = checks.iter().find(|check| !is_right(check))?;
+    let wrong = checks
+        .iter()
+        .find(|check| !is_right(check) && !seen.restore.explains_check(&attempt.upload, check))?;
     let when = if wrong.is_final { "after the drain" } else { "as soon as it came" };
     let what = if wrong.is_of_changed_copy {
         "whose changed copy was not rejected"

@@ -4,14 +4,18 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 
-use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, Call, Check, Ending, Upload, sha256};
+use stampede_chaos_history::wire::uploads::{
+    ACCOUNT_MARK, Call, Check, Ending, Upload, is_direct, sha256,
+};
 use stampede_chaos_history::{Digest, Place, series_code, wire};
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_proto::admin::scan_ledger_response::Item;
 use stampede_chaos_proto::v1::UsedStamp;
 use stampede_chaos_util::hash::Map;
 
+use super::restore::Restore;
 use super::signature::{self, CODE_KEY};
 
 /// The most that a sealer may add to a document with few links and fields.
@@ -24,6 +28,11 @@ pub(super) struct Observed {
     pub(super) checks: Map<(String, Vec<u8>), Vec<Check>>,
     /// The codes of the stamps that have seals, but belong to none of these accounts.
     pub(super) sealed_elsewhere: Vec<String>,
+    /// The log index of each seal, by the digest of its file.
+    seal_indexes: Map<Vec<u8>, u64>,
+    pub(super) restore: Restore,
+    /// The time in which the feature level rose, which changes the layout of new files.
+    pub(super) level_change_ns: Range<u64>,
 }
 
 #[derive(Default)]
@@ -71,6 +80,10 @@ impl Attempt {
 
     pub(super) fn has_stamped_file(&self) -> bool {
         self.ending() == Ending::Served && !self.upload.is_preview
+    }
+
+    pub(super) const fn overlaps(&self, time_ns: &Range<u64>) -> bool {
+        self.upload.sent_ns < time_ns.end && time_ns.start < self.upload.ended_ns
     }
 
     /// Equal for the attempts of one request, within an account.
@@ -130,6 +143,13 @@ impl Observed {
         Ok(seen)
     }
 
+    /// Whether a restore lost the seal of the attempt's file, which the ledger has again.
+    pub(super) fn is_put_back(&self, attempt: &Attempt) -> bool {
+        let index = self.seal_indexes.get(attempt.file.as_slice());
+        self.restore.is_old(&attempt.upload)
+            && index.is_some_and(|index| *index > self.restore.kept_through)
+    }
+
     fn account(&mut self, id: &str) -> &mut Account {
         self.accounts.entry(id.to_owned()).or_default()
     }
@@ -152,13 +172,19 @@ impl Observed {
                 Item::Order(order) if order.account_id.contains(ACCOUNT_MARK) => {
                     orders.insert(order.order_id, (order.account_id, place(order.placed)));
                 }
-                Item::Stamping(stamping) => stampings.push(stamping),
-                Item::Seals(of_stamp) => of_stamp.files.into_iter().for_each(|seal| {
-                    seals
-                        .entry(code(&seal.series_code, seal.number))
-                        .or_default()
-                        .push(seal.sealed_sha256);
-                }),
+                Item::Stamping(stamping) if !is_direct(&stamping.document_sha256) => {
+                    stampings.push(stamping);
+                }
+                Item::Seals(of_stamp) => {
+                    for seal in of_stamp.files {
+                        if !is_direct(&seal.sealed_sha256) {
+                            let code = code(&seal.series_code, seal.number);
+                            let index = place(seal.position).log_index;
+                            self.seal_indexes.insert(seal.sealed_sha256.clone(), index);
+                            seals.entry(code).or_default().push(seal.sealed_sha256);
+                        }
+                    }
+                }
                 _ => {}
             }
         }

@@ -16,7 +16,7 @@ pub struct DocumentResults {
     /// The durations of the attempts that got a stamped file.
     pub(crate) upload_ms: Option<Spread>,
     /// The number of `uploads`, `stamps` and `seals`, of each mishap, and of the buyers with each
-    /// use case.
+    /// use case. `put_back` counts the uploads whose seal came back after a restore.
     pub counts: BTreeMap<String, u64>,
 }
 
@@ -38,6 +38,10 @@ impl DocumentResults {
             add("uploads", attempts.len());
             add("stamps", stamps.len());
             add("seals", stamps.iter().map(|stamp| stamp.used.sealed_sha256.len()).sum());
+            let put_back = attempts.iter().filter(|attempt| seen.is_put_back(attempt)).count();
+            if put_back > 0 {
+                add("put_back", put_back);
+            }
             add("interrupted", attempts.iter().filter(is_interrupted).count());
             add(
                 "retried",

@@ -151,6 +151,7 @@ struct Run {
     faults: Vec<Window>,
     /// The time at which each log index was known to be committed.
     shown: Vec<(u64, u64)>,
+    restore: Restore,
 }
 
 impl Run {
@@ -209,7 +210,24 @@ impl Run {
             ..used(100, "letter", "a")
         }];
         let faults = vec![fault("kill-sealer"), fault("kill-leader")];
-        Self { key, uploads, stamps, listed: None, checks, faults, shown: vec![(100, 18)] }
+        Self {
+            key,
+            uploads,
+            stamps,
+            listed: None,
+            checks,
+            faults,
+            shown: vec![(100, 18)],
+            restore: Restore::default(),
+        }
+    }
+
+    /// A restore follows the uploads, and acknowledges the file's receipt.
+    fn add_restore(&mut self) {
+        self.uploads[SERVED].response.recovery_receipt = "sr1.a".into();
+        self.restore.restored_ns = 100;
+        self.restore.old_accounts.insert(ACCOUNT.into());
+        self.restore.receipts.insert("sr1.a".into(), true);
     }
 
     /// Replaces the file that was served, in the response and in the ledger.
@@ -268,13 +286,14 @@ fn checked(alter: impl FnOnce(&mut Run)) -> (Finding, DocumentResults) {
     });
     let uploads = run.uploads.into_iter().map(|upload| Call::Upload(Box::new(upload)));
     let calls = uploads.chain(run.checks.into_iter().map(Call::Check)).chain([listing]);
-    let seen = Observed::of(
+    let mut seen = Observed::of(
         calls.map(Ok),
         scan.into_iter().map(Ok),
         &CODES,
         run.key.public_key().as_ref(),
     )
     .unwrap();
+    seen.restore = run.restore;
     let results = DocumentResults::of(&seen, &run.faults);
     let required = ["plain", "stamps", "interrupted", "retried", "leader_kills"]
         .map(|name| (name.to_owned(), 1))
@@ -454,4 +473,40 @@ fn unknown_outcome_or_missing_coverage_is_inconclusive() {
             "{shown:?} {inconclusive:?}"
         );
     }
+}
+
+fn after_restore(alter: impl FnOnce(&mut Run)) -> Finding {
+    let (finding, _) = checked(|run| {
+        run.add_restore();
+        alter(run);
+    });
+    finding
+}
+
+#[test]
+fn acknowledged_receipt_must_put_its_seal_back() {
+    let ignored = after_restore(|run| run.stamps[0].sealed_sha256.clear());
+    assert!(ignored.shown[0].text.contains("but whose seal was not put back"));
+    let unanswered = after_restore(|run| {
+        run.stamps.clear();
+        run.restore.receipts.clear();
+    });
+    assert_eq!(unanswered.violations, 0);
+    assert!(unanswered.inconclusive.iter().any(|why| why.contains("got no response")));
+}
+
+#[test]
+fn restore_excuses_only_an_early_check_and_a_later_refusal() {
+    let in_gap = |at: usize| {
+        after_restore(|run| run.checks[at].response.set_status(SerialStatus::Gap)).violations
+    };
+    assert_eq!([0, 1].map(in_gap), [0, 1]);
+    let refused_at = |ended_ns| {
+        let finding = after_restore(|run| {
+            run.uploads[REFUSED].response = problem("BALANCE_EXHAUSTED", "none");
+            run.uploads[REFUSED].ended_ns = ended_ns;
+        });
+        finding.violations
+    };
+    assert_eq!([99, 101].map(refused_at), [1, 0]);
 }

@@ -146,8 +146,10 @@ impl<'a> Calls<'a> {
         {
             self.evidence.series.entry(series).or_insert((first_number, capacity));
         }
+        // A duplicate is the receipt of a write that its cluster has, and puts nothing back.
         if let (Some(loss), Request::RedeemReceipt { .. }) =
             (&mut self.evidence.loss, &invoke.request)
+            && invoke.purpose != Purpose::Duplicate
         {
             loss.note_receipt();
         }

@@ -1,9 +1,9 @@
 //! The part of a history that a restore announced as lost.
 //!
 //! A response is lost if the old cluster gave it, and it names a log index after `kept_through`.
-//! Nothing else is ever excused. The checks see such a call as *not done*, so V9 requires that it
-//! left no trace, and every other response must still be true of the new cluster. What the lost
-//! responses revealed is kept here for V24.
+//! Nothing else is excused, but for that cluster's queries that name no index. The checks see such
+//! a call as *not done*, so V9 requires that it left no trace, and every other response must still
+//! be true of the new cluster. What the lost responses revealed is kept here for V24.
 
 use stampede_chaos_history::restore::RecoveryFacts;
 use stampede_chaos_history::{
@@ -96,6 +96,13 @@ impl Loss {
         at_ns < self.restore.restored_ns
     }
 
+    /// Whether the old cluster reported a replay. A restore may keep a command and lose its repeat,
+    /// which only the old log then has.
+    pub(crate) const fn is_old_replay(&self, answer: &Answered) -> bool {
+        self.is_old(answer.at_ns)
+            && matches!(&answer.outcome, Outcome::Written(written) if written.receipt.replayed)
+    }
+
     /// Whether this write was acknowledged, and then lost.
     #[must_use]
     pub fn covers_write(&self, op: u64) -> bool {
@@ -132,7 +139,11 @@ impl Loss {
         if !self.is_old(answer.at_ns) {
             return self.note_new(invoke, &answer.outcome);
         }
-        if shown_index(&answer.outcome).is_none_or(|index| index <= self.kept_through()) {
+        let is_report =
+            matches!((&invoke.request, &answer.outcome), (Request::Query(_), Outcome::Read(_)));
+        let is_lost =
+            shown_index(&answer.outcome).map_or(is_report, |index| index > self.kept_through());
+        if !is_lost {
             return;
         }
         let kind = match std::mem::replace(
@@ -190,6 +201,9 @@ impl Loss {
             (Request::StampDocument { order, .. }, WriteAnswer::Stamped { series, number, .. }) => {
                 (*order, *series, *number, 1, false)
             }
+            (_, WriteAnswer::StampUsed { order, series, number, .. }) => {
+                (*order, *series, *number, 1, false)
+            }
             (
                 _,
                 WriteAnswer::SeriesOpened
@@ -208,7 +222,6 @@ impl Loss {
                 | WriteAnswer::StepTaken
                 | WriteAnswer::Claimed { .. }
                 | WriteAnswer::TransferFailed(..)
-                | WriteAnswer::StampUsed { .. }
                 | WriteAnswer::SealRecorded,
             ) => return,
         };

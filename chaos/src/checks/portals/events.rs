@@ -7,13 +7,14 @@
 use std::collections::BTreeMap;
 
 use stampede_chaos_history::wire::portals::{Delivery, Progress, Reaction, Secret, Seen};
-use stampede_chaos_model::REFUNDS_RELEASED;
+use stampede_chaos_model::{LEDGER_RESTORED, REFUNDS_RELEASED, is_newer_type};
 use stampede_chaos_proto::v1::Event;
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::stats::{Spread, float};
 
 use super::signature::{event_in, is_signed_with};
 use super::{Expected, PortalResults};
+use crate::measurement::Objective;
 use crate::{Finding, limits};
 
 /// An event of the model: its portal, and its index among that portal's.
@@ -25,8 +26,8 @@ struct EventCheck<'a> {
     by_index: Map<u64, Vec<Known<'a>>>,
     ids: Map<Known<'a>, String>,
     events: Map<String, Known<'a>>,
-    /// By id.
-    bodies: Map<&'a str, &'a [u8]>,
+    /// By id, and by whether it has the form of release 0.3.0.
+    bodies: Map<(&'a str, bool), &'a [u8]>,
     /// The events that reached their endpoint, each with whether it was ever accepted.
     sent: Map<Known<'a>, bool>,
     /// When an endpoint first accepted or refused it.
@@ -35,7 +36,7 @@ struct EventCheck<'a> {
     read: Map<&'a str, usize>,
 }
 
-fn log_index(event: &Event) -> u64 {
+pub(super) fn log_index(event: &Event) -> u64 {
     event.position.unwrap_or_default().log_index
 }
 
@@ -82,6 +83,8 @@ pub(super) fn check(
     let read_through = seen.iter().find_map(|seen| {
         if let Seen::FeedsReadThrough(index) = seen { Some(*index) } else { None }
     });
+    let hold_ended_ms =
+        seen.iter().find_map(|seen| if let Seen::HoldEnded(ms) = seen { Some(*ms) } else { None });
     for portal in secrets.into_keys() {
         let progress = seen.iter().find_map(|seen| match seen {
             Seen::Progress(progress) if progress.portal == portal => Some(progress),
@@ -91,7 +94,9 @@ pub(super) fn check(
             Some((read_through, progress)) => check.check_complete(progress, read_through, finding),
             None => finding.doubt(1, "portals were not followed to the end"),
         }
-        results.delivery_ms.extend(check.delays(portal).map(|delays| (portal.to_owned(), delays)));
+        results
+            .delivery_ms
+            .extend(check.delays(portal, hold_ended_ms).map(|delays| (portal.to_owned(), delays)));
     }
 }
 
@@ -109,6 +114,7 @@ pub(super) fn check_delays(
     };
     for (portal, delay) in results.delivery_ms.iter().filter(|(portal, _)| !has_failed(portal)) {
         finding.checked += 1;
+        finding.measurements.time_ms(Objective::WebhookDelay, within_ms, delay.p95);
         if delay.p95 > float(within_ms) {
             let why = format!(
                 "the p95 of the webhooks' delay is {} ms for {portal}; the bound is {within_ms} ms",
@@ -143,6 +149,16 @@ impl<'a> EventCheck<'a> {
         self.expected.events.get(portal).map_or(&[], Vec::as_slice)
     }
 
+    /// Whether a node of release 0.3.0 sent this event during an upgrade.
+    fn is_unnumbered(&self, event: &Event) -> bool {
+        event.sequence == 0 && log_index(event) <= self.expected.mixed_through
+    }
+
+    /// Whether such a node may have left this event of the model out.
+    fn is_optional(&self, event: &Event) -> bool {
+        is_newer_type(&event.r#type) && log_index(event) <= self.expected.mixed_through
+    }
+
     /// Finds an event that `portal` got in the model, and checks its id. Reports why it cannot.
     fn recognise(
         &mut self,
@@ -157,12 +173,21 @@ impl<'a> EventCheck<'a> {
             return None;
         }
         finding.checked += 1;
-        let content = Event { id: String::new(), ..event.clone() };
+        let is_unnumbered = self.is_unnumbered(event);
+        let mut content = Event { id: String::new(), ..event.clone() };
+        let mut is_same = |due: &Event| {
+            if is_unnumbered {
+                content.sequence = due.sequence;
+            }
+            *due == content
+        };
         let mut there = self.by_index.get(&index).into_iter().flatten().copied();
-        let fault = match there.find(|(owner, at)| self.events_of(owner)[*at] == content) {
+        let fault = match there.find(|(owner, at)| is_same(&self.events_of(owner)[*at])) {
             None => "that the log does not have",
             // It belongs to no portal, and every portal may get it.
-            Some(_) if event.r#type == REFUNDS_RELEASED => return None,
+            Some(_) if [REFUNDS_RELEASED, LEDGER_RESTORED].contains(&event.r#type.as_str()) => {
+                return None;
+            }
             Some((owner, _)) if owner != portal => "of another portal",
             Some(_) if event.id.is_empty() => "without an id",
             Some(known)
@@ -186,8 +211,8 @@ impl<'a> EventCheck<'a> {
             return;
         };
         let events = self.events_of(portal);
-        let next = self.read.entry(portal).or_default();
-        if at < *next {
+        let next = self.read.get(portal).copied().unwrap_or(0);
+        if at < next {
             let text = || {
                 format!(
                     "the feed of {portal} has an event twice or out of order: {}",
@@ -196,13 +221,12 @@ impl<'a> EventCheck<'a> {
             };
             return finding.violated(&[], Some(log_index(event)), text);
         }
-        if at > *next {
-            let skipped = &events[*next];
+        if let Some(skipped) = events[next..at].iter().find(|event| !self.is_optional(event)) {
             finding.violated(&[], Some(log_index(skipped)), || {
                 format!("the feed of {portal} skipped {}", describe(skipped))
             });
         }
-        *next = at + 1;
+        self.read.insert(portal, at + 1);
     }
 
     fn check_delivery(
@@ -217,7 +241,8 @@ impl<'a> EventCheck<'a> {
                 format!("{portal} got webhook {id}, whose body is not an event with that id")
             });
         };
-        let has_changed = *self.bodies.entry(id).or_insert(body) != body.as_slice();
+        let form = (id.as_str(), self.is_unnumbered(&event));
+        let has_changed = *self.bodies.entry(form).or_insert(body) != body.as_slice();
         let fault = has_changed.then_some("has another body than before");
         if let Some(fault) =
             fault.or_else(|| self.wrong_signature(delivery, log_index(&event), secrets))
@@ -242,7 +267,11 @@ impl<'a> EventCheck<'a> {
     ) -> Option<&'static str> {
         let sent_at_ms =
             delivery.timestamp.parse::<i64>().unwrap_or_default().saturating_mul(1_000);
-        if sent_at_ms.abs_diff(delivery.received_at_ms) > limits::WEBHOOK_AGE_MS_MAX {
+        let received_at_ms = delivery.received_at_ms.cast_unsigned();
+        let has_wrong_clock =
+            self.expected.wrong_clocks_ms.iter().any(|period| period.contains(&received_at_ms));
+        let age_ms = sent_at_ms.abs_diff(delivery.received_at_ms);
+        if age_ms > limits::WEBHOOK_AGE_MS_MAX && !has_wrong_clock {
             return Some("has a timestamp that a receiver would reject");
         }
         let is_signed = |secret: &Secret| is_signed_with(&secret.secret, delivery);
@@ -270,7 +299,8 @@ impl<'a> EventCheck<'a> {
             return;
         };
         let read = self.read.get(portal.as_str()).copied().unwrap_or(0);
-        if let Some(unread) = events.get(read).filter(|event| log_index(event) <= read_through) {
+        let unread = events[read..].iter().find(|event| !self.is_optional(event));
+        if let Some(unread) = unread.filter(|event| log_index(event) <= read_through) {
             finding.violated(&[], Some(log_index(unread)), || {
                 format!("the feed of {portal} ends before {}", describe(unread))
             });
@@ -286,7 +316,7 @@ impl<'a> EventCheck<'a> {
                     format!("{portal} got a type that it did not choose: {}", describe(event))
                 });
             }
-            if !is_chosen || self.sent.get(&known) == Some(&true) {
+            if !is_chosen || self.is_optional(event) || self.sent.get(&known) == Some(&true) {
                 continue;
             }
             let is_listed = self.ids.get(&known).is_some_and(|id| progress.failures.contains(id));
@@ -304,8 +334,16 @@ impl<'a> EventCheck<'a> {
         }
     }
 
-    fn delays(&self, portal: &str) -> Option<Spread> {
-        let answered = self.answered_at_ms.iter().filter(|((owner, _), _)| *owner == portal);
+    /// Leaves out the events that waited for the admin after a restore.
+    fn delays(&self, portal: &str, hold_ended_ms: Option<i64>) -> Option<Spread> {
+        let was_held = |at: usize, at_ms: i64| {
+            let waited_ms = self.events_of(portal)[at].time_ms..=at_ms;
+            hold_ended_ms.is_some_and(|ended_ms| waited_ms.contains(&ended_ms))
+        };
+        let answered = self
+            .answered_at_ms
+            .iter()
+            .filter(|((owner, at), at_ms)| *owner == portal && !was_held(*at, **at_ms));
         let delay_ms = |at: usize, at_ms: i64| {
             (at_ms - self.events_of(portal)[at].time_ms).max(0).cast_unsigned()
         };

@@ -14,6 +14,7 @@ use stampede_chaos_util::stats::{float, percent, tenths};
 use super::results::{FloodResult, Kept};
 use crate::evidence::{CallSummary, Known, OutcomeKind, RequestKind};
 use crate::liveness::harness_lag::{lag_excuse, share_on_time};
+use crate::measurement::Objective;
 use crate::{Evidence, Finding};
 
 /// The share of the scenario's multiple that the tool must really offer.
@@ -63,6 +64,12 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
         };
         finding.checked += 1;
         let share = float(served) / float(offered);
+        finding.measurements.share(
+            Objective::OthersKeep,
+            wanted_share,
+            float(served),
+            float(offered),
+        );
         if share < wanted_share {
             let excuse = lag_excuse(evidence, time.clone())
                 .filter(|_| share >= wanted_share * share_on_time(evidence, &time));

@@ -15,13 +15,21 @@ pub(super) fn arrange(events: &mut Vec<Event>, seen: &[Seen]) {
     });
 }
 
-/// Whether the feeds were read from release 0.3.0, which numbers no event.
+/// Whether the feeds were read only from release 0.3.0, which numbers no event.
 fn is_from_first_release(seen: &[Seen]) -> bool {
-    let first = seen.iter().find_map(|seen| {
+    sequences(seen).max() == Some(0)
+}
+
+/// Whether a node of that release served any page.
+pub(super) fn has_first_release(seen: &[Seen]) -> bool {
+    sequences(seen).any(|sequence| sequence == 0)
+}
+
+fn sequences(seen: &[Seen]) -> impl Iterator<Item = u32> {
+    seen.iter().filter_map(|seen| {
         let Seen::Page(page) = seen else { return None };
-        page.events.first()
-    });
-    first.is_some_and(|event| event.sequence == 0)
+        page.events.first().map(|event| event.sequence)
+    })
 }
 
 #[cfg(test)]

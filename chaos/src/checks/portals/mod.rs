@@ -8,6 +8,7 @@ mod events;
 mod fairness;
 mod feed_order;
 mod quotas;
+mod restore;
 mod results;
 mod signature;
 #[cfg(test)]
@@ -15,15 +16,23 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 
 use stampede_chaos_history::wire::portals::{
     DELIVERY_MS, Entry, FLOOD_MULTIPLE, KEPT_PPM, PORTALS, Seen,
 };
 use stampede_chaos_history::{DelimitedReader, Place, RunFolder};
-use stampede_chaos_model::{self as model, Answer, Ledger, LoggedCommand, Reply, is_quota_refusal};
+use stampede_chaos_model::{
+    self as model, Answer, Ledger, Log, LoggedCommand, Reply, is_quota_refusal,
+};
 use stampede_chaos_proto::admin::{ListQuotasResponse, SetQuotaRequest};
 use stampede_chaos_proto::v1::Event;
+use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_util::stats::MS;
 
+use self::restore::Histories;
+use super::case::CommitProgress;
+use super::ledger::restore::safety_violations;
 use super::liveness::timeline;
 use super::{Evidence, Finding, Invariant};
 
@@ -34,6 +43,10 @@ pub use self::results::PortalResults;
 #[derive(Default)]
 struct Expected {
     last_index: u64,
+    /// During an upgrade, release 0.3.0 may have served the events up to this log index.
+    mixed_through: u64,
+    /// The Unix times at which a webhook may come from a node with a wrong clock.
+    wrong_clocks_ms: Vec<Range<u64>>,
     /// By portal, in log order.
     events: BTreeMap<String, Vec<Event>>,
     /// Each `SetQuota`, with its log index and result.
@@ -110,7 +123,12 @@ pub(crate) fn check_portals(
         flood: fairness::check(evidence, &mut of_shares),
         ..PortalResults::default()
     };
-    match read(folder, evidence) {
+    let surviving = read(folder, evidence).and_then(|seen| {
+        let seen = check_restore(folder, evidence, seen, &mut of_events, &mut of_shares)?;
+        let expected = replay(&evidence.log, evidence, &seen)?;
+        Ok((seen, expected))
+    });
+    match surviving {
         Ok((seen, expected)) => {
             quotas::check_calls(&seen, &expected, &mut of_shares);
             results.counts.clone_from(&expected.refusals);
@@ -149,7 +167,7 @@ pub(crate) fn check_portals(
     Some(results)
 }
 
-fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<(Vec<Seen>, Expected)> {
+fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Vec<Seen>> {
     if let Some(hole) = &evidence.log.hole {
         return Err(io::Error::other(hole.clone()));
     }
@@ -158,7 +176,59 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<(Vec<Seen>, Expec
     };
     let seen = DelimitedReader::open(&folder.portals())
         .and_then(|entries| entries.map(known).collect::<io::Result<Vec<_>>>());
-    let seen = seen.map_err(|cause| io::Error::other(format!("portals.bin: {cause}")))?;
-    let expected = Expected::of(evidence.log.read_entries()?, &seen)?;
-    Ok((seen, expected))
+    seen.map_err(|cause| io::Error::other(format!("portals.bin: {cause}")))
+}
+
+fn replay(log: &Log, evidence: &Evidence, seen: &[Seen]) -> io::Result<Expected> {
+    let mut expected = Expected::of(log.read_entries()?, seen)?;
+    expected.wrong_clocks_ms = wrong_clocks_ms(evidence);
+    let faults = timeline::windows(evidence);
+    let first = |kind: FaultKind| faults.iter().find(|fault| *fault.kind == *kind.name());
+    if first(FaultKind::UpgradeNode).is_some() && feed_order::has_first_release(seen) {
+        let progress = CommitProgress::of(&evidence.shown);
+        let finalized = first(FaultKind::FinalizeUpgrade);
+        expected.mixed_through = finalized.map_or(u64::MAX, |it| progress.before(it.injected_ns));
+    }
+    Ok(expected)
+}
+
+fn wrong_clocks_ms(evidence: &Evidence) -> Vec<Range<u64>> {
+    /// A fault is recorded after it begins, and a pause beside it can hold a signed webhook back.
+    const SLACK_MS: u64 = 10_000;
+    let unix_ms = |at_ns: u64| evidence.facts.started_at_ms + at_ns / MS;
+    let mut periods = Vec::new();
+    for fault in timeline::windows(evidence) {
+        let effect = FaultKind::named(&fault.kind).map(FaultKind::effect);
+        if effect == Some(FaultEffect::WrongsClocks) {
+            let from_ms = unix_ms(fault.injected_ns).saturating_sub(SLACK_MS);
+            periods.push(from_ms..unix_ms(fault.undone_ns) + SLACK_MS);
+        }
+    }
+    periods
+}
+
+/// Checks the run's restore and its old cluster, if any. Returns the records that survive it.
+fn check_restore(
+    folder: &RunFolder,
+    evidence: &Evidence,
+    seen: Vec<Seen>,
+    of_events: &mut Finding,
+    of_shares: &mut Finding,
+) -> io::Result<Vec<Seen>> {
+    let Some(loss) = &evidence.loss else { return Ok(seen) };
+    let kept_through = loss.kept_through();
+    let histories = Histories::split(&seen, kept_through)
+        .ok_or_else(|| io::Error::other("portals.bin does not mark the disaster"))?;
+    histories.check(of_events);
+
+    let log = Log::read_since(None, &folder.old_log(), folder.scratch().join("old-log"))?;
+    let expected = replay(&log, evidence, histories.old)?;
+    let mut old_events = Finding::default();
+    let mut old_shares = Finding::default();
+    events::check(histories.old, &expected, &mut PortalResults::default(), &mut old_events);
+    quotas::check_calls(histories.old, &expected, &mut old_shares);
+    // Nobody could follow that cluster to its end, so only violations count.
+    of_events.merge(safety_violations(&old_events, "in the old cluster", kept_through));
+    of_shares.merge(safety_violations(&old_shares, "in the old cluster", kept_through));
+    Ok(histories.surviving())
 }

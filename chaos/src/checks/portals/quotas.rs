@@ -5,6 +5,7 @@ use stampede_chaos_history::wire::portals::{QuotaSet, Seen};
 use stampede_chaos_history::{Outcome, Request, wire};
 use stampede_chaos_model::{Answer, Reply, is_quota_refusal};
 use stampede_chaos_proto::admin::ListQuotasResponse;
+use stampede_chaos_util::plain::plain;
 
 use super::Expected;
 use crate::{Case, Finding, Invariant};
@@ -64,7 +65,7 @@ pub(super) fn check_calls(seen: &[Seen], expected: &Expected, finding: &mut Find
                 }) {
                     Some((at, (log_index, ..))) => (after, next) = (*log_index, at + 1),
                     None => finding.violated(&[], Some(set.position.log_index), || {
-                        format!("the log does not explain {set:?}")
+                        format!("the log does not explain {}", plain(&set))
                     }),
                 }
             }

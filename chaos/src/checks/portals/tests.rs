@@ -118,6 +118,7 @@ struct Record {
     feed: Vec<Event>,
     deliveries: Vec<Delivery>,
     progress: Progress,
+    mixed_through: u64,
 }
 
 /// The violations and the inconclusive reasons of V32, after `alter`.
@@ -129,6 +130,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     let mut record = Record {
         feed,
         deliveries,
+        mixed_through: 0,
         progress: Progress { portal: "a".into(), next_log_index: 11, ..Progress::default() },
     };
     alter(&mut record);
@@ -165,7 +167,8 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     ]);
     let mut finding = Finding::of(Invariant::PortalEvents);
     let mut results = PortalResults::default();
-    events::check(&seen, &expected(&seen), &mut results, &mut finding);
+    let expected = Expected { mixed_through: record.mixed_through, ..expected(&seen) };
+    events::check(&seen, &expected, &mut results, &mut finding);
     events::check_delays(&seen, &results, 1_000, &mut finding);
     texts(finding)
 }
@@ -487,4 +490,60 @@ fn share_of_each_other_portal_is_an_objective() {
     let (weak, _) = flooded(0, 100);
     assert!(!weak.is_safety_inconclusive());
     assert_only(&texts(weak), "? the flood offered 5 times the capacity");
+}
+
+#[test]
+fn event_may_lack_its_sequence_only_while_the_releases_are_mixed() {
+    let unnumbered = |mixed_through| {
+        faults_after(|it| {
+            it.mixed_through = mixed_through;
+            it.feed[0].sequence = 0;
+            it.deliveries.push(delivery("a", &it.feed[0], &SECRETS[..1]));
+        })
+    };
+    assert_eq!(unnumbered(6), [""; 0]);
+    assert!(unnumbered(5).iter().any(|text| text.contains("that the log does not have")));
+}
+
+fn page(events: &[Event]) -> Seen {
+    Seen::Page(Page { portal: "a".into(), events: events.to_vec() })
+}
+
+/// The restore keeps the log through index 7, and so only the first event.
+fn records_of_a_restore() -> Vec<Seen> {
+    let old = events_of("a");
+    let mark = Event { id: "mark".into(), r#type: model::LEDGER_RESTORED.into(), ..old[1].clone() };
+    let told = delivery("a", &mark, &SECRETS);
+    vec![
+        page(&old),
+        Seen::ClusterLost(0),
+        Seen::HoldEnded(0),
+        Seen::Delivery(told),
+        page(&[mark]),
+        Seen::Progress(Progress { portal: "a".into(), next_log_index: 11, ..Progress::default() }),
+    ]
+}
+
+#[test]
+fn restore_withdraws_only_the_events_that_it_lost() {
+    let mut seen = records_of_a_restore();
+    let surviving = Histories::split(&seen, 7).unwrap().surviving();
+    seen[0] = page(&events_of("a")[..1]);
+    assert_eq!(surviving, seen);
+}
+
+#[test]
+fn restored_cluster_holds_its_endpoints_tells_each_portal_and_uses_new_ids() {
+    let after = |alter: fn(&mut Vec<Seen>)| {
+        let mut seen = records_of_a_restore();
+        alter(&mut seen);
+        let mut finding = Finding::of(Invariant::PortalEvents);
+        Histories::split(&seen, 7).unwrap().check(&mut finding);
+        texts(finding)
+    };
+    assert_eq!(after(|_| {}), [""; 0]);
+    assert_only(&after(|seen| seen.swap(2, 3)), "while its endpoint was held");
+    assert_only(&after(|seen| drop(seen.remove(3))), "never accepted ledger.restored");
+    assert_only(&after(|seen| drop(seen.remove(4))), "lacks ledger.restored");
+    assert_only(&after(|seen| seen.push(page(&events_of("a")[3..]))), "that the restore lost");
 }

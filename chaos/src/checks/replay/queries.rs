@@ -8,6 +8,7 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_model::{Ledger, Order, Series};
+use stampede_chaos_util::plain::differing;
 
 use super::differences::{order_difference, whole_refund_difference};
 use super::reads::serial_mismatch;
@@ -86,7 +87,11 @@ pub(super) fn mismatch(
 
 fn differs<T: PartialEq + std::fmt::Debug>(expected: &T, seen: &T) -> Option<String> {
     (expected != seen).then(|| {
-        format!("the ledger at the read's index gives {expected:?}; the response was {seen:?}")
+        format!(
+            "the ledger at the read's index gives {}; the response was {}",
+            differing(expected, seen),
+            differing(seen, expected)
+        )
     })
 }
 
@@ -148,48 +153,38 @@ fn account_stamps(
     (only_document, only_reference): (Option<Digest>, &Text),
     codes: &SerialCodes,
 ) -> Vec<StampSeen> {
-    let mut stamps = Vec::new();
-    for (id, order) in ledger.orders_of(account) {
-        let Some(issued) = &order.issued else { continue };
-        for (number, (key, stamped)) in (issued.first_number..).zip(&issued.documents) {
-            let (document, reference) = ledger.document_of(key);
-            let series = order.series;
-            if only_document.is_some_and(|it| it != document)
-                || !(only_reference.is_empty() || only_reference == reference)
-            {
-                continue;
-            }
-            let files = ledger
-                .seals()
-                .get(&(series, number))
-                .into_iter()
-                .flatten()
-                .map(|(file, _)| *file)
-                .collect();
-            let code = codes.code(series, number).into();
-            let reference = reference.into();
-            let stamped_at_ms = stamped.at_ms;
-            stamps.push((
-                stamped.place,
-                StampSeen {
-                    order: id,
-                    series,
-                    number,
-                    code,
-                    document,
-                    reference,
-                    stamped_at_ms,
-                    files,
-                },
-            ));
-        }
+    let mut stampings = Vec::new();
+    for (id, _) in ledger.orders_of(account) {
+        stampings.extend(ledger.stampings_of(id).into_iter().map(|(key, it)| (id, key, it)));
     }
     if only_document.is_some() || !only_reference.is_empty() {
-        stamps.sort_by_key(|(place, _)| *place);
+        stampings.sort_by_key(|(.., stamping)| stamping.stamped.place);
     } else {
-        stamps.reverse();
+        stampings.reverse();
     }
-    stamps.into_iter().map(|(_, stamp)| stamp).collect()
+    let mut stamps = Vec::new();
+    for (order, key, stamping) in stampings {
+        let (document, reference) = ledger.document_of(&key);
+        if only_document.is_some_and(|it| it != document)
+            || !(only_reference.is_empty() || only_reference == reference)
+        {
+            continue;
+        }
+        for (series, number) in [stamping.serial].into_iter().chain(stamping.others) {
+            let seals = ledger.seals().get(&(series, number)).into_iter().flatten();
+            stamps.push(StampSeen {
+                order,
+                series,
+                number,
+                code: codes.code(series, number).into(),
+                document,
+                reference: reference.into(),
+                stamped_at_ms: stamping.stamped.at_ms,
+                files: seals.map(|(file, _)| *file).collect(),
+            });
+        }
+    }
+    stamps
 }
 
 fn by_code(ledger: &Ledger) -> impl Iterator<Item = (SeriesCode, &Series)> {

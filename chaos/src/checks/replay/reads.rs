@@ -8,6 +8,7 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_model::{Issued, Ledger, Order, Serial, order_text, series_text};
+use stampede_chaos_util::plain::plain;
 
 use super::differences::{order_difference, policy_difference, whole_refund_difference};
 use super::lists;
@@ -130,8 +131,9 @@ pub(super) fn serial_mismatch(
 ) -> Option<String> {
     let name = || format!("stamp {}/{number}", series_text(code));
     let differs = |expected| {
-        (expected != *answer)
-            .then(|| format!("{} was {expected:?}, but was reported as {answer:?}", name()))
+        (expected != *answer).then(|| {
+            format!("{} was {}, but was reported as {}", name(), plain(&expected), plain(&answer))
+        })
     };
     if let Some(expected) = stamped_in_recovery(ledger, serial, document) {
         return differs(expected);
@@ -149,7 +151,7 @@ pub(super) fn serial_mismatch(
                 .then(|| format!("{} was reported as in a gap, but is not", name()));
         }
         _ if is_in_gap => {
-            return Some(format!("{} is in a gap, but was reported as {answer:?}", name()));
+            return Some(format!("{} is in a gap, but was reported as {}", name(), plain(&answer)));
         }
         ReadAnswer::SerialUnknown if given_out => {
             return Some(format!("{} was issued, but was reported as unknown", name()));
@@ -217,7 +219,8 @@ fn stamped_in_recovery(
         order: *order,
         issued_at_ms,
         stamped_at_ms,
-        document_matches: document == Some(there),
+        document_matches: document
+            .is_some_and(|digest| ledger.verifies_with(serial, there, digest)),
     })
 }
 

@@ -203,7 +203,7 @@ impl Observed {
             (
                 Request::RedeemReceipt { order, stamping: Some(stamping), .. },
                 WriteAnswer::Redeemed { code, .. },
-            ) => {
+            ) if !is_lost => {
                 self.redeemed.entry((code, stamping.0)).or_insert(Redeemed {
                     op,
                     order,

@@ -2,6 +2,7 @@
 
 use stampede_chaos_history::AnnouncedGap;
 use stampede_chaos_history::restore::GapBasis;
+use stampede_chaos_util::plain::plain;
 
 use crate::Finding;
 
@@ -24,7 +25,7 @@ pub(super) fn gap_follows_the_lease(
         return;
     };
     finding.violated(&[], None, || {
-        format!("the restore announced {gap:?}, which {fault} with the ceiling {ceiling}")
+        format!("the restore announced {}, which {fault} with the ceiling {ceiling}", plain(&gap))
     });
 }
 

@@ -13,6 +13,7 @@ use stampede_chaos_history::{ReconcileRun, RestoreFacts};
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_model::{LoggedCommand, describe, order_text, series_text};
 use stampede_chaos_proto::admin::recovery_command::Command;
+use stampede_chaos_util::plain::plain;
 
 use super::serials::{Claim, claims_do_not_overlap};
 use crate::evidence::Loss;
@@ -178,11 +179,17 @@ fn gaps_are_as_ordered(evidence: &Evidence, loss: &Loss, finding: &mut Finding) 
                 leases::gap_follows_the_lease(gap, basis, *ceiling, series_end, finding);
             } else if basis == Some(GapBasis::Lease) {
                 finding.violated(&[], None, || {
-                    format!("the restore based {gap:?} on a lease, but the cluster had none")
+                    format!(
+                        "the restore based {} on a lease, but the cluster had none",
+                        plain(&gap)
+                    )
                 });
             } else if (gap.end_number, gap.sealed) != (ordered_end, ordered_end == series_end) {
                 finding.violated(&[], None, || {
-                    format!("the restore announced {gap:?}, but had to skip to {ordered_end}")
+                    format!(
+                        "the restore announced {}, but had to skip to {ordered_end}",
+                        plain(&gap)
+                    )
                 });
             }
         }
@@ -204,8 +211,10 @@ fn gaps_are_as_announced(evidence: &Evidence, loss: &Loss, finding: &mut Finding
             if stored != announced {
                 finding.violated(&[], index, || {
                     format!(
-                        "node {node}: series {code} has the gaps {stored:?}, but {announced:?} \
-                         were announced"
+                        "node {node}: series {code} has the gaps {}, but {} \
+                         were announced",
+                        plain(&stored),
+                        plain(&announced)
                     )
                 });
             }
@@ -304,7 +313,8 @@ fn lost_cursor_is_refused(restore: &RestoreFacts, finding: &mut Finding) {
         finding.violated(&[], Some(restored_at), || {
             format!(
                 "a cursor from the lost history was not refused with the index of the restore: \
-                 {refusal:?}"
+                 {}",
+                plain(&refusal)
             )
         });
     }
@@ -360,7 +370,7 @@ pub fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: u64) {
 }
 
 /// The report shows entries of the surviving log, so a violation cites none after `last_index`.
-fn safety_violations(of: &Finding, prefix: &str, last_index: u64) -> Finding {
+pub(crate) fn safety_violations(of: &Finding, prefix: &str, last_index: u64) -> Finding {
     let mut finding = Finding::default();
     for shown in of.shown.iter().filter(|shown| !of.objectives.shown.contains(&shown.text)) {
         let index = shown.log_index.filter(|index| *index <= last_index);

@@ -126,7 +126,8 @@ fn payment(ledger: &Ledger, name: &PaymentName, seen: &PaymentSeen) -> Option<St
 }
 
 fn oldest_due_mismatch(ledger: &Ledger, shown: &[RefundSeen]) -> Option<String> {
-    let due = ledger.refunds_due.len();
+    // The console lists no refund that a recovery holds.
+    let due = if ledger.holds_refunds() { 0 } else { ledger.refunds_due.len() };
     if !(due.min(LISTED_MAX)..=due).contains(&shown.len()) {
         return Some(format!("{} of {due} refunds due were listed", shown.len()));
     }

@@ -1,0 +1,86 @@
+//! The evidence of V31 about a restore: whose orders it may have lost, and which receipts it got.
+
+use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, Check, Upload};
+use stampede_chaos_history::{Outcome, Record, Request};
+use stampede_chaos_proto::v1::SerialStatus;
+use stampede_chaos_util::hash::{Map, Set};
+
+/// The refusals of a buyer whose order is lost or unconfirmed. V1 reports a wrong one, because the
+/// model then has a stamping that the scans lack.
+const REFUSALS: [&str; 4] =
+    ["BALANCE_EXHAUSTED", "ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "NO_REPLACEMENT"];
+
+/// Its default is that of a run without a restore.
+#[derive(Default)]
+pub(super) struct Restore {
+    pub(super) restored_ns: u64,
+    pub(super) kept_through: u64,
+    /// The accounts that ordered before the restore.
+    pub(super) old_accounts: Set<String>,
+    /// Each receipt with a definite response, and whether that acknowledged it.
+    pub(super) receipts: Map<String, bool>,
+}
+
+impl Restore {
+    pub(super) fn read(
+        history: impl Iterator<Item = Record>,
+        restored_ns: u64,
+        kept_through: u64,
+    ) -> Self {
+        let mut restore = Self { restored_ns, kept_through, ..Self::default() };
+        let mut sent = Map::default();
+        for record in history {
+            if let Record::Invoke(invoke) = &record {
+                if let Request::RedeemReceipt { receipt, .. } = &invoke.request {
+                    sent.insert(invoke.op, receipt.to_string());
+                }
+                if let Request::PlaceOrder { account, .. } = &invoke.request
+                    && invoke.at_ns < restored_ns
+                    && account.contains(ACCOUNT_MARK)
+                {
+                    restore.old_accounts.insert(account.to_string());
+                }
+            }
+            let (Record::Return(answer) | Record::LateReturn(answer)) = record else { continue };
+            let Some(receipt) = sent.get(&answer.op) else { continue };
+            let is_acknowledged = match answer.outcome {
+                Outcome::Written(_) => true,
+                Outcome::Refused { .. } => false,
+                Outcome::Read(_) | Outcome::NotDone { .. } | Outcome::Unknown { .. } => continue,
+            };
+            restore.receipts.insert(receipt.clone(), is_acknowledged);
+        }
+        restore
+    }
+
+    /// Whether the upload ended before the restore.
+    pub(super) const fn is_old(&self, upload: &Upload) -> bool {
+        upload.ended_ns < self.restored_ns
+    }
+
+    /// Whether the file's receipt is due, but got no response.
+    pub(super) fn awaits_receipt(&self, upload: &Upload) -> bool {
+        let receipt = &upload.response.recovery_receipt;
+        self.is_old(upload) && !receipt.is_empty() && !self.receipts.contains_key(receipt)
+    }
+
+    pub(super) fn has_acknowledged(&self, upload: &Upload) -> bool {
+        self.receipts.get(&upload.response.recovery_receipt) == Some(&true)
+    }
+
+    pub(super) fn explains_refusal(&self, upload: &Upload) -> bool {
+        !self.is_old(upload)
+            && self.old_accounts.contains(&upload.account)
+            && REFUSALS.contains(&upload.response.reason.as_str())
+    }
+
+    /// A buyer's first look at a file may reach the new cluster ahead of its receipt. That cluster
+    /// must then say that it cannot tell.
+    pub(super) fn explains_check(&self, upload: &Upload, check: &Check) -> bool {
+        let response = &check.response;
+        let cannot_tell = response.seal_may_be_lost
+            || response.unconfirmed
+            || response.status() == SerialStatus::Gap;
+        self.is_old(upload) && !check.is_final && cannot_tell
+    }
+}
