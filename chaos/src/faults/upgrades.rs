@@ -6,7 +6,7 @@ use stampede_chaos_history::FaultStage;
 use stampede_chaos_proto::admin::FinalizeUpgradeRequest;
 use stampede_chaos_proto::admin::member_service_client::MemberServiceClient;
 use stampede_chaos_scenario::FaultKind;
-use tokio::time::timeout;
+use stampede_chaos_util::slowdown::timeout;
 
 use super::{Injection, Target};
 

@@ -82,6 +82,7 @@ fn spare_of(node: &Node, member: &Member, members: &[Member]) -> anyhow::Result<
         resources: NodeResources { disk: None, namespace: None, group: None },
         journal: local.journal.clone(),
         has_previous_program: AtomicBool::new(node.has_previous_program()),
+        previous: local.previous,
         ports: ports::Hold::default(),
     };
     let spare = Node::new(member.address(node.address().door), Control::Local(process), None);

@@ -1,0 +1,82 @@
+//! The program from which an upgrade starts: its feature level, and the settings that it knows.
+
+use std::path::PathBuf;
+use std::sync::atomic::Ordering;
+
+use anyhow::Context;
+use stampede_chaos_scenario::Scenario;
+use toml::{Table, Value};
+
+use super::local::LocalProcess;
+use super::{Binaries, node_version};
+
+/// The start of each release's version text, at the index of its feature level.
+const RELEASES: [&str; 3] = ["version 0.1.", "version 0.2.", "version 0.3."];
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Previous {
+    /// The feature level of the release, or that at which the new program stands in for one.
+    pub(crate) level: u32,
+    is_release: bool,
+}
+
+impl Previous {
+    pub(crate) async fn find(binaries: &Binaries, scenario: &Scenario) -> anyhow::Result<Self> {
+        let released = previous_level(binaries).await?;
+        let level = released.unwrap_or_else(|| scenario.level_before_upgrade());
+        Ok(Self { level, is_release: released.is_some() })
+    }
+}
+
+/// The feature level of the previous program. Returns `None` unless that is an earlier release.
+///
+/// # Errors
+/// The program does not print its version.
+pub async fn previous_level(binaries: &Binaries) -> anyhow::Result<Option<u32>> {
+    let Some(program) = &binaries.previous else { return Ok(None) };
+    let version = node_version(&Binaries::sound(program.clone(), binaries.tool.clone())).await;
+    anyhow::ensure!(
+        version.starts_with("version "),
+        "the version of {} is {version}; pass a stampede that runs here as --previous-binary",
+        program.display()
+    );
+    let mut levels = (0..).zip(RELEASES);
+    Ok(levels.find(|(_, start)| version.starts_with(start)).map(|(level, _)| level))
+}
+
+impl LocalProcess {
+    /// The configuration file of the next start. A release refuses keys that it does not know, so
+    /// it gets a copy without the one that the tool adds.
+    pub(crate) fn config_for_program(&self) -> anyhow::Result<PathBuf> {
+        let path = &self.files.config;
+        if !(self.previous.is_release && self.has_previous_program.load(Ordering::Relaxed)) {
+            return Ok(path.clone());
+        }
+        let text =
+            std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
+        let Some(settings) = without_status_lag(&text) else { return Ok(path.clone()) };
+        let copy = path.with_file_name("previous.toml");
+        std::fs::write(&copy, settings.to_string())
+            .with_context(|| format!("writing {}", copy.display()))?;
+        Ok(copy)
+    }
+}
+
+/// Returns `None` if there is nothing to remove. The node itself reports a malformed file.
+fn without_status_lag(text: &str) -> Option<Table> {
+    let mut settings: Table = toml::from_str(text).ok()?;
+    settings.get_mut("refunds").and_then(Value::as_table_mut)?.remove("status_lag")?;
+    Some(settings)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn release_gets_every_setting_but_the_status_lag() {
+        let left = without_status_lag("refunds = { status_lag = '1s', per_second = 5 }");
+        assert_eq!(left, Some(toml::toml! { refunds.per_second = 5 }));
+        assert_eq!(without_status_lag("node.id = 1"), None);
+    }
+}
