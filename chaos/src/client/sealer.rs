@@ -162,5 +162,14 @@ fn response(head: &Parts, body: &[u8]) -> Response {
     };
     let [code, order_id, sha256] =
         ["stampede-code", "stampede-order-id", "stampede-sha256"].map(header);
-    Response { status, code, order_id, sha256, file: body.to_vec(), ..Response::default() }
+    let recovery_receipt = header("stampede-recovery-receipt");
+    Response {
+        status,
+        code,
+        order_id,
+        sha256,
+        recovery_receipt,
+        file: body.to_vec(),
+        ..Response::default()
+    }
 }

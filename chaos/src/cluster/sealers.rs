@@ -23,9 +23,10 @@ use stampede_chaos_history::RunFolder;
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_host::undo::{Journal, ProcessIdentity, Undo};
 use stampede_chaos_scenario::CALLER_NAME;
+use stampede_chaos_util::slowdown::timeout;
 use tempfile::TempDir;
 use tokio::process::Child;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::config::loopback;
 use super::local::{LocalProcess, append_to};
@@ -77,15 +78,21 @@ impl Cluster {
         folder: &RunFolder,
     ) -> anyhow::Result<Option<HeaderValue>> {
         let sealers = self.prepare_sealers(count, folder).await?;
-        let sealers = self.sealers.get_or_init(|| sealers);
-        sealers.all.iter().try_for_each(Sealer::start)?;
-        for sealer in &sealers.all {
-            sealer.wait_ready().await?;
-        }
+        self.sealers.get_or_init(|| sealers);
+        self.launch_sealers().await?;
         // A sealer passes its caller's key on to the nodes, which it cannot do with a certificate.
         OptionFuture::from(self.certificates().map(|_| self.create_portal_key(CALLER_NAME)))
             .await
             .transpose()
+    }
+
+    /// Starts the sealers' processes, which must all be down, and waits until they are ready.
+    pub async fn launch_sealers(&self) -> anyhow::Result<()> {
+        self.sealers().iter().try_for_each(Sealer::start)?;
+        for sealer in self.sealers() {
+            sealer.wait_ready().await?;
+        }
+        Ok(())
     }
 
     async fn prepare_sealers(&self, count: u16, folder: &RunFolder) -> anyhow::Result<Sealers> {

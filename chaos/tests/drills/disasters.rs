@@ -12,7 +12,8 @@ use crate::support::coverage::assert_covers;
 /// Runs the disaster of a built-in scenario with these `changes`, and returns `restore.json`.
 fn rehearse(name: &str, changes: &str) -> Value {
     let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
-    built_in.retain(|key, _| ["cluster", "disaster"].contains(&key));
+    built_in
+        .retain(|key, _| ["cluster", "disaster", "calls", "documents", "portals"].contains(&key));
     // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.
     let traffic = "traffic = { orders = '20/s', think_time_max = '5s', payment_window = '6s' }";
     // So that even this light traffic loses voids, settlements and stampings.
@@ -27,6 +28,12 @@ fn rehearse(name: &str, changes: &str) -> Value {
     // off.
     let (_folder, run) = run_scenario(&scenario.phases("3s", "18s", "2s"));
     assert_covers(name, &run);
+    if built_in.contains_key("documents") {
+        let verdict: Value =
+            serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+        let counts = &verdict["documents"]["counts"];
+        assert!(counts["put_back"].as_u64() > Some(0), "{counts}");
+    }
     serde_json::from_slice(&std::fs::read(RunFolder::open(&run).unwrap().restore()).unwrap())
         .unwrap()
 }
@@ -42,7 +49,12 @@ fn commands(restore: &Value) -> Vec<&str> {
 
 #[test]
 fn restore_from_backup_continues_above_the_lease() {
-    let restore = rehearse("restore-from-backup", "cluster.config.backup.lease_stamps_min = 100");
+    let changes = "
+        cluster.config.backup.lease_stamps_min = 150
+        calls.account_buyers = '1/s'
+        documents.buyers = '2/s'
+    ";
+    let restore = rehearse("restore-from-backup", changes);
     assert_eq!(restore["bases"]["EM1"], "lease", "{restore}");
     assert_eq!(
         commands(&restore),

@@ -83,9 +83,10 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
 fn restore_in_the_middle_of_payouts_pays_none_twice() {
     // On a busy machine the backup takes long, and the traffic must last until the target is cut
     // off.
-    let (_folder, run) = run_scenario(
-        &shortened("refund-restore").with("disaster.at = '2s'").phases("3s", "18s", "2s"),
-    );
+    let scenario = shortened("refund-restore").with("disaster.at = '2s'").phases("3s", "18s", "2s");
+    // A stalled status would keep the recovery open for another twenty seconds.
+    let shares = "refunds.shares = { stalled_status = '0%', mistyped_address = '50%' }";
+    let (_folder, run) = run_scenario(&scenario.with(shares));
     let refunds = all_paid(&run);
     assert_covers("refund-restore", &run);
     assert!(refunds["counts"]["lost_and_looked_up"].as_u64() > Some(0), "{refunds}");

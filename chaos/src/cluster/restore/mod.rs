@@ -14,6 +14,7 @@ use stampede_chaos_client::limits::FORM_DEADLINE;
 use stampede_chaos_history::Announcement;
 use stampede_chaos_history::restore::{GapBasis, RecoveryStep};
 use stampede_chaos_scenario::{DisasterKind, Scenario, merge};
+use stampede_chaos_util::slowdown::scaled;
 use tokio::process::Command;
 use toml::Table;
 
@@ -127,10 +128,15 @@ struct CreatedBackup {
     log_index: u64,
 }
 
-/// The scenario's settings for each node, with a backup target if its disaster needs one.
+/// The scenario's settings for each node, with a backup target if it needs one.
 pub(crate) fn node_settings(scenario: &Scenario, run: &Path) -> anyhow::Result<Table> {
     let mut settings = scenario.cluster.config.clone();
-    if scenario.disaster.as_ref().is_some_and(|disaster| disaster.kind == DisasterKind::LoseAll) {
+    let sets = |key: &str| settings.get("backup").is_some_and(|backup| backup.get(key).is_some());
+    let needs_target = match &scenario.disaster {
+        Some(disaster) => disaster.kind == DisasterKind::LoseAll,
+        None => sets("interval") && !sets("target"),
+    };
+    if needs_target {
         merge(&mut settings, &Storage::Old.create(&run.join("nodes"))?);
     }
     Ok(settings)
@@ -216,7 +222,7 @@ impl Node {
 
     /// Runs `init` against this node, which was restored.
     pub async fn init_restored(&self) -> anyhow::Result<()> {
-        let timeout = format!("{}s", FORM_DEADLINE.as_secs());
+        let timeout = format!("{}s", scaled(FORM_DEADLINE).as_secs());
         self.operate(&["init", "--admin", &self.address().admin, "--timeout", &timeout])
             .await
             .map(drop)

@@ -4,6 +4,7 @@
 //! 1. The backup target is cut off, or a minority is stopped. The cluster goes on acknowledging
 //!    writes that neither gets.
 //! 2. The old cluster's log and events are put aside, its nodes are killed, and their disks wiped.
+//!    The sealers are lost with them.
 //! 3. One node is restored, all are started, and `init` forms the new cluster.
 //! 4. The operator takes the documented `steps` after a restore.
 //!
@@ -35,7 +36,9 @@ use stampede_chaos_proto::admin::{ListSeriesRequest, ListSeriesResponse, WatchLe
 use stampede_chaos_proto::v1::Order;
 use stampede_chaos_scenario::{Disaster, DisasterKind, Scenario};
 use stampede_chaos_traffic::Workload;
-use tokio::time::{Instant, sleep, timeout};
+use stampede_chaos_traffic::portals::PortalTraffic;
+use stampede_chaos_util::slowdown::{Deadline, scaled, timeout};
+use tokio::time::sleep;
 use tonic::{Response, Status};
 use tonic_types::StatusExt;
 
@@ -54,6 +57,7 @@ pub(crate) struct Rehearsal<'a> {
     pub(crate) folder: &'a RunFolder,
     pub(crate) cluster: &'a Arc<Cluster>,
     pub(crate) market: &'a Workload,
+    pub(crate) portals: Option<&'a PortalTraffic>,
 }
 
 /// What outlives the old cluster.
@@ -91,6 +95,9 @@ impl Rehearsal<'_> {
         collectors: &mut Collectors,
         aftermath: &mut RunProblems,
     ) -> anyhow::Result<()> {
+        if let Some(portals) = self.portals {
+            portals.wait_for_changes().await?;
+        }
         let mut notes = Notes::default();
         let (mut remains, exported) = self.lose_old_cluster(collectors, &mut notes).await?;
         let (restored, ()) = tokio::join!(
@@ -297,13 +304,16 @@ impl Rehearsal<'_> {
         Ok(LastExport { at_ns, audit_hashes, cursor })
     }
 
-    /// Kills the running nodes at once, and takes their disks away.
+    /// Kills the running nodes and the sealers at once, and takes the nodes' disks away.
     async fn destroy(&self) -> anyhow::Result<()> {
         let running: Vec<&Node> =
             self.cluster.nodes().iter().filter(|node| node.is_running()).collect();
         for node in &running {
             node.kill().await?;
             self.record(FaultStage::Injected, node)?;
+        }
+        for sealer in self.cluster.sealers() {
+            sealer.kill().await?;
         }
         for node in running {
             node.wait_down(KILL_DEADLINE)
@@ -331,11 +341,14 @@ impl Rehearsal<'_> {
 
     /// Also lets a call that was admitted just before the mark fail, while no node listens.
     async fn wait_out_old_responses(&self) {
-        sleep(limits::RESTORE_QUIET / 2).await;
+        sleep(scaled(limits::RESTORE_QUIET / 2)).await;
         if let Some(records) = &self.market.records {
             records.mark_cluster_lost();
         }
-        sleep(limits::RESTORE_QUIET / 2).await;
+        if let Some(portals) = self.portals {
+            portals.mark_cluster_lost();
+        }
+        sleep(scaled(limits::RESTORE_QUIET / 2)).await;
     }
 }
 
@@ -359,10 +372,10 @@ async fn patiently<T, F>(read: impl Fn() -> F) -> anyhow::Result<T>
 where
     F: Future<Output = anyhow::Result<T>>,
 {
-    let deadline = Instant::now() + FORM_DEADLINE;
+    let deadline = Deadline::after(FORM_DEADLINE);
     loop {
         let answer = read().await;
-        if answer.is_ok() || Instant::now() >= deadline {
+        if answer.is_ok() || deadline.has_passed() {
             return answer;
         }
         sleep(STATUS_INTERVAL).await;

@@ -18,7 +18,8 @@ use stampede_chaos_proto::v1::{
     Order, OrderState, PlaceOrderRequest, RecordPaymentRequest, RecordPaymentResponse,
 };
 use stampede_chaos_scenario::{Scenario, Series};
-use tokio::time::{Instant, sleep, timeout};
+use stampede_chaos_util::slowdown::{Deadline, timeout};
+use tokio::time::sleep;
 use tonic::{Response, Status};
 use tonic_types::StatusExt;
 
@@ -80,8 +81,8 @@ impl<'a> Seller<'a> {
     }
 
     async fn sell(&mut self, sales: usize, within: Duration) {
-        let deadline = Instant::now() + within;
-        while !self.facts.halted && self.facts.sales.len() < sales && Instant::now() < deadline {
+        let deadline = Deadline::after(within);
+        while !self.facts.halted && self.facts.sales.len() < sales && !deadline.has_passed() {
             self.take_turn().await;
             self.facts.halted = self.has_halted().await;
             sleep(limits::SPARE_ORDER_INTERVAL).await;

@@ -35,10 +35,14 @@ impl Rehearsal<'_> {
             File::create(root.join("recovery.txt")).context("creating recovery.txt")?;
         let mut operator = Operator { commands, transcript, steps };
 
+        if let Some(portals) = self.portals {
+            portals.enable_endpoints().await.context("enabling the portals' endpoints")?;
+        }
         self.open_successors().await?;
         restore::verify_lost_serials(market, kept_through).await?;
         operator.recover(&["status"]).await?;
         restore::redeem_receipts(market, kept_through, self.seed).await?;
+        restore::redeem_file_receipts(market).await?;
         let payouts = root.join("payouts.csv");
         // The row of a payout link is compared with its payment, which the client port serves.
         let servers: Vec<_> = self.cluster.addresses().iter().map(|it| it.client.clone()).collect();
@@ -50,6 +54,8 @@ impl Rehearsal<'_> {
             operator.recover(&["resume"]).await?;
         }
         restore::catch_up(market, kept_through, self.seed).await?;
+        // Ahead of its receipt, the repeat of a lost upload would get another code.
+        self.cluster.launch_sealers().await.context("starting the sealers")?;
 
         let statement = self.folder.statement();
         let recorded_by_command = restore::write_statement(market, &statement, self.epoch_ms)?;
@@ -58,6 +64,9 @@ impl Rehearsal<'_> {
         drop(recorded_by_command);
         operator.note(RecoveryStep::RECONCILE.to_owned(), &output)?;
 
+        if let Some(refunds) = &self.scenario.refunds {
+            restore::await_payout_results(market, refunds.stall_max.get()).await?;
+        }
         let has_payouts = restore::write_payouts(market, &payouts)?;
         let payouts = if has_payouts { "--payouts=payouts.csv" } else { "--no-payouts" };
         // The traffic has payments for orders that nobody ever places.

@@ -27,6 +27,12 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         "disaster cannot be combined with network faults, network.back_end, disk faults or lost \
          disks"
     );
+    // The checker has no log of the third cluster, which would send webhooks too.
+    let has_webhooks = scenario.portals.is_some_and(|portals| portals.webhooks.is_some());
+    ensure!(
+        !has_webhooks || disaster.complication.is_none(),
+        "disaster.complication cannot be combined with portals.webhooks: remove one of them"
+    );
     let mut codes: BTreeSet<&String> =
         scenario.traffic.series.iter().map(|series| &series.code).collect();
     for code in disaster.floors.iter().chain(disaster.successors.keys()) {
@@ -109,6 +115,12 @@ mod tests {
                 "[disaster]",
                 floors,
                 "cannot be combined with disaster.complication",
+            ),
+            (
+                "restore-from-backup",
+                "[disaster]",
+                "[disaster]\ncomplication = 'earlier-restore'",
+                "cannot be combined with portals.webhooks",
             ),
             ("restore-twice", "serial_leases = true", "", "earlier-restore needs"),
         ] {

@@ -3,13 +3,13 @@
 //!
 //! Buyers, the provider and the clerk are not told of the restore. They retry into the new cluster
 //! whatever they were doing. The portals and the provider then repeat what was lost (`recovery`),
-//! from their own records (`portal`).
+//! from their own records (`portal`) and the receipts of sealed `files`.
 
+mod files;
 mod portal;
 mod recovery;
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, ensure};
 use parking_lot::Mutex;
@@ -18,13 +18,16 @@ use stampede_chaos_history::{
     Text, WriteAnswer, Written, series_code,
 };
 use stampede_chaos_scenario::{Series, Span};
+use tokio::sync::watch;
 
+use self::files::FileReceipts;
 use self::portal::{Journal, Payout};
 use super::{Workload, operator};
 use crate::limits;
 
+pub use self::files::redeem_file_receipts;
 pub use self::recovery::{
-    catch_up, close_recovery, redeem_receipts, write_payouts, write_statement,
+    await_payout_results, catch_up, close_recovery, redeem_receipts, write_payouts, write_statement,
 };
 
 /// A series that only the lost history could have opened.
@@ -33,25 +36,39 @@ const UNKNOWN_SERIES: SeriesCode = *b"ZZZ";
 /// What the clients have sent to the old cluster, and received from it.
 #[derive(Default)]
 pub struct ClientRecords {
-    cluster_is_lost: AtomicBool,
+    cluster_is_lost: watch::Sender<bool>,
     /// Stamps that were ordered, by series. A repeated order counts again.
     ordered: Mutex<BTreeMap<SeriesCode, u64>>,
     /// Acknowledged issues, each with its log index.
     issues: Mutex<Vec<(u64, SerialsSeen)>>,
     successors: Mutex<BTreeMap<SeriesCode, SeriesCode>>,
     journal: Mutex<Journal>,
+    files: Mutex<FileReceipts>,
     /// Lost payments that the provider does not report again.
     left_to_reconcile: Mutex<Vec<Request>>,
 }
 
+impl Workload {
+    /// Completes when a disaster has destroyed the cluster that serves at the time of this call.
+    pub(crate) fn loss_of_this_cluster(&self) -> impl Future<Output = ()> + use<> {
+        let records = self.records.as_ref().filter(|records| records.is_before_disaster());
+        let is_lost = records.map(|records| records.cluster_is_lost.subscribe());
+        async move {
+            let Some(mut is_lost) = is_lost else { return std::future::pending().await };
+            // The sender is dropped only with the workload.
+            drop(is_lost.wait_for(|is_lost| *is_lost).await);
+        }
+    }
+}
+
 impl ClientRecords {
     pub(crate) fn is_before_disaster(&self) -> bool {
-        !self.cluster_is_lost.load(Ordering::SeqCst)
+        !*self.cluster_is_lost.borrow()
     }
 
     /// Call this once the old nodes have exited and their last responses have arrived.
     pub fn mark_cluster_lost(&self) {
-        self.cluster_is_lost.store(true, Ordering::SeqCst);
+        self.cluster_is_lost.send_replace(true);
     }
 
     pub(crate) fn note_request(&self, request: &Request) {

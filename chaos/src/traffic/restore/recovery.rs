@@ -7,19 +7,22 @@ use std::fmt::Write as _;
 use std::fs::File;
 use std::io::BufWriter;
 use std::path::Path;
+use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt};
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_chaos_client::{Gateway, SentCall, Transport};
+use stampede_chaos_history::wire::uploads::mark_direct;
 use stampede_chaos_history::{
     Consistency, OrderId, OrderState, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request,
 };
 use stampede_chaos_util::hash::Set;
-use tokio::time::{Instant, sleep};
+use stampede_chaos_util::slowdown::Deadline;
+use tokio::time::sleep;
 
 use super::{ClientRecords, Payout};
 use crate::retry::RetryableCall;
@@ -60,7 +63,8 @@ impl LostOrder {
         let mut steps = Vec::new();
         for request in std::mem::take(&mut self.requests) {
             let is_chosen = self.random.random_ratio(1, 2);
-            let document = self.random.random();
+            // The order may be an account buyer's, beside sealers.
+            let document = mark_direct(self.random.random());
             match request {
                 Request::PlaceOrder { order, account, series, quantity } => {
                     steps.push(Request::PlaceOrder {
@@ -109,7 +113,7 @@ fn verification(market: &Workload, request: &Request) -> Option<Request> {
     })
 }
 
-fn records(market: &Workload) -> anyhow::Result<&ClientRecords> {
+pub(super) fn records(market: &Workload) -> anyhow::Result<&ClientRecords> {
     market.records.as_ref().context("the scenario has no disaster")
 }
 
@@ -120,7 +124,11 @@ fn lost_orders(records: &ClientRecords, kept_through: u64, seed: u64) -> Vec<Los
         .collect()
 }
 
-async fn send(market: &Workload, session: u32, request: Request) -> anyhow::Result<Outcome> {
+pub(super) async fn send(
+    market: &Workload,
+    session: u32,
+    request: Request,
+) -> anyhow::Result<Outcome> {
     let intended_ns = market.client.recorder().now_ns();
     let first_node = usize::try_from(session)?;
     let way = Transport::Unary { deadline_on_wire: false };
@@ -199,7 +207,7 @@ pub fn catch_up(
 
 /// Finishing the recovery would refund a payment that the leader has not yet turned into stamps.
 async fn await_early_payments(market: &Workload, records: &ClientRecords) -> anyhow::Result<()> {
-    let until = Instant::now() + limits::REAPPLY_DEADLINE;
+    let until = Deadline::after(limits::REAPPLY_DEADLINE);
     let session = market.provider.session();
     let early = records.journal.lock().early_payments();
     let consistency = Consistency::Linearizable;
@@ -214,7 +222,7 @@ async fn await_early_payments(market: &Workload, records: &ClientRecords) -> any
     for (payment, order) in early {
         let is_waiting = |answer| matches!(answer, ReadAnswer::Payment(seen) if seen.outcome == PaymentOutcome::OrderUnknown);
         let is_unpaid = |answer| matches!(answer, ReadAnswer::Order(seen) if seen.state == OrderState::AwaitingPayment);
-        while Instant::now() < until
+        while !until.has_passed()
             && is_waiting(
                 read(Request::GetPayment { payment: payment.clone(), consistency }).await?,
             )
@@ -250,6 +258,20 @@ pub fn write_statement<'a>(
     market.left_unknown.lock().extend(left.clone());
     let expect = |notice| market.client.expect_indirect(market.provider.session(), notice);
     Ok(left.into_iter().map(expect).collect::<Result<_, _>>()?)
+}
+
+/// Waits until the gateways' lists are complete, as the manual tells the clerk to. The restored
+/// ledger knows neither the open links nor the keys of its lost history.
+///
+/// # Errors
+/// A transfer is still open after `within`.
+pub async fn await_payout_results(market: &Workload, within: Duration) -> anyhow::Result<()> {
+    let deadline = Deadline::after(within);
+    while !market.provider.accounts.shows_all_results() {
+        ensure!(!deadline.has_passed(), "a transfer had no result within refunds.stall_max");
+        sleep(limits::REFUND_INTERVAL).await;
+    }
+    Ok(())
 }
 
 /// Writes the file of the clerk's payouts and the paid links, unless there is none. Returns whether

@@ -1,0 +1,66 @@
+//! The receipts of sealed files, which the portal keeps and redeems after a restore.
+//!
+//! A sealer's response names no log position, so the portal redeems them all. That of a file which
+//! was not lost must change nothing.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::BoxFuture;
+use futures_util::{StreamExt, TryStreamExt};
+use stampede_chaos_history::wire::uploads::{Response, Upload, sha256};
+use stampede_chaos_history::{Digest, Request, order_id, wire};
+
+use super::recovery::{records, send};
+use crate::{Workload, limits};
+
+#[derive(Default)]
+pub(super) struct FileReceipts {
+    /// By account, in the order in which the files came.
+    redemptions: BTreeMap<String, Vec<Request>>,
+    /// The stamping's key by its code. A later request for the stamp may omit its reference.
+    keys: BTreeMap<String, Digest>,
+}
+
+impl Workload {
+    /// Keeps the receipt of a stamped file, if a disaster is still to come.
+    pub(crate) fn keep_file_receipt(&self, upload: &Upload, response: &Response) {
+        let Some(records) = self.records.as_ref().filter(|it| it.is_before_disaster()) else {
+            return;
+        };
+        // V31 reports a file whose receipt is never redeemed.
+        let Some(order) = order_id(&response.order_id) else { return };
+        let Some((series, number)) = self.codes.read(&response.code) else { return };
+        let key = wire::stamping_key(sha256(&upload.original), &upload.reference);
+        let mut files = records.files.lock();
+        let key = *files.keys.entry(response.code.clone()).or_insert(key);
+        let redemption = Request::RedeemReceipt {
+            order,
+            stamping: Some(Box::new((key, series, number))),
+            account: upload.account.as_str().into(),
+            receipt: response.recovery_receipt.as_str().into(),
+        };
+        files.redemptions.entry(upload.account.clone()).or_default().push(redemption);
+    }
+}
+
+/// Redeems the receipt of each file of the old cluster. It works while the cluster holds traffic.
+///
+/// # Errors
+/// A call got no definite response.
+pub fn redeem_file_receipts(market: &Workload) -> BoxFuture<'_, anyhow::Result<()>> {
+    Box::pin(async move {
+        let accounts = std::mem::take(&mut records(market)?.files.lock().redemptions);
+        let redeem = |redemptions: Vec<Request>| async move {
+            let session = market.provider.session();
+            for request in redemptions {
+                send(market, session, request).await?;
+            }
+            anyhow::Ok(())
+        };
+        futures_util::stream::iter(accounts.into_values())
+            .map(redeem)
+            .buffer_unordered(limits::LOST_ORDERS_IN_FLIGHT_MAX)
+            .try_collect()
+            .await
+    })
+}
