@@ -1,18 +1,40 @@
-//! Two cheap reductions of a scenario besides removing faults: a shorter fault phase, and fewer
-//! buyers.
+//! Reductions of a scenario besides removing faults: fewer features, a shorter fault phase, and
+//! fewer buyers.
 
 use std::time::Duration;
 
-use stampede_chaos_scenario::{Rate, Scenario, Span};
+use stampede_chaos_scenario::{Rate, Scenario, Span, validate};
 
 /// Below this, halving the buyers saves nothing.
 const ORDERS_PER_S_MIN: u32 = 10;
 const PHASE_MIN: Duration = Duration::from_secs(1);
 
+pub(super) type Removal = fn(&mut Scenario);
+
+/// The optional tables of a scenario.
+pub(super) const FEATURES: [(&str, Removal); 5] = [
+    ("disaster", |scenario| scenario.disaster = None),
+    ("refunds", |scenario| scenario.refunds = None),
+    ("documents", |scenario| scenario.documents = None),
+    ("portals", |scenario| scenario.portals = None),
+    ("calls", |scenario| scenario.calls = None),
+];
+
+/// Returns `None` if the scenario lacks the feature, or is invalid without it.
+pub(super) fn without(scenario: &Scenario, remove: Removal) -> Option<Scenario> {
+    let mut smaller = scenario.clone();
+    remove(&mut smaller);
+    (smaller != *scenario && validate(&smaller).is_ok()).then_some(smaller)
+}
+
 /// Halves the fault phase, in whole seconds, but leaves the time that its faults need. Returns
 /// `None` if it cannot be shorter.
 #[must_use]
 pub(super) fn shorter(scenario: &Scenario) -> Option<Scenario> {
+    // A restore needs the buyers who arrive in the rest of the phase.
+    if scenario.disaster.is_some() {
+        return None;
+    }
     let timed = scenario.faults.at.iter().map(|one| one.at.get() + one.lasts.get());
     // A condition needs this much of the phase in which to become true.
     let conditional = scenario
@@ -71,6 +93,24 @@ mod tests {
     fn phase_keeps_the_time_that_conditions_need() {
         let (scenario, _) = Scenario::load("paid-and-paused").unwrap();
         assert_eq!(phases(scenario), [] as [u64; 0]);
+    }
+
+    #[test]
+    fn phase_with_a_disaster_keeps_its_length() {
+        assert_eq!(shorter(&Scenario::load("lose-majority").unwrap().0), None);
+    }
+
+    #[test]
+    fn feature_is_removed_unless_a_fault_needs_it() {
+        let removable = |name: &str| -> Vec<&'static str> {
+            let (scenario, _) = Scenario::load(name).unwrap();
+            let features = FEATURES.into_iter();
+            let unneeded = features.filter(|(_, remove)| without(&scenario, *remove).is_some());
+            unneeded.map(|(table, _)| table).collect()
+        };
+        assert!(removable("portal-webhooks").contains(&"portals"));
+        assert!(!removable("stamp-documents").contains(&"documents"), "it kills sealers");
+        assert!(!removable("smoke").contains(&"disaster"), "it has none");
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //!
 //! `pieces` splits the run's resolved schedule into single faults, and `search` removes faults
 //! while the failure persists. `trials` runs each candidate as a drill with the original seed.
-//! Finally, `lighter` shortens the result and lowers its load.
+//! Finally, `lighter` removes features, shortens the result and lowers its load.
 //!
 //! The seed fixes the buyers but not the interleaving. A candidate therefore passes only after
 //! several runs, and one failed run is enough for it to fail.
@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use stampede_chaos_checks::invariant::Invariant;
-use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_checks::verdict::{Exit, FailOn};
 use stampede_chaos_cluster::{Binaries, node_version};
 use stampede_chaos_faults::plan::Plan;
 use stampede_chaos_history::Sizing;
@@ -41,7 +41,11 @@ pub const REPEATS_MAX: u32 = 20;
 pub const RUNS: u32 = 100;
 pub const RUNS_MAX: u32 = 10_000;
 /// Name of the smallest scenario's file.
-const FILE: &str = "smallest.toml";
+pub(crate) const FILE: &str = "smallest.toml";
+
+/// Prints one line of the search's progress.
+pub(crate) type Print = fn(&str);
+const STDOUT: Print = |line| say!("{line}");
 
 pub struct Options {
     pub binaries: Binaries,
@@ -60,6 +64,8 @@ pub struct FailedRun {
     plan: Plan,
     /// Ids of the checks that it violated.
     violated: Vec<String>,
+    /// The verdicts that make a trial fail.
+    fail_on: FailOn,
     /// The version of its node program. `None` if an older tool did not record it.
     build: Option<String>,
 }
@@ -68,6 +74,10 @@ impl FailedRun {
     /// # Errors
     /// The run violated no invariant, or its scenario or plan cannot be parsed.
     pub fn read(run: &PastRun) -> anyhow::Result<Self> {
+        Self::read_failing_on(FailOn::Any, run)
+    }
+
+    pub(crate) fn read_failing_on(fail_on: FailOn, run: &PastRun) -> anyhow::Result<Self> {
         let is_violated = run.facts.exit == Some(Exit::Violated as u8);
         let name = run.name();
         ensure!(
@@ -78,7 +88,10 @@ impl FailedRun {
         let Some(verdict) = &run.verdict else {
             bail!("{name} has no verdict.json; run `stampede-chaos recheck` on it first")
         };
-        let broken = verdict.findings().into_iter().filter(|finding| finding.violations > 0);
+        let broken = verdict.findings().into_iter().filter(|finding| match fail_on {
+            FailOn::Any => finding.violations > 0,
+            FailOn::Safety => finding.safety_violations() > 0,
+        });
         let violated: Vec<String> = broken.map(|finding| finding.id).collect();
         let text = std::fs::read_to_string(run.folder.scenario())
             .context("reading the run's scenario.toml")?;
@@ -92,8 +105,13 @@ impl FailedRun {
             scenario,
             plan,
             violated,
+            fail_on,
             build: run.facts.versions.get("stampede").cloned(),
         })
+    }
+
+    pub(crate) fn to_reproduce(&self) -> BTreeSet<String> {
+        violations_to_reproduce(&self.violated)
     }
 
     /// A warning if the node program differs from the one that the run used.
@@ -124,8 +142,18 @@ pub fn shrink(
     interrupt: &Interrupt,
     revision: &str,
 ) -> anyhow::Result<Exit> {
+    shrink_printing(STDOUT, failed, options, interrupt, revision)
+}
+
+pub(crate) fn shrink_printing(
+    print: Print,
+    failed: &FailedRun,
+    options: &Options,
+    interrupt: &Interrupt,
+    revision: &str,
+) -> anyhow::Result<Exit> {
     if let Some(missing) = doctor::missing(&failed.scenario, &options.binaries.node) {
-        say!("this machine cannot run the scenario: it lacks {missing}");
+        print(&format!("this machine cannot run the scenario: it lacks {missing}"));
         return Ok(Exit::Inconclusive);
     }
     let folder = options.out.clone().unwrap_or_else(|| default_folder(failed));
@@ -135,22 +163,27 @@ pub fn shrink(
     let pieces = Pieces::of(&failed.scenario, &failed.plan);
     let count = pieces.len();
     let violated = failed.violated.join(" ");
-    say!("shrinking {}, seed {}: {count} faults, violated: {violated}", failed.run, failed.seed);
-    say!("nodes     {}", options.binaries.node.display());
+    print(&format!(
+        "shrinking {}, seed {}: {count} faults, violated: {violated}",
+        failed.run, failed.seed
+    ));
+    print(&format!("nodes     {}", options.binaries.node.display()));
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .context("starting the tool's runtime")?;
     if let Some(note) = failed.build_mismatch(&runtime.block_on(node_version(&options.binaries))) {
-        say!("note      {note}");
+        print(&format!("note      {note}"));
     }
     drop(runtime);
     let mut trials = Trials {
+        print,
+        fail_on: failed.fail_on,
         binaries: &options.binaries,
         interrupt,
         revision,
         seed: failed.seed,
-        to_reproduce: violations_to_reproduce(&failed.violated),
+        to_reproduce: failed.to_reproduce(),
         folder: folder.clone(),
         repeats: options.repeats,
         runs_max: options.runs_max,
@@ -161,8 +194,9 @@ pub fn shrink(
         let what = format!("{} of {count} faults: {}", kept.len(), pieces.names(kept));
         trials.test(&pieces.keep(kept), &what)
     });
+    remove_features(&mut trials);
     lighten(&mut trials);
-    report_result(failed, &found, trials.tally, &options.binaries, &folder.join(FILE))
+    report_result(print, failed, &found, trials.tally, &options.binaries, &folder.join(FILE))
 }
 
 /// The violations that a smaller run must reproduce. Noise alone can violate a timing check, so
@@ -179,6 +213,18 @@ fn violations_to_reproduce(violated: &[String]) -> BTreeSet<String> {
     let (times, others): (Vec<_>, Vec<_>) =
         violated.iter().cloned().partition(|id| TIMING_CHECKS.contains(&id.as_str()));
     (if others.is_empty() { times } else { others }).into_iter().collect()
+}
+
+/// Removes each feature that the failure does not need.
+fn remove_features(trials: &mut Trials<'_>) {
+    for (table, remove) in lighter::FEATURES {
+        if trials.tally.stopped.is_none()
+            && let Some(smallest) = &trials.tally.smallest
+            && let Some(candidate) = lighter::without(&smallest.scenario, remove)
+        {
+            trials.test(&candidate, &format!("without [{table}]"));
+        }
+    }
 }
 
 /// Shortens the fault phase and lowers the load for as long as the scenario still fails.
@@ -203,6 +249,7 @@ fn lighten(trials: &mut Trials<'_>) {
 }
 
 fn report_result(
+    print: Print,
     failed: &FailedRun,
     found: &Found,
     tally: Tally,
@@ -219,13 +266,13 @@ fn report_result(
         if let (0, Some(failure)) = (tally.checked, tally.failure) {
             return Err(failure);
         }
-        say!(
+        print(&format!(
             "nothing to shrink: none of {} runs violated {} again",
             tally.runs,
             failed.violated.join(" or ")
-        );
+        ));
         if tally.unchecked > 0 {
-            say!("{} of them could not be checked", tally.unchecked);
+            print(&format!("{} of them could not be checked", tally.unchecked));
         }
         return Ok(if exit == Exit::Held { Exit::Inconclusive } else { exit });
     };
@@ -233,9 +280,9 @@ fn report_result(
     let again = binaries.run_command(file.display(), failed.seed);
     let text = smallest_file(failed, &smallest, is_minimal, tally.unchecked, &again)?;
     std::fs::write(file, &text).with_context(|| format!("writing {}", file.display()))?;
-    say!("\n{text}");
-    say!("runs    {}, over {} candidates", tally.runs, tally.candidates);
-    say!("kept    {}", file.display());
+    print(&format!("\n{text}"));
+    print(&format!("runs    {}, over {} candidates", tally.runs, tally.candidates));
+    print(&format!("kept    {}", file.display()));
     Ok(exit)
 }
 
@@ -272,7 +319,7 @@ fn smallest_file(
 ///
 /// # Errors
 /// A value cannot be written as TOML.
-fn to_toml(scenario: &Scenario) -> anyhow::Result<String> {
+pub(crate) fn to_toml(scenario: &Scenario) -> anyhow::Result<String> {
     toml::to_string(scenario).context("writing the scenario as TOML")
 }
 
@@ -298,6 +345,7 @@ mod tests {
             scenario,
             plan,
             violated: vec!["V1".into(), "V11".into()],
+            fail_on: FailOn::Any,
             build: Some("version 1".into()),
         }
     }
@@ -318,6 +366,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
         report_result(
+            STDOUT,
             &failed(),
             &Found::Smallest { kept: vec![1], is_minimal: true },
             tally,
@@ -348,7 +397,8 @@ mod tests {
         let file = folder.path().join(FILE);
         let found = Found::Smallest { kept: vec![1], is_minimal: true };
         assert_eq!(
-            report_result(&failed(), &found, seen_to_fail(None), &planted(), &file).unwrap(),
+            report_result(STDOUT, &failed(), &found, seen_to_fail(None), &planted(), &file)
+                .unwrap(),
             Exit::Held
         );
         let (scenario, text) = Scenario::load(file.to_str().unwrap()).unwrap();
@@ -372,8 +422,15 @@ mod tests {
         ] {
             let file = folder.path().join(format!("{stopped:?}.toml"));
             assert_eq!(
-                report_result(&failed(), &found, seen_to_fail(Some(stopped)), &planted(), &file)
-                    .unwrap(),
+                report_result(
+                    STDOUT,
+                    &failed(),
+                    &found,
+                    seen_to_fail(Some(stopped)),
+                    &planted(),
+                    &file
+                )
+                .unwrap(),
                 exit
             );
             assert!(std::fs::read_to_string(file).unwrap().contains("cut short"));
@@ -384,7 +441,8 @@ mod tests {
     fn no_recurrence_is_inconclusive_and_no_checked_run_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
-        let of = |tally| report_result(&failed(), &Found::Nothing, tally, &planted(), &file);
+        let of =
+            |tally| report_result(STDOUT, &failed(), &Found::Nothing, tally, &planted(), &file);
         let failure = || Some(anyhow!("no node program"));
         let tally = |checked, failure, stopped| Tally {
             runs: 3,

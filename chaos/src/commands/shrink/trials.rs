@@ -14,12 +14,13 @@ use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
 use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_scenario::Scenario;
-use stampede_chaos_util::say;
 
 use super::search::{Trial, repeated};
-use super::to_toml;
+use super::{Print, to_toml};
 
 pub(super) struct Trials<'a> {
+    pub(super) print: Print,
+    pub(super) fail_on: FailOn,
     pub(super) binaries: &'a Binaries,
     pub(super) interrupt: &'a Interrupt,
     pub(super) revision: &'a str,
@@ -73,7 +74,7 @@ impl Trials<'_> {
     /// Runs a candidate up to `repeats` times, until it fails. `what` describes it in the output.
     pub(super) fn test(&mut self, scenario: &Scenario, what: &str) -> Trial {
         self.tally.candidates += 1;
-        say!("candidate {:<3} {what}", self.tally.candidates);
+        (self.print)(&format!("candidate {:<3} {what}", self.tally.candidates));
         let mut runs = 0;
         repeated(self.repeats, || {
             runs += 1;
@@ -98,7 +99,11 @@ impl Trials<'_> {
             result
         });
         let (trial, summary) = self.classify(scenario, nth, &result);
-        say!("  run {nth} of {}: {summary} ({} s)", self.repeats, start.elapsed().as_secs());
+        (self.print)(&format!(
+            "  run {nth} of {}: {summary} ({} s)",
+            self.repeats,
+            start.elapsed().as_secs()
+        ));
         trial
     }
 
@@ -149,7 +154,7 @@ impl Trials<'_> {
             command,
         };
         let (folder, result) =
-            drill_watching(None, FailOn::Any, &options, self.interrupt, self.revision)?;
+            drill_watching(None, self.fail_on, &options, self.interrupt, self.revision)?;
         // The nodes' data from dozens of runs would fill the disk.
         remove_data(&folder)?;
         Ok(result)
@@ -171,6 +176,8 @@ mod tests {
 
     fn trials<'a>(binaries: &'a Binaries, interrupt: &'a Interrupt, runs_max: u32) -> Trials<'a> {
         Trials {
+            print: |_| (),
+            fail_on: FailOn::Any,
             binaries,
             interrupt,
             revision: "unknown",
