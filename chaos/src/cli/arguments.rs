@@ -88,6 +88,10 @@ pub(crate) enum Command {
         /// Seed for the fault schedule.
         #[arg(long, default_value_t = 1)]
         seed: u64,
+        /// The stampede program that checks `cluster.config` (default: next to this tool, or
+        /// target/debug/stampede).
+        #[arg(long)]
+        node_binary: Option<PathBuf>,
     },
     /// Validate the checker: it must find every planted bug, and pass the bug-free build.
     PlantedBugs {
@@ -135,6 +139,9 @@ pub(crate) enum Command {
         #[command(flatten)]
         gate: Gate,
     },
+    /// Run random combinations of features, settings and faults, and shrink those that fail.
+    #[command(after_help = help::EXPLORE)]
+    Explore(ExploreArguments),
     /// Test which kinds of fault work on this machine, and list the scenarios that can run. With
     /// --target, list that cluster's running drill and leftover faults instead.
     Doctor {
@@ -244,6 +251,31 @@ pub(crate) struct RunArguments {
     pub(crate) consent: Consent,
     #[command(flatten, next_help_heading = "Monitoring")]
     pub(crate) monitoring: Monitoring,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct ExploreArguments {
+    /// Start no further seed after this much time, such as 2h.
+    #[arg(long = "for", value_name = "DURATION", required_unless_present = "seeds")]
+    #[arg(value_parser = |text: &str| Span::try_from(text.to_owned()))]
+    pub(crate) time_max: Option<Span>,
+    /// Maximum number of seeds to run.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) seeds: Option<u64>,
+    /// The first seed (default: a new seed).
+    #[arg(long)]
+    pub(crate) first_seed: Option<u64>,
+    /// Keep failed runs without shrinking them.
+    #[arg(long)]
+    pub(crate) no_shrink: bool,
+    /// The folder for the summary and the runs that do not hold.
+    #[arg(long, default_value = DRILLS)]
+    pub(crate) out: PathBuf,
+    /// The stampede program (default: next to this tool, or target/debug/stampede).
+    #[arg(long)]
+    pub(crate) node_binary: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) output: Output,
 }
 
 #[derive(clap::Args)]

@@ -58,6 +58,16 @@ pub(crate) const SUITE_EXAMPLES: &str = "Examples:
   # Run two scenarios with the seeds 11 to 20
   stampede-chaos suite leader-kill bridge --first-seed 11 --seeds 10";
 
+pub(crate) const EXPLORE: &str = "Examples:
+  # Try new seeds for two hours
+  stampede-chaos explore --for 2h
+
+  # Run the seeds 100 to 104, and print the summary for a script
+  stampede-chaos explore --first-seed 100 --seeds 5 --no-shrink --output json
+
+Each run exits as `run --fail-on safety` does, and the most severe code is the
+command's. See docs/drills/exploring.md.";
+
 pub(crate) const HEAL_EXAMPLES: &str = "Examples:
   # Clean up after every killed run in target/drills
   stampede-chaos heal
@@ -67,7 +77,7 @@ pub(crate) const HEAL_EXAMPLES: &str = "Examples:
 
 const EXIT_CODES: &str = "Exit codes:
   0    held: the run passed
-  1    an invariant was violated
+  1    an invariant was violated, or an objective missed
   2    inconclusive: for example, a required fault did not take effect or an
        outcome stayed unknown
   3    the tool or its environment failed
@@ -131,7 +141,17 @@ mod tests {
         with_examples.dedup();
         assert_eq!(
             with_examples,
-            ["run", "show", "export", "shrink", "plan", "suite", "heal", "stampede-chaos"]
+            [
+                "run",
+                "show",
+                "export",
+                "shrink",
+                "plan",
+                "suite",
+                "explore",
+                "heal",
+                "stampede-chaos"
+            ]
         );
     }
 

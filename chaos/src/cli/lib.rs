@@ -5,6 +5,7 @@
 mod arguments;
 mod generate;
 mod help;
+mod plan;
 mod run;
 mod scenarios;
 
@@ -20,16 +21,15 @@ use stampede_chaos_cluster::{Binaries, ClusterFile, find_node_binary};
 use stampede_chaos_commands::external::DrilledCluster;
 use stampede_chaos_commands::runs::{self, Format, PastRun};
 use stampede_chaos_commands::shrink::{self, FailedRun};
-use stampede_chaos_commands::{doctor, heal, plan, planted, suite};
+use stampede_chaos_commands::{doctor, explore, heal, planted, suite};
 use stampede_chaos_history::RunFolder;
 use stampede_chaos_host::undo::ConfirmedCommands;
 use stampede_chaos_host::watchdog;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome;
-use stampede_chaos_scenario::Scenario;
 use stampede_chaos_util::{say, say_aside};
 
-use crate::arguments::{Cli, Command, ShrinkArguments};
+use crate::arguments::{Cli, Command, ExploreArguments, ShrinkArguments};
 
 /// Runs the tool. `--version` prints `version`, and each run records `revision`.
 #[must_use]
@@ -82,13 +82,9 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
         Command::Export { run } => runs::find(&run)
             .map_or_else(|error| Ok(usage(&error)), |run| stampede_chaos_export::run(&run)),
         Command::Shrink(arguments) => shrink_run(arguments, revision),
-        Command::Plan { scenario, seed } => match Scenario::load(&scenario) {
-            Ok((scenario, _)) => {
-                print_output(&plan::plan(&scenario, seed))?;
-                Ok(Exit::Held)
-            }
-            Err(error) => Ok(usage(&error)),
-        },
+        Command::Plan { scenario, seed, node_binary } => {
+            plan::run(&scenario, seed, node_binary.as_deref())
+        }
         Command::PlantedBugs {
             planted_binary,
             node_binary,
@@ -114,6 +110,7 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
             let options = suite::Options { binaries, seeds, first_seed, scenarios, jobs };
             suite::run_failing_on(gate.fail_on, &options, &Interrupt::listen()?, revision)
         }
+        Command::Explore(arguments) => explore_seeds(arguments, revision),
         Command::Doctor { node_binary, target } => examine(node_binary.as_deref(), &target),
         Command::Heal { folder, cluster, force, target } => {
             heal_runs(&folder, cluster.as_deref(), &target, force)
@@ -167,6 +164,22 @@ fn heal_runs(
         Ok(None) => heal::heal_and_print(folder, &ConfirmedCommands::default()),
         Err(error) => Ok(usage(&error)),
     }
+}
+
+fn explore_seeds(arguments: ExploreArguments, revision: &str) -> anyhow::Result<Exit> {
+    let tool = std::env::current_exe()?;
+    let node = find_node_binary(arguments.node_binary.as_deref(), &tool)?;
+    let options = explore::Options {
+        binaries: Binaries::sound(node, tool),
+        first_seed: arguments.first_seed,
+        seeds: arguments.seeds,
+        time_max: arguments.time_max.map(|time| time.get()),
+        shrinks: !arguments.no_shrink,
+        out: arguments.out,
+    };
+    let summary = explore::explore(&options, &Interrupt::listen()?, revision)?;
+    print_output(&summary.render(arguments.output.output))?;
+    Ok(summary.exit())
 }
 
 fn shrink_run(arguments: ShrinkArguments, revision: &str) -> anyhow::Result<Exit> {

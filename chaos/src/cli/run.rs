@@ -3,15 +3,19 @@
 use std::path::Path;
 use std::time::{Instant, UNIX_EPOCH};
 
+use stampede_chaos_checks::liveness::run_stats::RunStats;
 use stampede_chaos_checks::verdict::Exit;
 use stampede_chaos_cluster::target::Discovered;
-use stampede_chaos_cluster::{Binaries, ClusterFile, Health, Nodes, find_node_binary, remove_data};
+use stampede_chaos_cluster::{
+    Binaries, ClusterFile, Health, Nodes, find_node_binary, previous_level, remove_data,
+};
 use stampede_chaos_commands::external::plan_on_test_cluster;
-use stampede_chaos_commands::{doctor, plan};
+use stampede_chaos_commands::{doctor, node_settings, plan};
+use stampede_chaos_faults::conflicts;
 use stampede_chaos_history::RunFacts;
 use stampede_chaos_run::drill::drill_watching;
 use stampede_chaos_run::interrupt::Interrupt;
-use stampede_chaos_run::monitoring::push_result;
+use stampede_chaos_run::monitoring::push_gauges;
 use stampede_chaos_run::production::NotStarted;
 use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_run::{self as run, Options, tui};
@@ -25,6 +29,7 @@ struct Summary {
     cluster: String,
     scenario: String,
     findings: usize,
+    stats: Option<RunStats>,
 }
 
 pub(crate) fn run(arguments: &RunArguments, revision: &str) -> anyhow::Result<Exit> {
@@ -35,7 +40,7 @@ pub(crate) fn run(arguments: &RunArguments, revision: &str) -> anyhow::Result<Ex
         .into_owned();
     let cluster = arguments.consent.confirm.clone().unwrap_or_else(|| "unnamed".to_owned());
     let started = Instant::now();
-    let mut summary = Summary { cluster, scenario, findings: 0 };
+    let mut summary = Summary { cluster, scenario, findings: 0, stats: None };
     let exit =
         drill(arguments, &mut summary, revision).unwrap_or_else(|NotStarted { exit, reason }| {
             match exit {
@@ -45,8 +50,16 @@ pub(crate) fn run(arguments: &RunArguments, revision: &str) -> anyhow::Result<Ex
             exit
         });
     let Some(gateway) = &arguments.monitoring.pushgateway else { return Ok(exit) };
-    let Summary { cluster, scenario, findings } = &summary;
-    match block_on(push_result(gateway, (cluster, scenario), exit, *findings, started.elapsed()))? {
+    let Summary { cluster, scenario, findings, stats } = &summary;
+    let push = push_gauges(
+        gateway,
+        (cluster, scenario),
+        exit,
+        *findings,
+        started.elapsed(),
+        stats.as_ref(),
+    );
+    match block_on(push)? {
         Ok(()) => Ok(exit),
         Err(error) => {
             say_aside!("error: failed to push the result: {error:#}");
@@ -71,6 +84,9 @@ fn drill(
     summary.scenario.clone_from(&scenario.name);
     let tool = std::env::current_exe()?;
     let seed = arguments.seed.unwrap_or_else(new_seed);
+    for conflict in conflicts::find(&scenario, seed) {
+        say!("note       the run cannot keep its schedule: {conflict}");
+    }
     let discovered = arguments.target.discover(&tool, true).map_err(NotStarted::usage)?;
     if let Some(left) = discovered.iter().flat_map(|found| &found.leftovers).next() {
         let reason = format!(
@@ -83,6 +99,11 @@ fn drill(
     let nodes = match cluster_file(arguments, discovered.as_ref()).map_err(NotStarted::usage)? {
         Some(file) => {
             scenario = file.resized(scenario);
+            if scenario.drop_local_features() {
+                say!(
+                    "note       automatic refunds, sealers and portals need local nodes: left out"
+                );
+            }
             let unfit = |error| {
                 NotStarted::unfit(format!("this cluster cannot run the scenario: {error:#}"))
             };
@@ -91,6 +112,12 @@ fn drill(
         }
         None => Nodes::Started(local_binaries(arguments, &scenario, &tool)?),
     };
+    if let Nodes::Started(binaries) = &nodes
+        && let Some(level) = block_on(previous_level(binaries))??
+        && let Some(left_out) = scenario.fit_to_previous(level).map_err(NotStarted::usage)?
+    {
+        say!("note       left out, because the previous program is too old: {left_out}");
+    }
     // The alerts are asked first, so that the user confirms only a run that can start.
     let alerts = block_on(arguments.monitoring.prepare(&scenario.alerts))??;
     if let Nodes::Found { file, .. } = &nodes {
@@ -124,6 +151,7 @@ fn drill(
         revision,
     )?;
     summary.findings = result.violated.len();
+    summary.stats = result.verdict.as_ref().and_then(|verdict| verdict.stats.clone());
     if result.exit == Exit::Held && !arguments.keep_data {
         remove_data(&folder)?;
     }
@@ -199,6 +227,11 @@ fn local_binaries(
              doctor` for details"
         );
         return Err(NotStarted::unfit(reason));
+    }
+    let problems = node_settings::problems(scenario, &node)?;
+    if !problems.is_empty() {
+        let reason = format!("scenario {}: {}", arguments.scenario, problems.join("\n"));
+        return Err(NotStarted { exit: Exit::Usage, reason });
     }
     let previous = arguments
         .previous_binary

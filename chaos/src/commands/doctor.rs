@@ -102,6 +102,28 @@ impl BackEnd {
     }
 }
 
+/// The abilities of a machine and a node program. By default, every back end works.
+#[derive(Default)]
+pub(crate) struct Host {
+    missing: Vec<BackEnd>,
+}
+
+impl Host {
+    pub(crate) fn probe(node: &Path) -> Self {
+        let missing = BackEnd::ALL.into_iter().filter(|back_end| back_end.probe(node).is_err());
+        Self { missing: missing.collect() }
+    }
+
+    pub(crate) fn can_run(&self, scenario: &Scenario) -> bool {
+        !self.missing.iter().any(|back_end| back_end.is_used_by(scenario))
+    }
+
+    /// The names of the back ends that do not work.
+    pub(crate) fn missing(&self) -> Vec<&'static str> {
+        self.missing.iter().copied().map(BackEnd::name).collect()
+    }
+}
+
 /// The name and description of each back end that a scenario uses.
 pub(crate) fn back_ends_of(scenario: &Scenario) -> Vec<(&'static str, &'static str)> {
     BackEnd::ALL
@@ -190,6 +212,13 @@ pub fn examine_and_print(node: &Path) -> anyhow::Result<Exit> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Host {
+        pub(crate) fn with_only_signals() -> Self {
+            let missing = BackEnd::ALL.into_iter().filter(|one| *one != BackEnd::Signals);
+            Self { missing: missing.collect() }
+        }
+    }
 
     #[test]
     fn scenario_uses_the_back_ends_of_its_faults() {

@@ -3,9 +3,11 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod doctor;
+pub mod explore;
 pub mod external;
 pub mod heal;
 pub mod limits;
+pub mod node_settings;
 pub mod plan;
 pub mod planted;
 pub mod runs;

@@ -1,4 +1,28 @@
 //! Limits of the commands.
 
+use std::time::Duration;
+
 /// Concurrent drills in a suite. The port blocks would allow far more.
 pub const JOBS_MAX: u16 = 32;
+
+/// An explored scenario gets faults until its fault phase is this long. Many short runs try more
+/// combinations than a few long ones, and shrink faster.
+pub(crate) const EXPLORED_FAULTS_MS: u64 = 14_000;
+/// The same before a disaster, which needs most of the run.
+pub(crate) const FAULTS_BEFORE_DISASTER_MS: u64 = 5_000;
+/// Traffic from a disaster until the heal: the lag, the restore and the operator's steps.
+pub(crate) const AFTER_DISASTER_MS: u64 = 16_000;
+/// Longest duration of an explored fault for which `parts.toml` gives none. It spans an election.
+pub(crate) const EXPLORED_FAULT_MS_MAX: u64 = 1_500;
+/// Time between two explored faults, for a restart and an election.
+pub(crate) const RECOVERY_MS: u64 = 2_500;
+/// The same if a node must be repaired or replaced, or the fault takes time to set up.
+pub(crate) const REPAIR_MS: u64 = 5_000;
+/// Time for shrinking one failure of an exploration, which is enough for about twenty runs.
+pub(crate) const SHRINK_TIME_MAX: Duration = Duration::from_secs(10 * 60);
+/// After this many failures of the tool in a row, the cause is the machine and not the seed.
+pub(crate) const TOOL_FAILURES_MAX: usize = 3;
+/// Runs that did not hold, after which an exploration stops. Each keeps its nodes' data.
+pub(crate) const KEPT_RUNS_MAX: usize = 50;
+/// Width of the lists in a summary, which fits a terminal.
+pub(crate) const SUMMARY_COLUMNS: usize = 80;

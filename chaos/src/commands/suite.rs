@@ -161,7 +161,7 @@ fn passed(checked: &RunResult) -> String {
 }
 
 /// The most severe exit code: a violation, then leftovers, then the lowest code.
-fn worst(exits: impl Iterator<Item = Exit>) -> Exit {
+pub(crate) fn worst(exits: impl Iterator<Item = Exit>) -> Exit {
     exits
         .min_by_key(|exit| (*exit != Exit::Violated, *exit != Exit::Residue, *exit as u8))
         .unwrap_or(Exit::Held)

@@ -14,6 +14,7 @@ mod cluster_examples;
 mod compose;
 mod disasters;
 mod documents;
+mod explore;
 mod external_cluster;
 mod full_screen;
 mod installed;

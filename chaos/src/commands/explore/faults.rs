@@ -1,0 +1,182 @@
+//! The fault schedule of an explored scenario.
+//!
+//! It stays within the promise of `docs/concepts/disk-faults.md`: faults that damage data never
+//! overlap, and each fault brings the settings that it needs.
+
+use rand::RngExt;
+use rand::seq::SliceRandom;
+use stampede_chaos_checks::verdict::outside_promise;
+use stampede_chaos_scenario::{
+    BackEnd, CrashPoint, ExclusionGroup, FaultAt, FaultEffect, FaultKind, Mistake, Scenario, Share,
+    Span,
+};
+
+use super::draft::{Draft, configure};
+use crate::limits;
+
+/// Every run has one of these, because a run in which no fault takes effect is inconclusive.
+const CERTAIN: [FaultKind; 4] =
+    [FaultKind::KillLeader, FaultKind::KillFollower, FaultKind::KillAll, FaultKind::PauseLeader];
+/// The kinds that may fire during another fault.
+const OVERLAPPING: [FaultKind; 3] =
+    [FaultKind::KillLeader, FaultKind::KillFollower, FaultKind::KillSealer];
+
+/// All kinds but the steps of an upgrade, which have a fixed order.
+pub(super) fn explored_kinds() -> impl Iterator<Item = FaultKind> {
+    FaultKind::ALL.into_iter().filter(|kind| {
+        !matches!(kind.effect(), FaultEffect::ChangesPrograms | FaultEffect::RaisesLevel)
+    })
+}
+
+/// Adds the faults, and fits the fault phase and any disaster to them. `samples` give the
+/// parameters of each effect.
+pub(super) fn choose(draft: &mut Draft<'_>, samples: &[FaultAt]) {
+    let until_ms = if draft.scenario.disaster.is_some() {
+        limits::FAULTS_BEFORE_DISASTER_MS
+    } else {
+        limits::EXPLORED_FAULTS_MS
+    };
+    let mut at_ms = 200;
+    for kind in candidates(draft) {
+        if at_ms >= until_ms {
+            break;
+        }
+        let fault = draw_fault(draft, samples, kind, at_ms);
+        let next_ms = at_ms + fault.lasts.ms() + recovery_ms(kind);
+        let is_added = suits(&draft.scenario, kind)
+            && draft.try_change(|scenario| {
+                scenario.faults.at.push(fault);
+                add_settings(scenario, &fault);
+                end_faults_at(scenario, next_ms);
+            });
+        if is_added {
+            offer_overlap(draft, &fault);
+            at_ms = next_ms;
+        }
+    }
+}
+
+/// The kinds to try, in order. Those that need one of the draft's rarer choices come early, or they
+/// would hardly ever run.
+fn candidates(draft: &mut Draft<'_>) -> Vec<FaultKind> {
+    let mut others: Vec<FaultKind> = explored_kinds().collect();
+    others.shuffle(&mut draft.rng);
+    let mut kinds = vec![draft.pick(&CERTAIN)];
+    if draft.scenario.network.back_end != BackEnd::default() {
+        let links =
+            others.iter().copied().filter(|kind| kind.effect().means() == ExclusionGroup::Links);
+        kinds.extend(links.take(2));
+    }
+    for kind in [FaultKind::RotateCertificates, FaultKind::KillSealer] {
+        if draft.chance(25) {
+            kinds.push(kind);
+        }
+    }
+    // One kind stands for a dozen crash points.
+    if draft.chance(25) {
+        kinds.push(draft.pick(&[FaultKind::CrashLeader, FaultKind::CrashFollower]));
+    }
+    others.retain(|kind| !kinds.contains(kind));
+    kinds.extend(others);
+    kinds
+}
+
+fn draw_fault(draft: &mut Draft<'_>, samples: &[FaultAt], kind: FaultKind, at_ms: u64) -> FaultAt {
+    let sample = samples.iter().find(|sample| sample.kind.effect() == kind.effect());
+    let longest_ms = sample.map_or(limits::EXPLORED_FAULT_MS_MAX, |sample| sample.lasts.ms());
+    let lasts_ms = draft.rng.random_range(longest_ms / 2..=longest_ms);
+    FaultAt {
+        kind,
+        at: Span::from_millis(at_ms),
+        every: None,
+        lasts: Span::from_millis(lasts_ms),
+        delay: sample.and_then(|sample| sample.delay),
+        packets: sample.and_then(|sample| sample.packets),
+        offset: sample.and_then(|sample| sample.offset),
+        point: (kind.effect() == FaultEffect::Crashes).then(|| draw_crash_point(draft)),
+        limit: sample.and_then(|sample| sample.limit),
+        choice: None,
+        beside: false,
+    }
+}
+
+/// Leaves out the points that only a node which receives a snapshot reaches.
+fn draw_crash_point(draft: &mut Draft<'_>) -> CrashPoint {
+    let mut points = CrashPoint::ALL.map(CrashPoint::named).to_vec();
+    points.retain(|point| point.is_of_snapshots() || !point.name().starts_with("snapshot."));
+    draft.pick(&points)
+}
+
+/// At times, kills a process during a fault that leaves all processes and their data alone.
+fn offer_overlap(draft: &mut Draft<'_>, host: &FaultAt) {
+    let can_host = matches!(
+        host.kind.effect(),
+        FaultEffect::Pauses | FaultEffect::Cuts | FaultEffect::Slows | FaultEffect::StopsNotices
+    );
+    let kind = draft.pick(&OVERLAPPING);
+    if can_host && kind.can_be_beside(host.kind) && draft.chance(50) {
+        let at_ms = host.at.ms() + host.lasts.ms() / 3;
+        let fault = FaultAt { beside: true, ..draw_fault(draft, &[], kind, at_ms) };
+        draft.try_change(|scenario| scenario.faults.at.push(fault));
+    }
+}
+
+/// Excludes what is valid in a scenario, but cannot be expected to hold.
+fn suits(scenario: &Scenario, kind: FaultKind) -> bool {
+    // A node that hangs for seconds may record a wrong entry again after its correction.
+    let repeats_wrong_entry = kind.effect() == FaultEffect::StallsDisks
+        && scenario.traffic.shares.wrong_entry > Share::default();
+    // A disaster keeps the whole log, so no node would need a snapshot.
+    let lacks_install = kind == FaultKind::CrashInstallFollower && scenario.disaster.is_some();
+    !repeats_wrong_entry && !lacks_install
+}
+
+fn add_settings(scenario: &mut Scenario, fault: &FaultAt) {
+    let kind = fault.kind;
+    if outside_promise([kind], false).is_some() {
+        configure(scenario, "repair", "distrust_restarts", true);
+    }
+    // These find nothing to damage, or no write to fail, unless the node writes new files.
+    let needs_snapshots =
+        matches!(
+            kind.effect(),
+            FaultEffect::FillsDisks | FaultEffect::Damages | FaultEffect::InterruptsInstalls
+        ) || matches!(kind.mistake(), Some(Mistake::LostSnapshots | Mistake::NoSpace))
+            || fault.point.is_some_and(CrashPoint::is_of_snapshots);
+    if needs_snapshots {
+        snapshot_every(scenario, 200);
+    }
+}
+
+/// Makes the nodes take frequent snapshots, and keep so little log that a restart may need one.
+pub(super) fn snapshot_every(scenario: &mut Scenario, entries: i64) {
+    configure(scenario, "raft", "snapshot_after_entries", entries);
+    // The check of a restore reads the lost history from the old cluster's log.
+    if scenario.disaster.is_none() {
+        configure(scenario, "raft", "entries_kept_after_snapshot", 400);
+    }
+}
+
+fn recovery_ms(kind: FaultKind) -> u64 {
+    let is_slow = matches!(
+        kind.effect(),
+        FaultEffect::Damages
+            | FaultEffect::LosesDisks
+            | FaultEffect::LosesWrites
+            | FaultEffect::InterruptsInstalls
+            | FaultEffect::MakesMistakes
+            | FaultEffect::FillsDisks
+            | FaultEffect::LowersDisks
+            | FaultEffect::ReplacesCertificates
+    );
+    if is_slow { limits::REPAIR_MS } else { limits::RECOVERY_MS }
+}
+
+fn end_faults_at(scenario: &mut Scenario, end_ms: u64) {
+    let mut phase_ms = end_ms;
+    if let Some(disaster) = &mut scenario.disaster {
+        disaster.at = Span::from_millis(end_ms);
+        phase_ms += limits::AFTER_DISASTER_MS;
+    }
+    scenario.phases.faults = Span::from_millis(phase_ms);
+}
