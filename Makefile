@@ -104,6 +104,9 @@ FAIL_ON ?= safety
 TEST ?=
 CRATE ?=
 SEEDS ?= 200
+# The first seed of `make drills` and `make simulation`. The nightly run sets a new one.
+FIRST_SEED ?=
+FOR ?= 2h
 DEMO_ARGS ?=
 BENCH ?=
 MUTANTS ?= chaos/src/checks/**
@@ -123,7 +126,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 # Each removes a safeguard against disk faults, and fails a directed test. 29 fails a storage test.
 DISK_BUGS := 19 20 21 22 23 24 25 26 27 28 30 31
 
-.PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants ledger-mutants
+.PHONY: help drill soak drills explore upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants ledger-mutants
 .PHONY: record-release fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
 .PHONY: drill-image kubectl kubernetes etcd postgres python-tools curl chromium pdf-tools verify-pages docs msrv advisories nextest rules
 
@@ -138,14 +141,17 @@ soak: build ## Run a 30-minute soak test: normal load, with a fault every 30 sec
 	$(BIN)/stampede-chaos run chaos/scenarios/soak.toml --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 drills: build drill-tools ## Run every scenario except soak and casn2024-full with three seeds; about two hours on two cores (DRILL_ARGS="smoke --seeds 1")
-	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(DRILL_ARGS)
+	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(if $(FIRST_SEED),--first-seed $(FIRST_SEED)) $(DRILL_ARGS)
+
+explore: build drill-tools ## Run random combinations of features and faults with new seeds, and shrink the failures (FOR=2h DRILL_ARGS=--no-shrink)
+	$(BIN)/stampede-chaos explore --for $(FOR) $(DRILL_ARGS)
 
 upgrade-drill: $(RELEASED) build ## Upgrade three nodes under load from a release, which it builds from the git history (FROM=0.1.0)
 	@# Release 0.1.0 does not record the folder of a shared RocksDB.
 	LD_LIBRARY_PATH="$$(cat $(ROCKSDB_CHOICE))" $(BIN)/stampede-chaos run rolling-upgrade --previous-binary $(RELEASED) --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
-simulation: setup ## Run the deterministic simulation in an optimised build, with more seeds than `make test` (SEEDS=200)
-	SIMULATION_SEEDS=$(SEEDS) $(CARGO) test $(ALL) --profile dev --test simulation
+simulation: setup ## Run the deterministic simulation in an optimised build, with more seeds than `make test` (SEEDS=200 FIRST_SEED=0)
+	SIMULATION_FIRST_SEED=$(or $(FIRST_SEED),0) SIMULATION_SEEDS=$(SEEDS) $(CARGO) test $(ALL) --profile dev --test simulation
 
 check: setup ## Type-check all code, including the tests
 	CARGO_INCREMENTAL=1 $(CARGO) check $(ALL) --all-targets

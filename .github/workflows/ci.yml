@@ -26,7 +26,7 @@ jobs:
         # Every change runs .ci/run. The rest runs nightly, or when started by hand.
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '[".ci/run"]' || '["make drills", "make simulation", "make install-check", "make msrv", "make advisories"]') }}
+          && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make install-check", "make msrv", "make advisories"]') }}
     env:
       # Pinned, because each Rust release brings new clippy warnings.
       RUSTUP_TOOLCHAIN: "1.95.0"
@@ -46,6 +46,10 @@ jobs:
             ~/.cargo/registry
           key: ${{ matrix.command }}-${{ env.RUSTUP_TOOLCHAIN }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'Makefile') }}
           restore-keys: ${{ matrix.command }}-${{ env.RUSTUP_TOOLCHAIN }}-
+      # A thousand seeds belong to each run of the workflow, and a second attempt repeats them.
+      - name: Choose new seeds
+        if: matrix.command == 'make drills' || matrix.command == 'make simulation'
+        run: echo "FIRST_SEED=${GITHUB_RUN_NUMBER}000" | tee --append "$GITHUB_ENV"
       # Faults of disks, networks and control groups need root.
       - name: ${{ matrix.command }}
         env:
@@ -55,12 +59,31 @@ jobs:
         if: always()
         run: sudo chown --recursive "$USER" . ~/.cache ~/.cargo
       - name: Keep the verdicts and reports
-        if: always() && matrix.command == 'make drills'
+        if: always() && (matrix.command == 'make drills' || matrix.command == 'make explore')
         uses: actions/upload-artifact@v4
         with:
-          name: drills
+          name: reports of ${{ matrix.command }}
           path: |
+            target/drills/*.json
             target/drills/*/*.json
             target/drills/*/junit.xml
             target/drills/*/report.html
             target/drills/*/nodes/*/stderr.log
+      # tar keeps the disk images sparse, which the upload would not.
+      - name: Pack the whole folder of each run that did not hold
+        if: (failure() || cancelled()) && (matrix.command == 'make drills' || matrix.command == 'make explore')
+        run: |
+          shopt -s nullglob
+          mkdir -p target/failed
+          for folder in target/drills/*/; do
+            if ! jq --exit-status '.exit == 0' "$folder/run.json" > /dev/null 2>&1; then
+              tar --create --sparse --gzip --file "target/failed/$(basename "$folder").tar.gz" "$folder"
+            fi
+          done
+      - name: Keep those folders
+        if: failure() || cancelled()
+        uses: actions/upload-artifact@v4
+        with:
+          name: failed-runs-${{ strategy.job-index }}
+          path: target/failed/
+          if-no-files-found: ignore

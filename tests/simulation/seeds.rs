@@ -25,10 +25,13 @@ const REGRESSIONS: &[(u64, &str)] = &[
 /// Enough to reach all of [`COVERED`]. `make simulation` runs more, optimised.
 const SEEDS: u64 = 40;
 
-/// The variable has no `STAMPEDE_` prefix, because the nodes of other tests refuse unknown ones.
-fn seed_count() -> u64 {
-    std::env::var("SIMULATION_SEEDS")
-        .map_or(SEEDS, |count| count.parse().expect("SIMULATION_SEEDS is a number"))
+/// The variables have no `STAMPEDE_` prefix, because the nodes of other tests refuse unknown ones.
+fn chosen_seeds() -> std::ops::Range<u64> {
+    let first: u64 = std::env::var("SIMULATION_FIRST_SEED")
+        .map_or(0, |seed| seed.parse().expect("SIMULATION_FIRST_SEED is a number"));
+    let count = std::env::var("SIMULATION_SEEDS")
+        .map_or(SEEDS, |count| count.parse().expect("SIMULATION_SEEDS is a number"));
+    first..first + count
 }
 
 fn reproduction(seed: u64) -> String {
@@ -188,7 +191,7 @@ const ACKNOWLEDGED_MIN: usize = 200;
 
 #[test]
 fn random_schedules_hold() {
-    let reports = run_all(0..seed_count());
+    let reports = run_all(chosen_seeds());
     println!("{}", tally(&reports));
     let failed: Vec<_> = reports.iter().filter(|report| !report.violations.is_empty()).collect();
     let seeds: Vec<_> =
