@@ -43,7 +43,7 @@ export function historyNotice({ members }) {
   if (!members.some((member) => member.report?.repair?.history_lost)) return undefined;
   const advice = rich(
     "No remaining node has all writes that may have been acknowledged. Keep every node's data, and run {command}.",
-    { command: code("stampede recover") },
+    { command: code(commands.PLAN_RECOVERY) },
   );
   return notice("bad", t("History is lost."), ...advice);
 }
