@@ -30,6 +30,7 @@ mod program;
 mod remote;
 mod restore;
 mod sealers;
+mod self_check;
 pub mod target;
 mod unprivileged;
 

@@ -71,3 +71,5 @@ pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most to which a busy machine stretches it. A node may wait three quarters of it for a silent
 /// peer, and must still exit within `STOP_DEADLINE` if the machine has become quiet.
 pub(crate) const SHUTDOWN_TIMEOUT_MAX: Duration = Duration::from_secs(24);
+/// Time for `stampede check invariants`, which replays millions of orders after a bulk load.
+pub(crate) const SELF_CHECK_DEADLINE: Duration = Duration::from_secs(1_200);

@@ -237,7 +237,7 @@ pub(crate) fn send_signal(life: &ProcessState, signal: Signal) -> anyhow::Result
         .with_context(|| format!("sending {signal} to node {}", life.node()))
 }
 
-fn spawn(command: &mut Command, namespace: Option<&Namespace>) -> io::Result<Child> {
+pub(crate) fn spawn(command: &mut Command, namespace: Option<&Namespace>) -> io::Result<Child> {
     let Some(namespace) = namespace else { return command.spawn() };
     let runtime = Handle::current();
     namespace.within(|| {

@@ -12,6 +12,7 @@ use serde::Deserialize;
 use stampede_chaos_client::NodeAddress;
 use stampede_chaos_client::limits::FORM_DEADLINE;
 use stampede_chaos_host::undo::{Journal, ProcessIdentity, Undo};
+use stampede_chaos_network::Namespace;
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::limits::FEE_IDR_MAX;
 use stampede_chaos_util::slowdown::{self, timeout};
@@ -19,7 +20,7 @@ use tokio::process::Command;
 use tokio::time::sleep;
 
 use super::config::{Member, loopback};
-use super::local::LocalProcess;
+use super::local::{self, LocalProcess};
 use super::{Certificates, Cluster, NodeUnavailable};
 use crate::limits;
 
@@ -202,7 +203,18 @@ pub(crate) async fn run_to_end(
     journal: &Journal,
     deadline: Duration,
 ) -> anyhow::Result<Output> {
-    let child = command
+    run_in_namespace(command, None, shown, journal, deadline).await
+}
+
+/// As [`run_to_end`], in a node's network.
+pub(crate) async fn run_in_namespace(
+    command: &mut Command,
+    namespace: Option<&Namespace>,
+    shown: &str,
+    journal: &Journal,
+    deadline: Duration,
+) -> anyhow::Result<Output> {
+    command
         // The user's own addresses and credentials are those of another cluster.
         .env("STAMPEDE_CONTEXT", "none")
         .env_remove("STAMPEDE_TLS_DIR")
@@ -212,9 +224,8 @@ pub(crate) async fn run_to_end(
         .stderr(Stdio::piped())
         // Out of reach of the Ctrl-C that ends the tool.
         .process_group(0)
-        .kill_on_drop(true)
-        .spawn()
-        .with_context(|| format!("starting `{shown}`"))?;
+        .kill_on_drop(true);
+    let child = local::spawn(command, namespace).with_context(|| format!("starting `{shown}`"))?;
     let pid = child.id().context("the new process has no id")?;
     let undo = Undo::Kill(
         ProcessIdentity::of(pid)

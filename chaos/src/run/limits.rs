@@ -45,3 +45,10 @@ pub const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A fault that waits this long for an earlier one is noted as late. Shorter waits are common,
 /// because a node takes time to start.
 pub(crate) const FAULT_DELAY_NOTED_MS_MIN: f64 = 1_000.0;
+/// Restarts of one node after unexpected exits.
+pub(crate) const SUPERVISED_RESTARTS_MAX: usize = 3;
+/// Time without service and without a fault, after which the cluster has not come back. It is many
+/// elections, and as long as a node may take to start.
+pub(crate) const OUTAGE_DEADLINE: Duration = Duration::from_secs(30);
+/// Interval at which the nodes are asked whether they serve.
+pub(crate) const OUTAGE_POLL_INTERVAL: Duration = Duration::from_millis(500);

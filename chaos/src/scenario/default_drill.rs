@@ -21,8 +21,10 @@ impl Scenario {
 }
 
 /// Fits the default drill's file to a cluster with TLS, on which the tool is a single portal.
+/// The restore drill is fitted too, because its portals are not its purpose.
 pub(crate) fn fit_to_tls(file: &mut toml::Table) {
-    if file.get("name").and_then(toml::Value::as_str) == Some(NAME) {
+    if matches!(file.get("name").and_then(toml::Value::as_str), Some(NAME | "restore-from-backup"))
+    {
         file.remove("portals");
     }
 }

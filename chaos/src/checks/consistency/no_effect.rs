@@ -86,15 +86,15 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         finding.violated(&ops, Some(place.log_index), || {
             match calls.iter().find_map(|op| denied(op)) {
                 Some(text) if has_effect => {
-                    format!("the effect at {place} comes from a call whose response was: {text}")
+                    format!("the effect at position {place} comes from a call whose response was: {text}")
                 }
                 _ if calls.is_empty() && !forged.is_empty() => {
-                    format!("the command at {place} is a forged notification")
+                    format!("the command at position {place} is a forged notification")
                 }
-                _ if calls.is_empty() => format!("no client sent the command at {place}"),
-                _ if has_effect => format!("no call accounts for the effect at {place}"),
+                _ if calls.is_empty() => format!("no client sent the command at position {place}"),
+                _ if has_effect => format!("no call accounts for the effect at position {place}"),
                 _ => format!(
-                    "the command at {place} was already committed when a client first sent it"
+                    "the command at position {place} was already committed when a client first sent it"
                 ),
             }
         });
