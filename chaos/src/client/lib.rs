@@ -195,7 +195,7 @@ struct NodeClient {
     webhook: Renewing<Webhook>,
     slots: ConnectionSlots,
     /// By name. Empty unless the scenario has portals.
-    portals: BTreeMap<String, Channel>,
+    portals: BTreeMap<String, Renewing<Channel>>,
 }
 
 impl NodeClient {

@@ -1,7 +1,8 @@
 //! The connections of the portals that have an API key of their own.
 //!
 //! They carry a portal's unary orders, its batches and its feed. A node divides its capacity for
-//! new orders by these keys. Every other call is anonymous, and so may touch any portal's orders.
+//! new orders by these keys. Every other call is anonymous, or with TLS an admin's, and so may
+//! touch any portal's orders.
 
 use hyper::header::HeaderValue;
 use stampede_chaos_history::Request;
@@ -9,7 +10,7 @@ use stampede_chaos_model::portal_of;
 use stampede_chaos_network::External;
 
 use super::unary::Unary;
-use super::{Channel, Client, NodeAddress, NodeClient, channel};
+use super::{Channel, Client, NodeAddress, NodeClient, Renewing, channel};
 
 impl Client {
     /// `keys` has each portal's name and the value of its `authorization` header.
@@ -19,7 +20,7 @@ impl Client {
                 let mut dialer = address.door.clone();
                 dialer.external =
                     Some(External { authorization: Some(key.clone()), ..External::default() });
-                (name.clone(), channel(&address.client, &dialer))
+                (name.clone(), Renewing::new(address, move |to| channel(&to.client, &dialer)))
             };
             node.portals = keys.iter().map(connect).collect();
         }
@@ -27,7 +28,7 @@ impl Client {
 
     /// A portal's connection to each node.
     pub fn channels_of(&self, portal: &str) -> Vec<Channel> {
-        self.nodes.iter().filter_map(|node| node.portals.get(portal).cloned()).collect()
+        self.nodes.iter().filter_map(|node| node.portals.get(portal).map(Renewing::get)).collect()
     }
 }
 
@@ -36,7 +37,7 @@ impl NodeClient {
     pub(crate) fn unary_for(&self, request: &Request) -> Unary {
         let Request::PlaceOrder { account, .. } = request else { return self.unary.get() };
         match self.portals.get(portal_of(account)) {
-            Some(channel) => self.unary.get().through(channel.clone()),
+            Some(channel) => self.unary.get().through(channel.get()),
             None => self.unary.get(),
         }
     }

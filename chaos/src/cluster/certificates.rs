@@ -6,6 +6,7 @@
 //! ca-RANDOM/   a CA, with a folder for each certificate that it issued
 //! node-N/      the security.tls_dir of a node
 //! admin/       the --tls-dir of the operator's commands
+//! sealer/      the --tls-dir of the sealers
 //! ```
 
 use std::fs::{self, Permissions};
@@ -26,6 +27,7 @@ use super::member_commands::run_command;
 use crate::limits;
 
 const AUTHORITIES: &str = "ca.crt";
+const SEALER: &str = "sealer";
 
 /// A CA, with a certificate for each node and each role.
 #[derive(Clone)]
@@ -33,10 +35,14 @@ pub struct Authority {
     folder: PathBuf,
     /// Its own certificate.
     pem: String,
+    has_portals: bool,
 }
 
 impl Authority {
     fn client_folder(&self, role: Role) -> PathBuf {
+        // The shared connections carry the calls of all portals. Only an admin may make those
+        // without taking the orders into a quota of its own.
+        let role = if self.has_portals && role == Role::Portal { Role::Admin } else { role };
         self.folder.join(format!("{}-{}", role.name(), caller_name(role)))
     }
 
@@ -65,6 +71,8 @@ struct Issuer {
     program: PathBuf,
     cluster_name: String,
     nodes: u16,
+    has_portals: bool,
+    has_sealers: bool,
     /// The run folder, which as their working directory identifies the commands as part of the run.
     run: PathBuf,
     journal: Journal,
@@ -83,7 +91,11 @@ impl Issuer {
         for role in Role::ALL {
             self.cert(&folder, &["create-client", role.name(), caller_name(role)]).await?;
         }
-        Ok(Authority { pem: fs::read_to_string(folder.join(AUTHORITIES))?, folder })
+        if self.has_sealers {
+            self.cert(&folder, &["create-client", SEALER, CALLER_NAME]).await?;
+        }
+        let pem = fs::read_to_string(folder.join(AUTHORITIES))?;
+        Ok(Authority { folder, pem, has_portals: self.has_portals })
     }
 
     async fn cert(&self, folder: &Path, arguments: &[&str]) -> anyhow::Result<()> {
@@ -128,6 +140,8 @@ impl Certificates {
             program,
             cluster_name,
             nodes: scenario.cluster.nodes,
+            has_portals: scenario.portals.is_some(),
+            has_sealers: scenario.documents.is_some(),
             run,
             journal: journal.clone(),
         };
@@ -172,11 +186,8 @@ impl Certificates {
         self.folder.path().join(Role::Admin.name())
     }
 
-    /// Issues a certificate with the role `sealer`, and returns its `--tls-dir`.
-    pub(crate) async fn issue_to_sealers(&self) -> anyhow::Result<PathBuf> {
-        let Authority { folder, .. } = self.current();
-        self.issuer.cert(&folder, &["create-client", "sealer", CALLER_NAME]).await?;
-        Ok(folder.join(format!("sealer-{CALLER_NAME}")))
+    pub(crate) fn sealer_folder(&self) -> PathBuf {
+        self.folder.path().join(SEALER)
     }
 
     pub fn current(&self) -> Authority {
@@ -200,7 +211,7 @@ impl Certificates {
         })
     }
 
-    /// Makes the tool's clients reconnect with the certificates of `authority`.
+    /// Makes the tool's clients and the sealers reconnect with the certificates of `authority`.
     pub fn install_on_clients(
         &self,
         authority: &Authority,
@@ -208,6 +219,11 @@ impl Certificates {
     ) -> anyhow::Result<()> {
         replace(&self.admin_folder(), AUTHORITIES, &bundle(trusted))?;
         copy_pair(&authority.client_folder(Role::Admin), &self.admin_folder())?;
+        if self.issuer.has_sealers {
+            let issued = authority.folder.join(format!("{SEALER}-{CALLER_NAME}"));
+            replace(&self.sealer_folder(), AUTHORITIES, &bundle(trusted))?;
+            copy_pair(&issued, &self.sealer_folder())?;
+        }
         self.configs.send_replace(authority.configs(trusted)?);
         self.current.lock().clone_from(authority);
         Ok(())

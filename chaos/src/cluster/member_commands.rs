@@ -253,19 +253,26 @@ impl Cluster {
         })?;
         let mut keys = Vec::new();
         for name in names {
-            let key = self.create_portal_key(&name).await?;
+            let key = self.create_portal_key(&name, None).await?;
             keys.push((name, key));
         }
         Ok(keys)
     }
 
     /// Returns its `Authorization`. The key is never in the run's folder.
-    pub(crate) async fn create_portal_key(&self, name: &str) -> anyhow::Result<HeaderValue> {
+    pub(crate) async fn create_portal_key(
+        &self,
+        name: &str,
+        account_prefix: Option<&str>,
+    ) -> anyhow::Result<HeaderValue> {
         let folder = tempfile::Builder::new().prefix("stampede-drill-").tempdir()?;
         let file = folder.path().join("portal.key");
         let admins = self.joined_addresses(|address| address.admin);
         let tls_dir = self.certificates().map(Certificates::admin_folder);
         self.operate(&["key", "create", "portal", name], |command| {
+            if let Some(prefix) = account_prefix {
+                command.args(["--accounts", prefix]);
+            }
             command
                 .arg("--file")
                 .arg(&file)

@@ -81,9 +81,9 @@ impl Cluster {
         self.sealers.get_or_init(|| sealers);
         self.launch_sealers().await?;
         // A sealer passes its caller's key on to the nodes, which it cannot do with a certificate.
-        OptionFuture::from(self.certificates().map(|_| self.create_portal_key(CALLER_NAME)))
-            .await
-            .transpose()
+        // The buyers may be of any portal, so the key matches all accounts.
+        let key = self.certificates().map(|_| self.create_portal_key(CALLER_NAME, Some("")));
+        OptionFuture::from(key).await.transpose()
     }
 
     /// Starts the sealers' processes, which must all be down, and waits until they are ready.
@@ -110,9 +110,7 @@ impl Cluster {
         let key = signing.join("signing.key");
         fs::copy(&certificate, folder.signing_certificate())
             .context("copying the signing certificate")?;
-        let tls_dir = OptionFuture::from(self.certificates().map(Certificates::issue_to_sealers))
-            .await
-            .transpose()?;
+        let tls_dir = self.certificates().map(Certificates::sealer_folder);
         let servers = self.joined_addresses(|address| address.client);
         let mut arguments =
             vec!["--signing-cert".into(), certificate.into(), "--signing-key".into(), key.into()];

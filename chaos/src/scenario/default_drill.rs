@@ -20,15 +20,6 @@ impl Scenario {
     }
 }
 
-/// Fits the default drill's file to a cluster with TLS, on which the tool is a single portal.
-/// The restore drill is fitted too, because its portals are not its purpose.
-pub(crate) fn fit_to_tls(file: &mut toml::Table) {
-    if matches!(file.get("name").and_then(toml::Value::as_str), Some(NAME | "restore-from-backup"))
-    {
-        file.remove("portals");
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -42,7 +33,7 @@ mod tests {
     fn default_drill_uses_every_feature_that_its_cluster_allows() {
         let (mut scenario, text) = Scenario::load(NAME).unwrap();
         assert_eq!(features(&scenario), [true; 4]);
-        assert_eq!(features(&Scenario::with_tls(&text).unwrap().0), [true, true, true, false]);
+        assert_eq!(features(&Scenario::with_tls(&text).unwrap().0), [true; 4]);
         assert!(scenario.drop_local_features());
         assert_eq!(features(&scenario), [true, false, false, false]);
     }
@@ -51,6 +42,6 @@ mod tests {
     fn other_scenario_keeps_its_features() {
         let (mut scenario, text) = Scenario::load("portal-webhooks").unwrap();
         assert!(!scenario.drop_local_features());
-        assert!(Scenario::with_tls(&text).is_err());
+        assert!(Scenario::with_tls(&text).unwrap().0.portals.is_some());
     }
 }

@@ -313,7 +313,6 @@ impl Scenario {
     pub fn with_tls(text: &str) -> anyhow::Result<(Self, String)> {
         let mut file: toml::Table = toml::from_str(text)?;
         merge(&mut file, &toml::toml! { cluster.tls = true });
-        default_drill::fit_to_tls(&mut file);
         let text = toml::to_string(&file)?;
         Ok((Self::parse(&text).context("--tls")?, text))
     }

@@ -574,7 +574,6 @@ fn portals_are_checked() {
         ("portal-webhooks", "portals.count = 2", "portals.count of at least 3"),
         ("portal-webhooks", "portals.account_quota = 10000", "portals.account_quota"),
         ("portal-webhooks", "portals.webhooks.errors = '97%'", "together must be below 100%"),
-        ("portal-webhooks", "cluster.tls = true", "portals cannot be combined with cluster.tls"),
         ("casn2024-leader-kill", "portals.account_quota = 3", "order that many stamps"),
         ("noisy-portal", "portals.flood.batch = 0", "portals.flood.batch"),
         (

@@ -216,7 +216,7 @@ mod tests {
             "disaster calls documents refunds portals",
             "backups calls documents refunds portals reversals corrections rest",
             "snapshots small-memory small-appends lost-notices",
-            "tls",
+            "tls documents portals",
             "switch",
             "nftables",
         ] {

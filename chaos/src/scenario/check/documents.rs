@@ -59,7 +59,6 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             scenario.network.back_end != BackEnd::Proxies,
             "network.back_end, whose nodes the sealers cannot reach",
         ),
-        (has_fault(FaultEffect::ReplacesCertificates), FaultKind::RotateCertificates.name()),
     ];
     conflicts.into_iter().try_for_each(|(is_set, what)| {
         ensure!(!is_set, "documents cannot be combined with {what}");

@@ -42,11 +42,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             "portals.webhooks cannot be combined with network.back_end"
         );
     }
-    let conflicts = [
-        (scenario.cluster.tls, "cluster.tls"),
-        (traffic.bulk.is_some(), "traffic.bulk"),
-        (traffic.prefill > 0, "traffic.prefill"),
-    ];
+    let conflicts =
+        [(traffic.bulk.is_some(), "traffic.bulk"), (traffic.prefill > 0, "traffic.prefill")];
     conflicts.into_iter().try_for_each(|(is_set, what)| {
         ensure!(!is_set, "portals cannot be combined with {what}");
         Ok(())
