@@ -110,7 +110,7 @@ fn drill(
             file.serves(&scenario).map_err(unfit)?;
             Nodes::Found { file: Box::new(file), tool }
         }
-        None => Nodes::Started(local_binaries(arguments, &scenario, &tool)?),
+        None => Nodes::Started(local_binaries(arguments, &mut scenario, &tool)?),
     };
     if let Nodes::Started(binaries) = &nodes
         && let Some(level) = block_on(previous_level(binaries))??
@@ -217,7 +217,7 @@ fn cluster_file(
 
 fn local_binaries(
     arguments: &RunArguments,
-    scenario: &Scenario,
+    scenario: &mut Scenario,
     tool: &Path,
 ) -> Result<Binaries, NotStarted> {
     let node = find_node_binary(arguments.node_binary.as_deref(), tool)?;
@@ -228,7 +228,9 @@ fn local_binaries(
         );
         return Err(NotStarted::unfit(reason));
     }
-    let problems = node_settings::problems(scenario, &node)?;
+    let binaries = Binaries::sound(node, tool.to_owned());
+    node_settings::fit_to_program(scenario, &binaries)?;
+    let problems = node_settings::problems(scenario, &binaries.node)?;
     if !problems.is_empty() {
         let reason = format!("scenario {}: {}", arguments.scenario, problems.join("\n"));
         return Err(NotStarted { exit: Exit::Usage, reason });
@@ -238,7 +240,7 @@ fn local_binaries(
         .as_deref()
         .map(|path| find_node_binary(Some(path), tool))
         .transpose()?;
-    Ok(Binaries { previous, ..Binaries::sound(node, tool.to_owned()) })
+    Ok(Binaries { previous, ..binaries })
 }
 
 /// The command that repeats the run. It leaves out the user's consent, which is for one run.

@@ -67,7 +67,7 @@ pub use local::remove_data;
 pub use member_commands::MemberCommands;
 pub use node::{Clock, Node, NodeUnavailable};
 pub use origin::Nodes;
-pub use previous::previous_level;
+pub use previous::{node_level, previous_level};
 pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
 pub(crate) use restore::Spare;

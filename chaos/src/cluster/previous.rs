@@ -1,4 +1,4 @@
-//! The program from which an upgrade starts: its feature level, and the settings that it knows.
+//! Programs of earlier releases: their feature levels, and the settings that they know.
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -18,13 +18,17 @@ pub(crate) struct Previous {
     /// The feature level of the release, or that at which the new program stands in for one.
     pub(crate) level: u32,
     is_release: bool,
+    /// The main program is an earlier release, and the scenario has refunds.
+    node_lacks_status_lag: bool,
 }
 
 impl Previous {
     pub(crate) async fn find(binaries: &Binaries, scenario: &Scenario) -> anyhow::Result<Self> {
         let released = previous_level(binaries).await?;
         let level = released.unwrap_or_else(|| scenario.level_before_upgrade());
-        Ok(Self { level, is_release: released.is_some() })
+        let node_lacks_status_lag =
+            scenario.refunds.is_some() && node_level(binaries).await.is_some();
+        Ok(Self { level, is_release: released.is_some(), node_lacks_status_lag })
     }
 }
 
@@ -40,8 +44,17 @@ pub async fn previous_level(binaries: &Binaries) -> anyhow::Result<Option<u32>> 
         "the version of {} is {version}; pass a stampede that runs here as --previous-binary",
         program.display()
     );
+    Ok(release_level(&version))
+}
+
+/// The feature level of the main program. Returns `None` unless that is an earlier release.
+pub async fn node_level(binaries: &Binaries) -> Option<u32> {
+    release_level(&node_version(binaries).await)
+}
+
+fn release_level(version: &str) -> Option<u32> {
     let mut levels = (0..).zip(RELEASES);
-    Ok(levels.find(|(_, start)| version.starts_with(start)).map(|(level, _)| level))
+    levels.find(|(_, start)| version.starts_with(start)).map(|(level, _)| level)
 }
 
 impl LocalProcess {
@@ -49,7 +62,9 @@ impl LocalProcess {
     /// it gets a copy without the one that the tool adds.
     pub(crate) fn config_for_program(&self) -> anyhow::Result<PathBuf> {
         let path = &self.files.config;
-        if !(self.previous.is_release && self.has_previous_program.load(Ordering::Relaxed)) {
+        let starts_release =
+            self.previous.is_release && self.has_previous_program.load(Ordering::Relaxed);
+        if !(starts_release || self.previous.node_lacks_status_lag) {
             return Ok(path.clone());
         }
         let text =

@@ -20,7 +20,7 @@ use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_scenario::{BUILT_IN, Scenario};
 use stampede_chaos_util::say;
 
-use crate::{doctor, limits};
+use crate::{doctor, limits, node_settings};
 
 pub struct Options {
     pub binaries: Binaries,
@@ -102,7 +102,8 @@ pub fn run_failing_on(
     let start = Instant::now();
     let mut can_run = Vec::new();
     let mut not_held = Vec::new();
-    for loaded in load(&options.scenarios)? {
+    for mut loaded in load(&options.scenarios)? {
+        node_settings::fit_to_program(&mut loaded.scenario, &options.binaries)?;
         match doctor::missing(&loaded.scenario, &options.binaries.node) {
             None => can_run.push(loaded),
             Some(missing) => {

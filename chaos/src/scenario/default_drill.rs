@@ -1,11 +1,12 @@
 //! The default drill, which uses every feature that its cluster allows.
 //!
-//! Any other scenario is refused where one of its tables cannot run, because that table is its
-//! purpose.
+//! The restore drill is fitted to an earlier release too. Any other scenario keeps its tables,
+//! because they are its purpose.
 
 use crate::Scenario;
 
 const NAME: &str = "casn2024-leader-kill";
+const RESTORE: &str = "restore-from-backup";
 
 impl Scenario {
     /// Fits the default drill to nodes that the tool did not start. Returns whether it changed.
@@ -13,6 +14,29 @@ impl Scenario {
         if self.name != NAME {
             return false;
         }
+        self.drop_features()
+    }
+
+    /// Whether it has features that [`Self::fit_to_release`] leaves out.
+    pub fn has_optional_features(&self) -> bool {
+        [NAME, RESTORE].contains(&self.name.as_str())
+    }
+
+    /// Fits it to the nodes of an earlier release. Returns whether it changed.
+    pub fn fit_to_release(&mut self) -> bool {
+        if !(self.has_optional_features() && self.drop_features()) {
+            return false;
+        }
+        self.cluster.config.remove("refunds");
+        if self.name == RESTORE {
+            self.calls = None;
+        } else {
+            self.cluster.config.remove("backup");
+        }
+        true
+    }
+
+    fn drop_features(&mut self) -> bool {
         let had_refunds = self.refunds.take().is_some();
         let had_documents = self.documents.take().is_some();
         let had_portals = self.portals.take().is_some();
@@ -39,9 +63,22 @@ mod tests {
     }
 
     #[test]
+    fn earlier_release_gets_only_what_it_can_run() {
+        for (name, is_default) in [(NAME, true), (RESTORE, false)] {
+            let (mut scenario, _) = Scenario::load(name).unwrap();
+            assert!(scenario.fit_to_release());
+            assert_eq!(features(&scenario), [is_default, false, false, false]);
+            assert!(!scenario.cluster.config.contains_key("refunds"));
+            assert_ne!(scenario.cluster.config.contains_key("backup"), is_default);
+            crate::validate(&scenario).unwrap();
+        }
+    }
+
+    #[test]
     fn other_scenario_keeps_its_features() {
         let (mut scenario, text) = Scenario::load("portal-webhooks").unwrap();
         assert!(!scenario.drop_local_features());
+        assert!(!scenario.fit_to_release());
         assert!(Scenario::with_tls(&text).unwrap().0.portals.is_some());
     }
 }
