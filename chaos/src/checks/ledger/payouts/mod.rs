@@ -104,9 +104,8 @@ impl Observed {
                 && self.is_of_lost_history(it)
         };
         let transfers = self.books.transfers_of(payment);
-        let needs_clerk =
-            transfers.iter().any(is_part) || transfers.last().is_some_and(is_lost_link);
-        recorded.is_with_clerk && needs_clerk
+        let has_key_in_use = recorded.is_duplicate && transfers.last().is_some_and(is_lost_link);
+        recorded.is_with_clerk && (transfers.iter().any(is_part) || has_key_in_use)
     }
 
     /// Whether a history that a restore lost began this transfer.
@@ -242,10 +241,7 @@ fn corrections_hold(seen: &Observed, finding: &mut Finding) {
         for link in seen.books.transfers_of(&correction.payment) {
             let Some(claim) = &link.claim else { continue };
             let had_failed = link.failed_ns.is_some_and(|failed_ns| failed_ns <= correction.at_ns);
-            // A restored cluster cannot void a link that it never knew.
-            let was_unknown =
-                seen.is_of_lost_history(link) && correction.at_ns > seen.unexported_ns.end;
-            if claim.address == correction.address || had_failed || was_unknown {
+            if claim.address == correction.address || had_failed {
                 continue;
             }
             finding.violated(&[], None, || {

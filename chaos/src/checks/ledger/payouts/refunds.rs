@@ -18,6 +18,8 @@ pub(super) struct Recorded {
     pub(super) due_at_ms: i64,
     pub(super) is_settled: bool,
     pub(super) is_with_clerk: bool,
+    /// The gateway has refused its request as a duplicate.
+    pub(super) is_duplicate: bool,
     /// The log index of the settlement, or 0.
     pub(super) paid_index: u64,
     /// The sum and the references of its reversals and settlements.
@@ -46,6 +48,7 @@ impl Recorded {
             due_at_ms: refund.due_at_ms,
             is_settled: refund.settled.is_some(),
             is_with_clerk: refund.payer() == RefundPayer::Clerk,
+            is_duplicate: refund.obstacle == "duplicate_request",
             paid_index: refund
                 .settled
                 .as_ref()

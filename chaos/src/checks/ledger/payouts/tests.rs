@@ -407,6 +407,34 @@ fn only_such_a_rest_may_wait_for_a_clerk() {
 }
 
 #[test]
+fn restore_does_not_excuse_an_acknowledged_correction() {
+    assert_violated("went to stranger", |run| {
+        run.restore();
+        run.claim_link("c", "stranger");
+        run.correct_address();
+    });
+}
+
+#[test]
+fn lost_link_waits_for_a_clerk_only_if_its_key_is_in_use() {
+    for (is_restored, obstacle, violations) in
+        [(true, "duplicate_request", 0), (true, "", 1), (false, "duplicate_request", 1)]
+    {
+        let (finding, _) = checked(|run| {
+            run.bounce("link", "c");
+            if is_restored {
+                run.restore();
+            }
+            let mut due = refund(None).unwrap();
+            due.set_payer(RefundPayer::Clerk);
+            due.obstacle = obstacle.into();
+            run.ledger.insert("link", (Payment::default(), Some(due)));
+        });
+        assert_eq!(finding.violations, violations, "{finding:?}");
+    }
+}
+
+#[test]
 fn run_without_coverage_is_inconclusive() {
     let require = |run: &mut Run| _ = run.required.insert("lost_response".to_owned(), 1);
     let (finding, _) = checked(require);
