@@ -27,6 +27,7 @@ pub mod refunds;
 pub mod restore;
 mod values;
 pub mod wire;
+pub mod write_times;
 pub mod writer;
 
 pub use accounts::{

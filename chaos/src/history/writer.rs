@@ -20,6 +20,7 @@ use std::time::{Duration, Instant};
 use super::active_faults::ActiveFaults;
 use super::codec;
 use super::record::{OpId, Record};
+use super::write_times::WriteTimes;
 
 /// First bytes of a history file: name and format version.
 pub(crate) const MAGIC: &[u8; 8] = b"STPHIS\0\x02";
@@ -69,6 +70,7 @@ pub struct Recorder {
     next_op: Arc<AtomicU64>,
     clock: RunClock,
     faults: ActiveFaults,
+    write_times: Arc<WriteTimes>,
 }
 
 impl Recorder {
@@ -87,6 +89,11 @@ impl Recorder {
     #[must_use]
     pub fn faults(&self) -> &ActiveFaults {
         &self.faults
+    }
+
+    #[must_use]
+    pub fn write_times(&self) -> &WriteTimes {
+        &self.write_times
     }
 
     #[must_use]
@@ -109,6 +116,7 @@ impl Recorder {
         if let Record::Fault(event) = &record {
             self.faults.note(event);
         }
+        self.write_times.note(&record);
         self.queue.send(record).map_err(|_| HistoryClosed)
     }
 }
@@ -134,6 +142,7 @@ impl HistoryWriter {
             next_op: Arc::new(AtomicU64::new(1)),
             clock,
             faults: ActiveFaults::default(),
+            write_times: Arc::default(),
         };
         Ok((Self { queue, thread }, recorder))
     }

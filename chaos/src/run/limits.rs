@@ -52,3 +52,7 @@ pub(crate) const SUPERVISED_RESTARTS_MAX: usize = 3;
 pub(crate) const OUTAGE_DEADLINE: Duration = Duration::from_secs(30);
 /// Interval at which the nodes are asked whether they serve.
 pub(crate) const OUTAGE_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Writes have stalled if they are still sent this long after the last definite response.
+pub(crate) const WRITE_STALL_MIN: Duration = Duration::from_secs(2);
+/// Clients that sent no write for this long are idle, and prove no stall.
+pub(crate) const WRITE_IDLE_MIN: Duration = Duration::from_secs(10);

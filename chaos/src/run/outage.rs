@@ -70,9 +70,13 @@ impl OutageWatch {
         loop {
             tokio::time::sleep(limits::OUTAGE_POLL_INTERVAL).await;
             let statuses = join_all(nodes.iter().map(Node::status_patiently)).await;
-            let serves = statuses.iter().flatten().any(is_serving);
+            let is_local = nodes.iter().all(Node::is_local);
+            // A node is right to turn orders away if the machine's own disk is nearly full.
+            let has_space = statuses.iter().flatten().all(|status| !status.disk_low);
+            let is_stalled = is_local && has_space && self.have_writes_stalled(recorder);
+            let serves = !is_stalled && statuses.iter().flatten().any(is_serving);
             // The silence of an external node may be a fault of the tool's own connection.
-            let is_hidden = !nodes.iter().all(Node::is_local) && statuses.contains(&None);
+            let is_hidden = !is_local && statuses.contains(&None);
             if serves || is_hidden {
                 start_ns = None;
                 timer = GraceTimer::default();
@@ -93,6 +97,14 @@ impl OutageWatch {
         }
     }
 
+    fn have_writes_stalled(&self, recorder: &Recorder) -> bool {
+        let times = recorder.write_times();
+        let sent_ns = times.sent_ns();
+        let unanswered = Duration::from_nanos(sent_ns.saturating_sub(times.answered_ns()));
+        let idle = Duration::from_nanos(recorder.now_ns().saturating_sub(sent_ns));
+        self.is_healed.load(Ordering::Relaxed) && is_stall(unanswered, idle, *self.service.borrow())
+    }
+
     fn is_excused(&self, recorder: &Recorder) -> bool {
         let has_fault = self.has_disaster || !recorder.faults().now().is_empty();
         has_fault && !self.is_healed.load(Ordering::Relaxed)
@@ -111,6 +123,12 @@ impl GraceTimer {
         }
         self.0.get_or_insert_with(|| Deadline::after(grace)).has_passed()
     }
+}
+
+/// Clients that give up do not end an outage that they have already proved.
+fn is_stall(unanswered: Duration, idle: Duration, service: Service) -> bool {
+    let is_tested = idle < limits::WRITE_IDLE_MIN || service == Service::Lost;
+    is_tested && unanswered >= limits::WRITE_STALL_MIN
 }
 
 fn is_serving(status: &GetStatusResponse) -> bool {
@@ -138,6 +156,9 @@ async fn reasons(nodes: &[Node], statuses: &[Option<GetStatusResponse>]) -> Vec<
         };
         match (cause, status) {
             (Some(cause), _) => causes.push(format!("node {id} {cause}")),
+            (None, Some(status)) if status.hears_leader => {
+                symptoms.push(format!("node {id} has a leader, but no write succeeds"));
+            }
             (None, Some(_)) => symptoms.push(format!("node {id} has no leader")),
             (None, None) => symptoms.push(format!("node {id} does not respond")),
         }
@@ -192,6 +213,15 @@ mod tests {
         assert!(timer.is_overdue(false, hour), "the first deadline stands");
         assert!(!timer.is_overdue(true, Duration::ZERO));
         assert!(!timer.is_overdue(false, hour));
+    }
+
+    #[test]
+    fn only_clients_that_keep_writing_prove_a_stall() {
+        let minute = Duration::from_secs(60);
+        assert!(is_stall(minute, Duration::ZERO, Service::Presumed));
+        assert!(!is_stall(minute, minute, Service::Awaited));
+        assert!(is_stall(minute, minute, Service::Lost));
+        assert!(!is_stall(Duration::ZERO, Duration::ZERO, Service::Lost));
     }
 
     #[test]
