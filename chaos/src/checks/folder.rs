@@ -17,8 +17,8 @@ use crate::replication::{corruption, operator_mistakes};
 use crate::verdict::{CheckDurations, Verdict};
 use crate::{Finding, Replay, ShardResults, check_all, documents, final_state, portals};
 
-/// Writes the reports of a verdict.
-pub type WriteReports = fn(&RunFolder, &Evidence, &[Acknowledged], &Verdict) -> io::Result<()>;
+/// Adds the run's notes to a verdict, and writes its reports.
+pub type WriteReports = fn(&RunFolder, &Evidence, &[Acknowledged], &mut Verdict) -> io::Result<()>;
 
 /// Checks a run. `write_reports` only borrows the evidence, so that its millions of values are
 /// dropped here, in optimised code.
@@ -61,7 +61,7 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
         verdict.invariants.extend(other);
     }
     verdict.explain(folder, &evidence);
-    write_reports(folder, &evidence, &writes, &verdict)?;
+    write_reports(folder, &evidence, &writes, &mut verdict)?;
     Ok(verdict)
 }
 

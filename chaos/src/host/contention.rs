@@ -12,7 +12,7 @@ use std::time::Instant;
 use anyhow::{Context, anyhow, bail};
 use procfs_core::FromRead;
 use procfs_core::process::Stat;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stampede_chaos_util::limits::SLOWDOWN_MAX;
 use stampede_chaos_util::slowdown;
 
@@ -51,7 +51,7 @@ impl Meter {
 }
 
 /// The slowdown during a run.
-#[derive(Debug, Clone, Copy, Serialize)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Summary {
     pub mean: f64,
     pub peak: f64,

@@ -93,13 +93,13 @@ pub fn request(request: &Request) -> String {
             None => format!("redeem the receipt of the sale of order {}", order_text(*order)),
         },
         Request::GetOrder { order, consistency } => {
-            format!("get order {} ({consistency:?})", order_text(*order))
+            format!("get order {} ({})", order_text(*order), plain(consistency))
         }
         Request::GetPayment { payment, consistency } => {
-            format!("get payment {} ({consistency:?})", name(payment))
+            format!("get payment {} ({})", name(payment), plain(consistency))
         }
         Request::VerifySerial { code, consistency, .. } => {
-            format!("verify serial {code} ({consistency:?})")
+            format!("verify serial {code} ({})", plain(consistency))
         }
         Request::GetPolicy => "get policy".into(),
         Request::ListRefundsDue { page_size, .. } => {
@@ -274,11 +274,12 @@ pub fn model_answer(answer: &Answer) -> String {
         }
         Answer::Recorded { outcome, serials: Some((series, first_number, quantity)) } => {
             format!(
-                "payment {outcome:?}, {quantity} serials of {} from {first_number}",
+                "payment {}, {quantity} serials of {} from {first_number}",
+                plain(outcome),
                 series_text(*series)
             )
         }
-        Answer::Recorded { outcome, serials: None } => format!("payment {outcome:?}"),
+        Answer::Recorded { outcome, serials: None } => format!("payment {}", plain(outcome)),
         Answer::Cancelled => "cancelled".into(),
         Answer::Voided { refund_idr } => format!("voided, refund of {refund_idr} IDR due"),
         Answer::Stamped { series, number } | Answer::StampUsed { serial: (series, number), .. } => {
@@ -329,13 +330,15 @@ fn read_answer(answer: &ReadAnswer) -> String {
         ReadAnswer::Absent => "absent".into(),
         ReadAnswer::Order(order) => match &order.serials {
             Some(serials) => format!(
-                "order {:?}, {} serials from {}",
-                order.state, serials.quantity, serials.first_number
+                "order {}, {} serials from {}",
+                plain(&order.state),
+                serials.quantity,
+                serials.first_number
             ),
-            None => format!("order {:?}", order.state),
+            None => format!("order {}", plain(&order.state)),
         },
         ReadAnswer::Payment(payment) => {
-            format!("payment {:?} of {} IDR", payment.outcome, payment.amount_idr)
+            format!("payment {} of {} IDR", plain(&payment.outcome), payment.amount_idr)
         }
         ReadAnswer::SerialForged => "serial forged".into(),
         ReadAnswer::SerialUnknown => "serial unknown".into(),

@@ -31,6 +31,7 @@ pub(crate) fn banner(verdict: &Verdict) -> Markup {
             }
             p id="safety" { b { "Safety " } (verdict.safety_text()) }
             p id="objectives" { b { "Objectives " } (verdict.objectives_text()) }
+            @for note in &verdict.notes { p { b { "Note " } (note) } }
             @if let Some(drill_id) = verdict.drill_id {
                 p {
                     b { "Live drill " } (drill_id) ": "

@@ -12,7 +12,7 @@ use stampede_chaos_util::say_aside;
 use crate::interrupt::Interrupt;
 use crate::monitoring::AlertWatch;
 use crate::outcome::{self, RunResult};
-use crate::progress::Progress;
+use crate::recheck::SLOWDOWN_FILE;
 use crate::{Options, RunEnd};
 
 /// Runs and checks a drill, with the exit code that `fail_on` selects. `alerts` watches the
@@ -32,7 +32,7 @@ pub fn drill_watching(
     let meter = is_local.then(Meter::start).transpose().context("measuring the machine's load")?;
     let (folder, ended) = crate::run_watching(alerts, options, interrupt, revision)?;
     if let Some(meter) = meter
-        && let Err(error) = report_slowdown(meter, options, &folder)
+        && let Err(error) = save_slowdown(meter, &folder)
     {
         // The evidence is complete without it, and the run still needs its verdict.
         say_aside!("warning: the machine's slowdown was not recorded: {error:#}");
@@ -55,12 +55,8 @@ pub fn drill_watching(
     Ok((folder, result))
 }
 
-/// Saves the slowdown, and prints it if there was any.
-fn report_slowdown(meter: Meter, options: &Options, folder: &RunFolder) -> anyhow::Result<()> {
+fn save_slowdown(meter: Meter, folder: &RunFolder) -> anyhow::Result<()> {
     let summary = meter.finish()?;
-    if summary.peak > 1.0 {
-        Progress::new(options.live).say(&format!("machine: {summary}"));
-    }
     let json = serde_json::to_vec_pretty(&summary)?;
-    std::fs::write(folder.root().join("slowdown.json"), json).context("writing slowdown.json")
+    std::fs::write(folder.root().join(SLOWDOWN_FILE), json).context("writing slowdown.json")
 }

@@ -9,7 +9,7 @@ use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
 use stampede_chaos_history::{RunFacts, RunFolder};
 use stampede_chaos_util::say;
 
-use crate::{RunEnd, RunProblems, late_faults, recheck, terminal};
+use crate::{RunEnd, RunProblems, recheck, terminal};
 
 /// The result of a run.
 #[derive(Debug)]
@@ -150,10 +150,8 @@ impl RunResult {
         for note in self.notes() {
             say!("note    {note}");
         }
-        if let (Some(folder), Some(verdict)) = (&self.folder, &self.verdict)
-            && let Some(late) = late_faults::note(folder, &verdict.fault_times)
-        {
-            say!("note    {late}");
+        for note in self.verdict.iter().flat_map(|verdict| &verdict.notes) {
+            say!("note    {note}");
         }
         if let Some(folder) = &self.folder {
             say!("folder  {}", folder.display());

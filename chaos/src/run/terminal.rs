@@ -26,7 +26,7 @@ pub(crate) fn print_verdict(verdict: &Verdict) {
     say!("objectives  {}", verdict.objectives_text());
     say!("");
     say!("verdict {}", verdict.headline());
-    if !is_unsafe {
+    if verdict.safety == Some(Ruling::Held) {
         print_statistics(verdict);
     }
 }

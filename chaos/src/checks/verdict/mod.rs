@@ -142,6 +142,9 @@ pub struct Verdict {
     /// Absent if the run held, and in verdicts of older tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explanation: Option<Explanation>,
+    /// Circumstances that do not change the verdict, such as a busy machine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
     pub scenario: String,
     pub seed: u64,
     /// The id of the run's own ledger. Present for a live drill.
@@ -295,6 +298,7 @@ impl Verdict {
             safety: Some(gate::safety(&findings)),
             objectives: Some(Objectives::of(&findings)),
             explanation: None,
+            notes: Vec::new(),
             scenario: facts.scenario.clone(),
             seed: facts.seed,
             drill_id: facts.live.map(|live| live.drill_id),

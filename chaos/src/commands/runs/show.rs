@@ -63,6 +63,7 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
             verdict.objectives_text()
         )?;
         verdict.narrowed.iter().try_for_each(|narrowed| writeln!(text, "narrowed  {narrowed}"))?;
+        verdict.notes.iter().try_for_each(|note| writeln!(text, "note      {note}"))?;
     }
     writeln!(text, "exit      {}", run.exit())?;
     match &run.verdict {

@@ -135,10 +135,10 @@ fn receipt_of_a_sale_turns_its_refund_into_the_lost_serials() {
     let ledger = check(&[
         (skip_to(103), "skipped"),
         (begin(), "done"),
-        (pay("p", 1, 10_000), "OrderUnknown"),
+        (pay("p", 1, 10_000), "order unknown"),
         (
             sale(1, 101),
-            "corrected: 0 stamps voided, 0 IDR lost; payment Applied, 1 serials of A24 from 101",
+            "corrected: 0 stamps voided, 0 IDR lost; payment applied, 1 serials of A24 from 101",
         ),
         (sale(1, 101), "again"),
         (sale(2, 101), "RECEIPT_CONFLICT"),
@@ -166,13 +166,13 @@ fn receipt_above_the_gap_seals_the_series() {
 #[test]
 fn early_payment_is_applied_once_its_order_is_placed() {
     check(&[
-        (pay("old", 2, 10_000), "OrderUnknown"),
+        (pay("old", 2, 10_000), "order unknown"),
         (begin(), "done"),
-        (pay("p", 1, 10_000), "OrderUnknown"),
+        (pay("p", 1, 10_000), "order unknown"),
         (reapply("p"), "ORDER_NOT_ISSUED"),
         (place(1, 1), "placed"),
         (place(2, 1), "placed"),
-        (reapply("p"), "payment Applied"),
+        (reapply("p"), "payment applied"),
         (reapply("p"), "REFUND_UNKNOWN"),
         (reapply("old"), "REFUND_UNKNOWN"),
     ]);
@@ -181,12 +181,12 @@ fn early_payment_is_applied_once_its_order_is_placed() {
 #[test]
 fn open_recovery_holds_money_until_the_lost_payouts_are_recorded() {
     check(&[
-        (pay("stray", 9, 10_000), "OrderUnknown"),
+        (pay("stray", 9, 10_000), "order unknown"),
         (payout("stray", 10_000), "NOT_RESTORED"),
         (place(1, 1), "placed"),
-        (pay("voided", 1, 10_000), "Applied"),
+        (pay("voided", 1, 10_000), "applied"),
         (place(2, 2), "placed"),
-        (pay("other", 2, 20_000), "Applied"),
+        (pay("other", 2, 20_000), "applied"),
         (begin(), "done"),
         (settle("stray", 10_000), "RECOVERY_OPEN"),
         (void(1), "RECOVERY_OPEN"),
@@ -215,7 +215,7 @@ fn hold_refuses_traffic_but_not_receipts() {
             "done",
         ),
         (place(2, 1), "TRAFFIC_HELD"),
-        (sale(1, 100), "Applied"),
+        (sale(1, 100), "applied"),
         (recovery(Command::Resume(ResumeTrafficRequest {})), "done"),
         (place(2, 1), "placed"),
         (
@@ -235,7 +235,7 @@ fn payout_during_the_hold_voids_the_stamps_before_traffic_resumes() {
     let terms = RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() };
     check(&[
         (place(1, 1), "placed"),
-        (pay("p", 1, 10_000), "Applied"),
+        (pay("p", 1, 10_000), "applied"),
         (recovery(Command::Begin(terms)), "done"),
         (payout("p", 7_500), "[voided, refund of 7500 IDR due; refund settled]"),
         (finish(), "TRAFFIC_HELD"),
@@ -256,7 +256,7 @@ fn series_issues_only_below_its_ceiling() {
         (lease(1, 101), "done"),
         (pay("p", 1, 20_000), "LEASE_EXHAUSTED"),
         (begin(), "done"),
-        (pay("p", 1, 20_000), "Applied"),
+        (pay("p", 1, 20_000), "applied"),
         (lease(3, 102), "done"),
         (place(2, 1), "LEASE_EXHAUSTED"),
     ]);

@@ -106,8 +106,8 @@ fn difference_describes_both_sides_alike() {
             Answer::Recorded { outcome: PaymentOutcome::Applied, serials: Some((SERIES, 7, 3)) },
             paid
         ),
-        "the log gives: payment Applied, 3 serials of A24 from 7; the response was: payment \
-         Applied, 3 serials of A24 from 1000 at 5.0 in term 1"
+        "the log gives: payment applied, 3 serials of A24 from 7; the response was: payment \
+         applied, 3 serials of A24 from 1000 at 5.0 in term 1"
     );
     let reused = Answer::Refused {
         reason: "R".into(),
