@@ -22,7 +22,7 @@ const OVERLAPPING: [FaultKind; 3] =
     [FaultKind::KillLeader, FaultKind::KillFollower, FaultKind::KillSealer];
 
 /// All kinds but the steps of an upgrade, which have a fixed order.
-pub(super) fn explored_kinds() -> impl Iterator<Item = FaultKind> {
+fn unordered_kinds() -> impl Iterator<Item = FaultKind> {
     FaultKind::ALL.into_iter().filter(|kind| {
         !matches!(kind.effect(), FaultEffect::ChangesPrograms | FaultEffect::RaisesLevel)
     })
@@ -59,7 +59,7 @@ pub(super) fn choose(draft: &mut Draft<'_>, samples: &[FaultAt]) {
 /// The kinds to try, in order. Those that need one of the draft's rarer choices come early, or they
 /// would hardly ever run.
 fn candidates(draft: &mut Draft<'_>) -> Vec<FaultKind> {
-    let mut others: Vec<FaultKind> = explored_kinds().collect();
+    let mut others: Vec<FaultKind> = unordered_kinds().collect();
     others.shuffle(&mut draft.rng);
     let mut kinds = vec![draft.pick(&CERTAIN)];
     if draft.scenario.network.back_end != BackEnd::default() {

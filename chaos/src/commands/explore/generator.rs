@@ -25,6 +25,7 @@ const DISASTERS: [&str; 6] = [
 pub(super) struct Generator {
     parts: Scenario,
     disasters: Vec<Scenario>,
+    upgrade: Scenario,
     host: Host,
 }
 
@@ -36,7 +37,8 @@ impl Generator {
             let (scenario, _) = Scenario::load(name)?;
             disasters.push(scenario);
         }
-        Ok(Self { parts, disasters, host })
+        let (upgrade, _) = Scenario::load("rolling-upgrade")?;
+        Ok(Self { parts, disasters, upgrade, host })
     }
 
     pub(super) fn draw(&self, seed: u64) -> Draft<'_> {
@@ -52,11 +54,14 @@ impl Generator {
         draft.scenario.cluster.nodes = draft.pick(&[3, 3, 5]);
         // An earlier choice may exclude later ones, so the rarest come first.
         self.choose_disaster(&mut draft);
+        self.choose_upgrade(&mut draft);
         choose_network(&mut draft);
         choose_traffic(&mut draft);
         self.choose_features(&mut draft);
         choose_buffers(&mut draft);
-        faults::choose(&mut draft, &self.parts.faults.at);
+        if !draft.scenario.faults.upgrade() {
+            faults::choose(&mut draft, &self.parts.faults.at);
+        }
         draft
     }
 
@@ -73,6 +78,20 @@ impl Generator {
             if let Some(backup) = model.cluster.config.get("backup") {
                 scenario.cluster.config.insert("backup".to_owned(), backup.clone());
             }
+        });
+    }
+
+    /// The steps of an upgrade have a fixed order, so it brings its whole schedule.
+    fn choose_upgrade(&self, draft: &mut Draft<'_>) {
+        if draft.scenario.disaster.is_some() {
+            return;
+        }
+        draft.offer("upgrade", 8, |scenario| {
+            scenario.cluster.nodes = self.upgrade.cluster.nodes;
+            scenario.phases = self.upgrade.phases;
+            scenario.faults.clone_from(&self.upgrade.faults);
+            // With these, it starts at the last release's level, which serial leases need.
+            scenario.calls = self.parts.calls;
         });
     }
 
@@ -179,7 +198,7 @@ mod tests {
 
     use stampede_chaos_checks::verdict::outside_promise;
     use stampede_chaos_faults::conflicts;
-    use stampede_chaos_scenario::validate;
+    use stampede_chaos_scenario::{FaultKind, validate};
 
     use super::*;
 
@@ -211,12 +230,13 @@ mod tests {
         let drafts: Vec<_> = (0..SEEDS).map(|seed| generator.draw(seed)).collect();
         let kinds: BTreeSet<_> =
             drafts.iter().flat_map(|draft| draft.scenario.faults.kinds()).collect();
-        assert_eq!(kinds, faults::explored_kinds().collect::<BTreeSet<_>>());
+        assert_eq!(kinds, BTreeSet::from(FaultKind::ALL));
         for together in [
             "disaster calls documents refunds portals",
             "backups calls documents refunds portals reversals corrections rest",
             "snapshots small-memory small-appends lost-notices",
             "tls documents portals",
+            "upgrade documents refunds portals",
             "switch",
             "nftables",
         ] {

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Serialize, Serializer};
 use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_scenario::FaultKind;
 
-use super::{faults, rare_paths};
+use super::rare_paths;
 use crate::runs::Format;
 use crate::{limits, suite};
 
@@ -96,7 +97,7 @@ impl Summary {
             next_seed: first_seed,
             runs: Vec::new(),
             rare_paths: Coverage::new(rare_paths::names()),
-            faults: Coverage::new(faults::explored_kinds().map(|kind| kind.name())),
+            faults: Coverage::new(FaultKind::ALL.into_iter().map(FaultKind::name)),
             stopped: None,
         }
     }
