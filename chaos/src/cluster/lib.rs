@@ -24,11 +24,13 @@ mod member_commands;
 mod node;
 mod origin;
 mod ports;
+mod previous;
 mod process_state;
 mod program;
 mod remote;
 mod restore;
 mod sealers;
+mod self_check;
 pub mod target;
 mod unprivileged;
 
@@ -52,6 +54,7 @@ use stampede_chaos_proto::admin::{
 };
 use stampede_chaos_proto::drill::drill_service_client::DrillServiceClient;
 use stampede_chaos_scenario::{BackEnd, Scenario, merge};
+use stampede_chaos_util::slowdown::timeout;
 
 use local::{Files, LocalProcess, NodeResources};
 use node::Control;
@@ -64,6 +67,7 @@ pub use local::remove_data;
 pub use member_commands::MemberCommands;
 pub use node::{Clock, Node, NodeUnavailable};
 pub use origin::Nodes;
+pub use previous::{node_level, previous_level};
 pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
 pub(crate) use restore::Spare;
@@ -138,6 +142,7 @@ impl Cluster {
             Certificates::for_scenario(scenario, &binaries.node, &name, &root, &journal).await?;
         let admin_tls_dir = certificates.as_ref().map(Certificates::admin_folder);
 
+        let previous = previous::Previous::find(binaries, scenario).await?;
         let mut nodes = Vec::new();
         for member in &members {
             let directory = create_node_directory(folder, member.id)?;
@@ -188,6 +193,7 @@ impl Cluster {
                 resources: own,
                 journal,
                 has_previous_program,
+                previous,
                 ports,
             };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
@@ -234,7 +240,7 @@ impl Cluster {
             .init(InitRequest { cluster_name: self.name.clone() })
             .await
             .context("calling Init on node 1")?;
-        match tokio::time::timeout(FORM_DEADLINE, self.wait_leader()).await {
+        match timeout(FORM_DEADLINE, self.wait_leader()).await {
             Ok(_) => Ok(()),
             Err(_) => bail!("no leader within {} s after Init", FORM_DEADLINE.as_secs()),
         }
@@ -498,8 +504,7 @@ async fn make_network(
 
 /// Requests a node's status once.
 pub(crate) async fn fetch_status(mut admin: AdminApi) -> Option<GetStatusResponse> {
-    let answer =
-        tokio::time::timeout(limits::STATUS_DEADLINE, admin.get_status(GetStatusRequest {})).await;
+    let answer = timeout(limits::STATUS_DEADLINE, admin.get_status(GetStatusRequest {})).await;
     answer.ok()?.ok().map(tonic::Response::into_inner)
 }
 

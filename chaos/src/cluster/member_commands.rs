@@ -12,13 +12,15 @@ use serde::Deserialize;
 use stampede_chaos_client::NodeAddress;
 use stampede_chaos_client::limits::FORM_DEADLINE;
 use stampede_chaos_host::undo::{Journal, ProcessIdentity, Undo};
+use stampede_chaos_network::Namespace;
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::limits::FEE_IDR_MAX;
+use stampede_chaos_util::slowdown::{self, timeout};
 use tokio::process::Command;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::config::{Member, loopback};
-use super::local::LocalProcess;
+use super::local::{self, LocalProcess};
 use super::{Certificates, Cluster, NodeUnavailable};
 use crate::limits;
 
@@ -85,7 +87,7 @@ impl MemberCommands {
     pub async fn replace(&self, old: u64, new: u64) -> anyhow::Result<()> {
         let old = old.to_string();
         let new = new.to_string();
-        let wait = format!("{}s", limits::CAUGHT_UP_WITHIN.as_secs());
+        let wait = format!("{}s", slowdown::scaled(limits::CAUGHT_UP_WITHIN).as_secs());
         self.run(&[
             "replace",
             &old,
@@ -201,7 +203,18 @@ pub(crate) async fn run_to_end(
     journal: &Journal,
     deadline: Duration,
 ) -> anyhow::Result<Output> {
-    let child = command
+    run_in_namespace(command, None, shown, journal, deadline).await
+}
+
+/// As [`run_to_end`], in a node's network.
+pub(crate) async fn run_in_namespace(
+    command: &mut Command,
+    namespace: Option<&Namespace>,
+    shown: &str,
+    journal: &Journal,
+    deadline: Duration,
+) -> anyhow::Result<Output> {
+    command
         // The user's own addresses and credentials are those of another cluster.
         .env("STAMPEDE_CONTEXT", "none")
         .env_remove("STAMPEDE_TLS_DIR")
@@ -211,9 +224,8 @@ pub(crate) async fn run_to_end(
         .stderr(Stdio::piped())
         // Out of reach of the Ctrl-C that ends the tool.
         .process_group(0)
-        .kill_on_drop(true)
-        .spawn()
-        .with_context(|| format!("starting `{shown}`"))?;
+        .kill_on_drop(true);
+    let child = local::spawn(command, namespace).with_context(|| format!("starting `{shown}`"))?;
     let pid = child.id().context("the new process has no id")?;
     let undo = Undo::Kill(
         ProcessIdentity::of(pid)
@@ -241,19 +253,26 @@ impl Cluster {
         })?;
         let mut keys = Vec::new();
         for name in names {
-            let key = self.create_portal_key(&name).await?;
+            let key = self.create_portal_key(&name, None).await?;
             keys.push((name, key));
         }
         Ok(keys)
     }
 
     /// Returns its `Authorization`. The key is never in the run's folder.
-    pub(crate) async fn create_portal_key(&self, name: &str) -> anyhow::Result<HeaderValue> {
+    pub(crate) async fn create_portal_key(
+        &self,
+        name: &str,
+        account_prefix: Option<&str>,
+    ) -> anyhow::Result<HeaderValue> {
         let folder = tempfile::Builder::new().prefix("stampede-drill-").tempdir()?;
         let file = folder.path().join("portal.key");
         let admins = self.joined_addresses(|address| address.admin);
         let tls_dir = self.certificates().map(Certificates::admin_folder);
         self.operate(&["key", "create", "portal", name], |command| {
+            if let Some(prefix) = account_prefix {
+                command.args(["--accounts", prefix]);
+            }
             command
                 .arg("--file")
                 .arg(&file)

@@ -15,6 +15,7 @@ mod codec;
 pub mod coded;
 pub mod delimited;
 mod deprecated;
+pub mod final_state;
 pub mod folder;
 pub mod lists;
 mod live;
@@ -26,6 +27,7 @@ pub mod refunds;
 pub mod restore;
 mod values;
 pub mod wire;
+pub mod write_times;
 pub mod writer;
 
 pub use accounts::{

@@ -1,69 +1,32 @@
-//! Summary sections of the report: the verdict banner, the headline statistics, and the run's
-//! details.
+//! Summary sections of the report: the headline statistics, the objectives, and the run's details.
 
 use maud::{Markup, html};
-use stampede_chaos_checks::verdict::{Pause, Ruling, Verdict};
-use stampede_chaos_checks::{Evidence, Finding};
+use stampede_chaos_checks::Evidence;
+use stampede_chaos_checks::verdict::{Pause, Verdict};
 use stampede_chaos_util::stats::{duration, float, grouped, wall_time};
 
-pub(crate) fn banner(verdict: &Verdict) -> Markup {
-    // Red is reserved for safety. A missed objective has the colour of an inconclusive run.
-    let class = if verdict.only_objectives_failed().is_some() {
-        Ruling::Inconclusive
-    } else {
-        verdict.verdict
-    }
-    .word();
-    html! {
-        header class=(class) {
-            p { (verdict.scenario) ", seed " (verdict.seed) }
-            h1 class=(class) { (verdict.headline()) }
-            p { (reason(verdict)) }
-            p id="safety" { b { "Safety " } (verdict.safety_text()) }
-            p id="objectives" { b { "Objectives " } (verdict.objectives_text()) }
-            @if let Some(drill_id) = verdict.drill_id {
-                p { b { "Live drill " } (drill_id) ": " a href="#narrowed" { "some checks were narrowed" } }
-            }
-        }
-    }
-}
-
-fn reason(verdict: &Verdict) -> String {
-    let findings = verdict.findings();
-    let names = |of: fn(&Finding) -> bool| -> Vec<&str> {
-        findings.iter().filter(|finding| of(finding)).map(|finding| finding.id.as_str()).collect()
+/// The orders, the longest pause and the slowest restart: each with its name, value and details.
+fn headline_tiles(verdict: &Verdict) -> Vec<(&'static str, String, String)> {
+    let rate = format!("{}/s over {} s", verdict.orders_per_s, verdict.traffic_s);
+    let total = grouped(verdict.orders_issued);
+    let Some(stats) = &verdict.stats else {
+        return vec![("orders in the whole run", total, rate)];
     };
-    match verdict.verdict {
-        _ if verdict.only_objectives_failed().is_some() => "Only timing is in question. A slow or \
-                                                            busy machine can cause that, and so \
-                                                            can a slow system."
-            .to_owned(),
-        Ruling::Held => {
-            let checked = verdict.invariants.iter().map(|finding| finding.checked).sum();
-            format!(
-                "{} invariants held over {} checks.",
-                verdict.invariants.len(),
-                grouped(checked)
-            )
-        }
-        Ruling::Violated => {
-            format!("Violated: {}.", names(|finding| finding.violations > 0).join(", "))
-        }
-        Ruling::Inconclusive => {
-            let inconclusive = names(|finding| !finding.inconclusive.is_empty());
-            format!("These checks were inconclusive: {}.", inconclusive.join(", "))
-        }
+    let details = format!("{rate}; {total} in the whole run");
+    let mut tiles = vec![("orders issued", grouped(stats.orders_in_traffic), details)];
+    if let Some(pause) = &stats.longest_pause {
+        tiles.push(("longest pause of writes", pause.length_text(), pause.circumstances()));
     }
+    if let Some(restart) = stats.slowest_restart {
+        tiles.push(("slowest restart", duration(restart.took_ms), restart.circumstances()));
+    }
+    tiles
 }
 
 pub(crate) fn tiles(verdict: &Verdict) -> Markup {
     let effective: u64 = verdict.faults.values().sum();
     let planned = verdict.fault_times.len();
-    let mut tiles = vec![(
-        "orders issued",
-        grouped(verdict.orders_issued),
-        format!("{}/s over {} s", verdict.orders_per_s, verdict.traffic_s),
-    )];
+    let mut tiles = headline_tiles(verdict);
     if let Some(recovered) = verdict.payments_recovered {
         tiles.push(("payments recovered", grouped(recovered), "by reconciliation".to_owned()));
     }
@@ -123,10 +86,41 @@ pub(crate) fn tiles(verdict: &Verdict) -> Markup {
     tiles.push(("effective faults", format!("{effective} of {planned}"), kinds.join(", ")));
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let of = format!("longest of {count} leader kills, median {}", duration(median));
-        tiles.push(("write pause", duration(max), of));
+        tiles.push(("pause at a leader kill", duration(max), of));
     }
     html! {
         dl class="tiles" { @for (name, value, more) in tiles { div { dt { (name) } dd { (value) } dd class="more" { (more) } } } }
+    }
+}
+
+/// What the scenario sets out to show. Runs of older tools did not record it.
+pub(crate) fn hypothesis(evidence: &Evidence) -> Markup {
+    let hypothesis = evidence.facts.plan["hypothesis"].as_str().unwrap_or_default();
+    html! {
+        @if !hypothesis.is_empty() { p { b { "Hypothesis " } (hypothesis) } }
+    }
+}
+
+/// The section with each objective's bound and worst value.
+pub(crate) fn bounds(verdict: &Verdict) -> Markup {
+    html! {
+        @if verdict.measurements().next().is_some() {
+            h2 { "Objectives" }
+            div class="wide" {
+                table {
+                    tr { th { "objective" } th { "measures" } th { "bound" } th { "worst value" } }
+                    @for (key, measurement) in verdict.measurements() {
+                        @let class = if measurement.is_within_bound() { "good" } else { "warn" };
+                        tr {
+                            td { code { (key) } }
+                            td { (measurement.what) }
+                            td.n { (measurement.bound_text()) }
+                            td.n { span class=(class) { (measurement.worst_text()) } }
+                        }
+                    }
+                }
+            }
+        }
     }
 }
 

@@ -41,3 +41,18 @@ pub const MONITORING_DEADLINE: Duration = Duration::from_secs(5);
 pub const MONITORING_BYTES_MAX: usize = 64 << 20;
 /// How often Prometheus is asked for its alerts.
 pub const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A fault that waits this long for an earlier one is noted as late. Shorter waits are common,
+/// because a node takes time to start.
+pub(crate) const FAULT_DELAY_NOTED_MS_MIN: f64 = 1_000.0;
+/// Restarts of one node after unexpected exits.
+pub(crate) const SUPERVISED_RESTARTS_MAX: usize = 3;
+/// Time without service and without a fault, after which the cluster has not come back. It is many
+/// elections, and as long as a node may take to start.
+pub(crate) const OUTAGE_DEADLINE: Duration = Duration::from_secs(30);
+/// Interval at which the nodes are asked whether they serve.
+pub(crate) const OUTAGE_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Writes have stalled if they are still sent this long after the last definite response.
+pub(crate) const WRITE_STALL_MIN: Duration = Duration::from_secs(2);
+/// Clients that sent no write for this long are idle, and prove no stall.
+pub(crate) const WRITE_IDLE_MIN: Duration = Duration::from_secs(10);

@@ -3,8 +3,12 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod hash;
+pub mod limits;
 pub mod metrics_text;
+pub mod plain;
 mod print;
+pub mod quoted;
 pub mod share;
+pub mod slowdown;
 pub mod stats;
 pub mod task_group;
