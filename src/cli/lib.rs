@@ -306,8 +306,8 @@ mod tests {
     #[test]
     fn every_amount_count_and_duration_is_read_as_typed() {
         // Ids and versions are labels rather than quantities.
-        const LABELS: [&str; 8] =
-            ["node", "node_id", "old", "to", "id", "version", "level", "port_base"];
+        const LABELS: [&str; 9] =
+            ["node", "node_id", "node_ids", "old", "to", "id", "version", "level", "port_base"];
         let mut commands = vec![Cli::command()];
         while let Some(command) = commands.pop() {
             commands.extend(command.get_subcommands().cloned());

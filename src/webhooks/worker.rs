@@ -142,7 +142,8 @@ impl Worker {
                             },
                             Some(ended) = attempts.join_next() => match ended {
                                 Ok((position, attempt)) => self.finish(position, attempt),
-                                // A panic was reported where it happened. The next worker sends its event.
+                                // A panic was reported where it happened. The next worker sends
+                                // its event.
                                 Err(_) => return,
                             },
                         }

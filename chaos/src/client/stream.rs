@@ -494,6 +494,8 @@ mod tests {
 
         fixture.sent.forget_old(fixture.sent.next_forgotten().unwrap());
         assert!(fixture.sent.settled[&fixture.batch].late_permit.is_none());
+        assert!(fixture.sent.next_deadline().is_none());
+        fixture.sender.late_responses.listeners.wait_empty().await;
 
         fixture.answer(fixture.batch, 2);
         assert!(fixture.oddities().is_empty());

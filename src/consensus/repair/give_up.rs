@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn node_that_lags_does_not_judge_by_its_own_membership() {
+    fn node_that_lags_does_not_rely_on_its_own_membership() {
         assert_eq!(decide(THREE, &[sound(4), sound(5)], &[3]), Err(GiveUpError::AskOther(2)));
     }
 

@@ -10,14 +10,13 @@ use rocksdb::{
     DBRecoveryMode, ErrorKind, IteratorMode, Options, WriteBatch, WriteOptions, properties,
 };
 
-use super::scan::{digest_of_database, open_checkpoint};
-use super::{recovery, view};
+use super::recovery;
 use crate::codec::corrupt;
 use crate::files::{
     create_dir, exists, io, list_dir, read_file, remove_dir, replace_file, rocks,
     spawn_blocking_or_run, sync_dir,
 };
-use crate::{LedgerMeta, MemoryBudget, StorageError, crash_point, limits};
+use crate::{MemoryBudget, StorageError, crash_point, limits};
 
 const CURRENT: &str = "CURRENT";
 
@@ -99,22 +98,6 @@ impl Generation {
             ledger_dir,
             current_number(ledger_dir)?.ok_or_else(|| corrupt("ledger", "CURRENT is missing"))?,
         )
-    }
-
-    /// Reads every row of a closed ledger, checks its digest, and changes nothing.
-    pub(crate) fn verify_current(ledger_dir: &Path) -> Result<LedgerMeta, StorageError> {
-        let db = open_checkpoint(&Self::current_path(ledger_dir)?)?;
-        let meta = view::stored_meta(&db)?;
-        let scanned = digest_of_database(&db)?;
-        if scanned != meta.digest {
-            let cause = format!("it has digest {}, but its records hash to {scanned}", meta.digest);
-            return Err(corrupt("the ledger", cause));
-        }
-        // The digest leaves out the derived tables, whose blocks have checksums too.
-        for row in db.iterator(IteratorMode::Start) {
-            row.map_err(rocks("scan the ledger"))?;
-        }
-        Ok(meta)
     }
 
     /// Opens an existing generation. It never creates one, because an empty database here would be

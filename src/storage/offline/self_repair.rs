@@ -17,7 +17,7 @@ use super::listing::Listing;
 use crate::codec::{corrupt, decode_entry};
 use crate::data_dir::check_no_gap;
 use crate::format::level_of;
-use crate::ledger::Generation;
+use crate::ledger::verify_closed;
 use crate::log::integrity::{self, IntegrityFile};
 use crate::log::recovery::{self, BadTail};
 use crate::log::{OpenedLog, mark};
@@ -187,7 +187,7 @@ impl SelfRepair {
         if log == LogState::default() {
             return Err(corrupt("log", "it is empty"));
         }
-        check_no_gap(&log, &Generation::verify_current(&self.data.ledger_path())?)?;
+        check_no_gap(&log, &verify_closed(&self.data.ledger_path())?)?;
         Ok(log)
     }
 

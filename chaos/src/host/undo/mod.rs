@@ -159,7 +159,10 @@ pub fn heal(
     let end = Deadline::after(limits::HEAL_DEADLINE);
     let mut healed = heal_once(&folder, confirmed)?;
     let mut last_seen = Instant::now();
-    while !end.has_passed() && !(healed.left.is_empty() && last_seen.elapsed() >= quiet) {
+    while !end.has_passed() {
+        if healed.left.is_empty() && last_seen.elapsed() >= quiet {
+            break;
+        }
         sleep(pause);
         let again = heal_once(&folder, confirmed)?;
         if again != Healed::default() {
