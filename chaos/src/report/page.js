@@ -133,6 +133,6 @@
   for (const link of document.querySelectorAll("a[data-from-ms]")) {
     link.addEventListener("click", () => show(Number(link.dataset.fromMs), Number(link.dataset.toMs)));
   }
-  if (Number.isNaN(violationMs)) show(0, lengthMs);
+  if (!Number.isFinite(violationMs)) show(0, lengthMs);
   else show(violationMs - AROUND_VIOLATION_MS, violationMs + AROUND_VIOLATION_MS);
 })();

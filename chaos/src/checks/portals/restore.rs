@@ -69,7 +69,7 @@ impl<'a> Histories<'a> {
     pub(super) fn check(&self, finding: &mut Finding) {
         self.endpoints_are_held(finding);
         self.lost_ids_stay_unused(finding);
-        self.portals_are_told(finding);
+        self.portals_hear_of_it(finding);
     }
 
     fn endpoints_are_held(&self, finding: &mut Finding) {
@@ -95,7 +95,7 @@ impl<'a> Histories<'a> {
     }
 
     /// Only a portal that was followed to the end has a record of its progress.
-    fn portals_are_told(&self, finding: &mut Finding) {
+    fn portals_hear_of_it(&self, finding: &mut Finding) {
         for seen in self.new {
             let Seen::Progress(progress) = seen else { continue };
             let portal = &progress.portal;

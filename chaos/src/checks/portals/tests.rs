@@ -513,12 +513,12 @@ fn page(events: &[Event]) -> Seen {
 fn records_of_a_restore() -> Vec<Seen> {
     let old = events_of("a");
     let mark = Event { id: "mark".into(), r#type: model::LEDGER_RESTORED.into(), ..old[1].clone() };
-    let told = delivery("a", &mark, &SECRETS);
+    let message = delivery("a", &mark, &SECRETS);
     vec![
         page(&old),
         Seen::ClusterLost(0),
         Seen::HoldEnded(0),
-        Seen::Delivery(told),
+        Seen::Delivery(message),
         page(&[mark]),
         Seen::Progress(Progress { portal: "a".into(), next_log_index: 11, ..Progress::default() }),
     ]

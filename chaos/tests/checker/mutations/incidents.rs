@@ -137,7 +137,7 @@ fn v1_v7_acknowledged_reversal_is_lost() {
     violates(
         &[
             ("V1", "reversal r-1 of payment incident-3 is missing"),
-            ("V7", "at the gateway, but has []"),
+            ("V7", "at the gateway, but has none"),
         ],
         |run| {
             in_payment(run, CHARGED_BACK, |payment| payment.reversals.clear());

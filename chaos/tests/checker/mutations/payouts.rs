@@ -44,7 +44,7 @@ fn v1_v7_failed_transfers_leave_no_record() {
         ("V1", "the refund of payment incident-1 is stored as"),
         ("V1", "reversal r-1 of payment incident-2 is missing"),
         ("V6", "its records sum to"),
-        ("V7", "at the gateway, but has []"),
+        ("V7", "at the gateway, but has none"),
     ];
     violates(&expected[..2], |run| {
         in_payment(run, BOUNCED, |payment| payment.failed_transfers.clear())

@@ -85,7 +85,7 @@ fn v24_restore_without_its_gap_issues_serials_twice() {
     assert_violated(&run, "V24", "was reported both for order");
     // The new buyers go elsewhere, so only the scans show it.
     let run = run_of(Rehearsal { skips_serials: false, ..Rehearsal::SEAL });
-    assert_violated(&run, "V24", "has the gaps [], but");
+    assert_violated(&run, "V24", "are none, but");
 }
 
 #[test]

@@ -211,7 +211,7 @@ fn gaps_are_as_announced(evidence: &Evidence, loss: &Loss, finding: &mut Finding
             if stored != announced {
                 finding.violated(&[], index, || {
                     format!(
-                        "node {node}: series {code} has the gaps {}, but {} \
+                        "node {node}: the gaps of series {code} are {}, but {} \
                          were announced",
                         plain(&stored),
                         plain(&announced)
