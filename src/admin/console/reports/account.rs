@@ -23,18 +23,24 @@ pub(super) async fn read(
     let (mark, view) = pacer.view(deadline).await?;
     let mut unused = BTreeMap::<SeriesCode, u64>::new();
     let mut from = None;
-    loop {
+    let summary = loop {
         let view = view.clone();
         let account = account.clone();
-        let page = pacer.read(deadline, move || view.balance_page(&account, from)).await?;
+        // The quota shares the last page's turn, so that most accounts queue only once.
+        let read = move || {
+            let page = view.balance_page(&account, from)?;
+            let summary = page.next.is_none().then(|| quota(&view, account)).transpose()?;
+            Ok((page, summary))
+        };
+        let (page, summary) = pacer.read(deadline, read).await?;
         page.unused
             .into_iter()
             .for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);
         from = page.next;
-        if from.is_none() {
-            break;
+        if let Some(summary) = summary {
+            break summary;
         }
-    }
+    };
     let of_series = |(series, unused): (&SeriesCode, &u64)| SeriesBalance {
         series_code: series.to_string(),
         unused: *unused,
@@ -43,7 +49,7 @@ pub(super) async fn read(
         mark: Some(mark),
         unused: unused.values().sum(),
         series: unused.iter().map(of_series).collect(),
-        ..pacer.read(deadline, move || quota(&view, account)).await?
+        ..summary
     })
 }
 

@@ -12,7 +12,7 @@ use stampede_storage::{RocksView, StorageError};
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::Handler;
 use stampede_transport::ledger_node::ClusterNode;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 #[derive(Clone)]
@@ -38,15 +38,7 @@ impl Pacer {
         deadline: Instant,
         read: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        let wait = async {
-            let turn = self.turn.clone().lock_owned().await;
-            sleep_until(*turn).await;
-            turn
-        };
-        let busy = |_| {
-            Failure::new(Reason::Overloaded, "other consoles are reading the ledger: try again")
-        };
-        let mut turn = timeout_at(deadline, wait).await.map_err(busy)?;
+        let mut turn = take_turn(&self.turn, deadline).await?;
         // The read keeps the turn, so its pause follows even if the caller has gone away.
         let paced = move || {
             let begun = Instant::now();
@@ -55,5 +47,43 @@ impl Pacer {
             found
         };
         self.handler.look_up_page(deadline, paced).await
+    }
+}
+
+/// Waits for at most half of the time that is left. Otherwise a long queue would give every turn to
+/// a call that is about to expire, and no read would end in time while the callers retry.
+async fn take_turn(
+    turn: &Arc<Mutex<Instant>>,
+    deadline: Instant,
+) -> Result<OwnedMutexGuard<Instant>, Failure> {
+    let now = Instant::now();
+    let latest_start = now + deadline.saturating_duration_since(now) / 2;
+    let wait = async {
+        let turn = Arc::clone(turn).lock_owned().await;
+        sleep_until(*turn).await;
+        turn
+    };
+    let busy =
+        |_| Failure::new(Reason::Overloaded, "other consoles are reading the ledger: try again");
+    timeout_at(latest_start, wait).await.map_err(busy)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn queued_read_is_shed_before_its_deadline_and_leaves_the_turn_to_the_next() {
+        let turn = Arc::new(Mutex::new(Instant::now()));
+        let held = turn.lock().await;
+        let deadline = Instant::now() + Duration::from_secs(2);
+        let too_late = deadline - Duration::from_millis(10);
+        let shed = timeout_at(too_late, take_turn(&turn, deadline)).await.expect("it gave up");
+        assert_eq!(shed.unwrap_err().reason, Reason::Overloaded);
+
+        drop(held);
+        assert!(take_turn(&turn, deadline + Duration::from_secs(60)).await.is_ok());
     }
 }
