@@ -45,6 +45,7 @@ use stampede_chaos_scenario::{Clients, Scenario};
 use stampede_chaos_util::slowdown;
 use stampede_chaos_util::task_group::TaskGroup;
 
+use documents::accounts::OpenReports;
 use overtime::Overtime;
 use prefill::OldRequests;
 use provider::Provider;
@@ -68,6 +69,7 @@ pub struct Workload {
     /// Kept only in a scenario with a prefill.
     old_requests: Option<OldRequests>,
     retry_budget: RetryBudget,
+    open_reports: OpenReports,
     buyers: TaskGroup,
     history_closed: AtomicBool,
 }
@@ -94,6 +96,7 @@ impl Workload {
             records: scenario.disaster.as_ref().map(|_| ClientRecords::default()),
             old_requests: (scenario.traffic.prefill > 0).then(OldRequests::default),
             retry_budget: RetryBudget::default(),
+            open_reports: OpenReports::default(),
             buyers: TaskGroup::new(scenario.clients.buyers_in_flight_max),
             history_closed: AtomicBool::new(false),
         })

@@ -17,6 +17,7 @@ use stampede_chaos_history::{
     Read, ReadAnswer, Report, Request, Text, WriteAnswer, Written,
 };
 use stampede_chaos_scenario::Scenario;
+use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::charge::{Charge, payment_name};
@@ -28,6 +29,20 @@ use crate::{Workload, limits};
 const FIRST_BUYER: u32 = 3 << 26;
 /// The stamps of the buyer's two orders.
 const QUANTITIES: [u32; 2] = [3, 1];
+/// The kinds of report that the buyers read from the console.
+const REPORTS: usize = 9;
+
+/// The console's reports that are being read, each by one buyer at a time. A node serves them one
+/// after the other, so more readers would only time out and retry, long after the traffic's end.
+#[derive(Default)]
+pub(crate) struct OpenReports([Mutex<()>; REPORTS]);
+
+impl OpenReports {
+    /// Returns `None` while another buyer reads this kind.
+    fn open(&self, kind: usize) -> Option<MutexGuard<'_, ()>> {
+        self.0[kind].try_lock().ok()
+    }
+}
 
 /// Starts the account buyers on schedule, from now. They count among those of the traffic.
 pub fn run_arrivals<'a>(
@@ -263,7 +278,7 @@ impl AccountBuyer {
         let account = self.account.clone();
         let page_size = self.rng.random_range(1..=20);
         let filter = if self.rng.random() { account.clone() } else { Text::new() };
-        let reads = [
+        let reads: [Query; REPORTS] = [
             Query::GetSales,
             Query::ListNewestOrders {
                 account: filter,
@@ -280,7 +295,10 @@ impl AccountBuyer {
             Query::GetAccount { account: account.clone() },
             Query::ListUsedStamps { account, page_size },
         ];
-        let mut read = reads[self.number as usize % reads.len()].clone();
+        let only_contested: bool = self.rng.random();
+        let kind = self.number as usize % REPORTS;
+        let Some(_open) = self.market.open_reports.open(kind) else { return Ok(()) };
+        let mut read = reads[kind].clone();
         for _ in 0..limits::CONSOLE_READS_MAX {
             let Some(answer) = self.query(read.clone()).await? else { break };
             if matches!(&answer, ReadAnswer::Report(report) if **report == Report::Sales { all: None })
@@ -293,7 +311,6 @@ impl AccountBuyer {
         if matches!(read, Query::GetSales) {
             self.query(Query::GetDisputes).await?;
         } else if matches!(read, Query::ListNewestPayments { .. }) {
-            let only_contested: bool = self.rng.random();
             let amount_idr = (!only_contested).then_some(self.purchases[0].1.amount_idr);
             self.query(Query::FilterPayments { amount_idr, only_contested, page_size }).await?;
         }
@@ -427,5 +444,20 @@ fn advance_page(list: &mut Query, page: ReadAnswer) -> bool {
             !page_token.is_empty() && after.is_some()
         }
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slow_report_gets_no_second_reader_and_blocks_no_other_kind() {
+        let reports = OpenReports::default();
+        let slow = reports.open(0).unwrap();
+        assert!(reports.open(0).is_none());
+        assert!((1..REPORTS).all(|kind| reports.open(kind).is_some()));
+        drop(slow);
+        assert!(reports.open(0).is_some());
     }
 }
