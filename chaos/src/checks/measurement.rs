@@ -101,7 +101,7 @@ impl Measurement {
     #[must_use]
     pub fn worst_text(&self) -> String {
         match self.worst {
-            None => "beyond the bound".to_owned(),
+            None => format!("more than {}", self.unit.format(self.bound)),
             Some(worst) if self.is_within_bound() => self.unit.format(worst),
             Some(worst) => format!("{}, beyond the bound", self.unit.format(worst)),
         }
@@ -191,7 +191,7 @@ mod tests {
     fn worst_time_is_the_longest_and_a_miss_never_rounds_to_its_bound() {
         assert_eq!(worst_time(&[Some(MS), Some(500 * MS), Some(2 * MS)]), "500 ms");
         assert_eq!(worst_time(&[Some(500 * MS + 1)]), "501 ms, beyond the bound");
-        assert_eq!(worst_time(&[Some(MS), None, Some(MS)]), "beyond the bound");
+        assert_eq!(worst_time(&[Some(MS), None, Some(MS)]), "more than 500 ms");
     }
 
     #[test]

@@ -85,12 +85,37 @@ impl PortalResults {
                      lost responses"
                 ),
             ));
-            lines.extend(
-                self.delivery_ms
-                    .iter()
-                    .map(|(portal, delay)| ("delay", format!("{portal}: {}", delay.durations()))),
-            );
+            lines.extend(self.slowest_deliveries().map(|text| ("delay", text)));
         }
         lines
+    }
+
+    /// Names two portals, because the slowest is usually the one whose endpoint was dead.
+    fn slowest_deliveries(&self) -> Option<String> {
+        let mut delays: Vec<_> = self.delivery_ms.iter().collect();
+        delays.sort_by(|(_, left), (_, right)| right.p95.total_cmp(&left.p95));
+        let named: Vec<String> = ["slowest", "next"]
+            .into_iter()
+            .zip(delays)
+            .map(|(rank, (portal, delay))| format!("{rank} {portal}: {}", delay.durations()))
+            .collect();
+        (!named.is_empty()).then(|| named.join("; "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_line_names_the_two_slowest_portals() {
+        let mut results = PortalResults::default();
+        results.add("events", 3);
+        for (portal, delay_ms) in [("a", 200.0), ("b", 100.0), ("c", 300.0)] {
+            results.delivery_ms.insert(portal.to_owned(), Spread::of([delay_ms]).unwrap());
+        }
+        let mut lines = results.lines();
+        lines.retain(|(label, _)| *label == "delay");
+        assert_eq!(lines, [("delay", "slowest c: 300 ms; next a: 200 ms".to_owned())]);
     }
 }

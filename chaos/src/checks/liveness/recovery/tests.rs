@@ -114,7 +114,7 @@ fn each_bound_records_its_worst_value() {
     );
     assert_eq!(
         worst(killed(LONG_MS, |sent_ms| sent_ms + 600)),
-        ["first_success 600 ms, beyond the bound", "p99_back beyond the bound"]
+        ["first_success 600 ms, beyond the bound", "p99_back more than 2.00 s"]
     );
     assert_eq!(worst(hangs_on_a_full_disk(501))[0], "first_success 501 ms, beyond the bound");
 }
