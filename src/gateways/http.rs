@@ -43,8 +43,9 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use bytes::Bytes;
+use stampede_consensus::Consistency;
 use stampede_domain::serial_code::SerialKey;
-use stampede_domain::{DrillId, Rupiah};
+use stampede_domain::{DrillId, FeatureLevel, Rupiah};
 use stampede_input::gateway::SnapService;
 use stampede_transport::connection::listener::Listener;
 use stampede_transport::drill_ledger;
@@ -275,6 +276,12 @@ impl<N: LedgerNode> WebhookServer<N> {
         deadline: &mut Deadline,
     ) -> Handled {
         let Received { notification, transfer, may_hide_fee, shared_request } = received;
+        // At too low a level, this node would drop a payment's fee and aliases, or a reversal.
+        if self.handler.node().may_have_missed(FeatureLevel::TWO) {
+            let caught_up =
+                self.handler.read(Consistency::Linearizable, deadline.left(), |_| Ok(()));
+            caught_up.await.map_err(unavailable)?;
+        }
         if let Some(transfer) = transfer {
             return self.handle_transfer(transfer, deadline).await;
         }
@@ -360,9 +367,7 @@ fn is_timeout(error: &axum::Error) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use stampede_consensus::{
-        Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted,
-    };
+    use stampede_consensus::{Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted};
     use stampede_domain::Command;
     use stampede_domain::serial_keys::KeyRing;
     use stampede_proto::v1;
@@ -383,6 +388,7 @@ mod tests {
     struct AcceptingNode {
         /// The time that each submission was allowed.
         timeouts: Arc<parking_lot::Mutex<Vec<Duration>>>,
+        is_catching_up: bool,
     }
 
     impl LedgerNode for AcceptingNode {
@@ -399,6 +405,10 @@ mod tests {
 
         async fn read(&self, _: Consistency, _: Duration) -> Result<Read<Self::View>, ReadError> {
             Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader })
+        }
+
+        fn may_have_missed(&self, _: FeatureLevel) -> bool {
+            self.is_catching_up
         }
 
         fn client_address(&self, _: u64) -> Option<String> {
@@ -465,6 +475,15 @@ mod tests {
             stop,
         ));
         (address, handler, port)
+    }
+
+    #[tokio::test]
+    async fn node_that_cannot_learn_the_feature_level_submits_nothing() {
+        let node = AcceptingNode { is_catching_up: true, ..AcceptingNode::default() };
+        let (address, _handler, _port) = serve(node.clone(), Arc::default()).await;
+        let response = answer(&address, &notice()).await;
+        assert!(response.starts_with("HTTP/1.1 503 "), "{response}");
+        assert!(node.timeouts.lock().is_empty());
     }
 
     #[tokio::test]

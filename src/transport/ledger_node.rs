@@ -70,6 +70,13 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         FeatureLevel::BASE
     }
 
+    /// Whether the cluster may have reached `level` long ago, although this node has not. The
+    /// compatibility promise does not cover this method.
+    #[doc(hidden)]
+    fn may_have_missed(&self, _level: FeatureLevel) -> bool {
+        false
+    }
+
     /// Counts a call that was shed before it was submitted.
     fn shed(&self, _class: PriorityClass) {}
 
@@ -134,6 +141,10 @@ where
 
     fn level(&self) -> FeatureLevel {
         Self::level(self)
+    }
+
+    fn may_have_missed(&self, level: FeatureLevel) -> bool {
+        !self.has_caught_up() && Self::level(self) < level
     }
 
     fn shed(&self, class: PriorityClass) {

@@ -5,6 +5,7 @@ mod addresses;
 pub(super) mod admin;
 mod background;
 pub(super) mod drain;
+mod first_catch_up;
 mod leases;
 mod levels;
 pub(super) mod membership;
@@ -31,6 +32,7 @@ use stampede_domain::Command;
 use stampede_storage::{LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
 use tokio::sync::Semaphore;
 
+use self::first_catch_up::FirstCatchUp;
 use super::admission;
 use super::api::{
     Clock, Consistency, LogBudget, NodeSettings, PeerError, Read, ReadError, RetryReason,
@@ -84,6 +86,7 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) proposer: Arc<Proposer<RT, RaftTarget<RT, S, P>>>,
     pub(super) reads: Arc<ReadIndexer<RT, S, P>>,
     pub(super) leader_contact: Arc<LeaderContact<RT>>,
+    first_catch_up: FirstCatchUp,
     pub(super) time: Arc<ClusterClock<RT>>,
     pub(super) low_disks: Arc<LowDiskState>,
     pub(super) links: Arc<Links<P>>,
@@ -241,6 +244,7 @@ where
             proposer,
             reads,
             leader_contact,
+            first_catch_up: FirstCatchUp::default(),
             time,
             low_disks: heard.low_disks.clone(),
             links,

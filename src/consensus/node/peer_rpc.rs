@@ -70,6 +70,9 @@ where
             if verified.is_ok() {
                 first_match_index.get_or_init(|| request.match_index);
                 unanswered_ms.store(request.unanswered_ms, Ordering::Relaxed);
+                if let Some(committed) = &request.leader_commit {
+                    node.inner.first_catch_up.note_commit((committed.term, committed.index));
+                }
             }
             let node = node.clone();
             async move {

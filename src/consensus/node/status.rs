@@ -128,6 +128,20 @@ where
         self.has_leader_contact(&self.inner.raft.metrics().borrow_watched())
     }
 
+    /// Whether this node has caught up with a leader at any time since it started.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_caught_up(&self) -> bool {
+        let catch_up = &self.inner.first_catch_up;
+        if !catch_up.is_done() && self.hears_leader() {
+            let term = self.inner.raft.metrics().borrow_watched().vote.leader_id.term;
+            if let Some(applied) = self.inner.ledger.meta().applied {
+                catch_up.note_applied((applied.term, applied.index), term);
+            }
+        }
+        catch_up.is_done()
+    }
+
     /// Entries that the leader has reported as committed, and that are not applied here yet.
     #[must_use]
     pub fn entries_behind(&self) -> u64 {

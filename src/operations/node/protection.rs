@@ -5,7 +5,6 @@ use std::io;
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use stampede_base::clock;
@@ -292,18 +291,9 @@ impl Protection {
     }
 }
 
-/// Until a node has heard a leader, it cannot know how far behind it is.
+/// Whether the node's ledger is too old to check credentials with.
 fn is_behind(node: ClusterNode) -> impl Fn() -> bool + Send + Sync {
-    let has_heard_leader = AtomicBool::new(false);
-    move || {
-        if !has_heard_leader.load(Ordering::Relaxed) {
-            if !node.hears_leader() {
-                return true;
-            }
-            has_heard_leader.store(true, Ordering::Relaxed);
-        }
-        node.entries_behind() > READY_APPLY_LAG_ENTRIES_MAX
-    }
+    move || !node.has_caught_up() || node.entries_behind() > READY_APPLY_LAG_ENTRIES_MAX
 }
 
 /// The file of the local socket, which is removed when this is dropped.

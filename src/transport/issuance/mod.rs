@@ -64,11 +64,11 @@ impl<N: LedgerNode> Issuance<N> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
         let command = validate(request.get_ref()).map_err(Failure::from)?;
-        let command =
-            idempotency_key::attach(command, request.metadata(), || self.handler.node().level());
         let deadline = Instant::now() + within;
         let handler = self.handler.of_caller(&request, &self.calls);
+        let metadata = request.metadata();
         let responded = async {
+            let command = idempotency_key::attach(command, metadata, &self.handler, within).await?;
             let command = rights.attribute(command)?;
             self.handler.check_new_ids(&command, &rights, deadline).await?;
             let (receipt, outcome) = handler
