@@ -154,9 +154,9 @@ impl<'a> EventCheck<'a> {
         event.sequence == 0 && log_index(event) <= self.expected.mixed_through
     }
 
-    /// Whether such a node may have left this event of the model out.
+    /// Whether a node below feature level 3 may have left this event of the model out.
     fn is_optional(&self, event: &Event) -> bool {
-        is_newer_type(&event.r#type) && log_index(event) <= self.expected.mixed_through
+        is_newer_type(&event.r#type) && log_index(event) < self.expected.all_types_from
     }
 
     /// Finds an event that `portal` got in the model, and checks its id. Reports why it cannot.

@@ -32,6 +32,7 @@ use stampede_chaos_util::stats::MS;
 
 use self::restore::Histories;
 use super::case::CommitProgress;
+use super::evidence::{CallSummary, Known};
 use super::ledger::restore::safety_violations;
 use super::liveness::timeline;
 use super::{Evidence, Finding, Invariant};
@@ -45,6 +46,8 @@ struct Expected {
     last_index: u64,
     /// During an upgrade, release 0.3.0 may have served the events up to this log index.
     mixed_through: u64,
+    /// During an upgrade, the feature level may have hidden the newer types before this log index.
+    all_types_from: u64,
     /// The Unix times at which a webhook may come from a node with a wrong clock.
     wrong_clocks_ms: Vec<Range<u64>>,
     /// By portal, in log order.
@@ -184,12 +187,26 @@ fn replay(log: &Log, evidence: &Evidence, seen: &[Seen]) -> io::Result<Expected>
     expected.wrong_clocks_ms = wrong_clocks_ms(evidence);
     let faults = timeline::windows(evidence);
     let first = |kind: FaultKind| faults.iter().find(|fault| *fault.kind == *kind.name());
-    if first(FaultKind::UpgradeNode).is_some() && feed_order::has_first_release(seen) {
+    if first(FaultKind::UpgradeNode).is_none() {
+        return Ok(expected);
+    }
+    let finalized = first(FaultKind::FinalizeUpgrade);
+    let raised_before = finalized.and_then(|it| first_index_after(&evidence.moments, it.undone_ns));
+    expected.all_types_from = raised_before.unwrap_or(u64::MAX);
+    if feed_order::has_first_release(seen) {
         let progress = CommitProgress::of(&evidence.shown);
-        let finalized = first(FaultKind::FinalizeUpgrade);
         expected.mixed_through = finalized.map_or(u64::MAX, |it| progress.before(it.injected_ns));
     }
     Ok(expected)
+}
+
+/// The lowest log index that was certainly written after `at_ns`.
+fn first_index_after(calls: &[CallSummary], at_ns: u64) -> Option<u64> {
+    calls
+        .iter()
+        .filter(|call| call.invoked_ns > at_ns && call.known == Known::Executed)
+        .map(|call| call.index)
+        .min()
 }
 
 fn wrong_clocks_ms(evidence: &Evidence) -> Vec<Range<u64>> {

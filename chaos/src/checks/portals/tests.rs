@@ -10,7 +10,7 @@ use stampede_chaos_proto::v1::{Position, ReadMark};
 
 use super::signature::{is_signed_with, signature};
 use super::*;
-use crate::evidence::{CallSummary, Command, Known, OutcomeKind, RequestKind};
+use crate::evidence::{Command, OutcomeKind, RequestKind};
 use crate::fixtures::{self, SERIES, at, name};
 
 const SECRETS: [&str; 2] = ["whsec_b2xk", "whsec_bmV3"];
@@ -119,6 +119,9 @@ struct Record {
     deliveries: Vec<Delivery>,
     progress: Progress,
     mixed_through: u64,
+    all_types_from: u64,
+    /// Further events of the model, which neither the feed nor the endpoint got.
+    withheld: Vec<Event>,
 }
 
 /// The violations and the inconclusive reasons of V32, after `alter`.
@@ -131,6 +134,8 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
         feed,
         deliveries,
         mixed_through: 0,
+        all_types_from: 0,
+        withheld: Vec::new(),
         progress: Progress { portal: "a".into(), next_log_index: 11, ..Progress::default() },
     };
     alter(&mut record);
@@ -167,7 +172,14 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     ]);
     let mut finding = Finding::of(Invariant::PortalEvents);
     let mut results = PortalResults::default();
-    let expected = Expected { mixed_through: record.mixed_through, ..expected(&seen) };
+    let mut expected = Expected {
+        mixed_through: record.mixed_through,
+        all_types_from: record.all_types_from,
+        ..expected(&seen)
+    };
+    let modelled = expected.events.get_mut("a").unwrap();
+    modelled.extend(record.withheld);
+    modelled.sort_by_key(events::log_index);
     events::check(&seen, &expected, &mut results, &mut finding);
     events::check_delays(&seen, &results, 1_000, &mut finding);
     texts(finding)
@@ -503,6 +515,21 @@ fn event_may_lack_its_sequence_only_while_the_releases_are_mixed() {
     };
     assert_eq!(unnumbered(6), [""; 0]);
     assert!(unnumbered(5).iter().any(|text| text.contains("that the log does not have")));
+}
+
+#[test]
+fn only_newer_types_may_be_missing_and_only_before_the_level_rises() {
+    let without = |kind: &str, all_types_from| {
+        faults_after(|it| {
+            it.all_types_from = all_types_from;
+            it.withheld.push(Event { r#type: kind.into(), ..it.feed[0].clone() });
+        })
+    };
+    assert_eq!(without("order.cancelled", 7), [""; 0]);
+    for (kind, all_types_from) in [("order.cancelled", 6), ("order.expired", 7)] {
+        let faults = without(kind, all_types_from).join("; ");
+        assert!(faults.contains("skipped") && faults.contains("never accepted"), "{faults}");
+    }
 }
 
 fn page(events: &[Event]) -> Seen {
