@@ -10,7 +10,7 @@ use crate::Workload;
 use crate::retry::RetryableCall;
 
 /// The operator's session. Those of buyers start at 1.
-const SESSION: u32 = 0;
+pub(crate) const SESSION: u32 = 0;
 
 /// # Errors
 /// The request is refused, or its outcome stays unknown.

@@ -14,7 +14,7 @@ use tokio::sync::Semaphore;
 
 use super::Workload;
 use super::restore::ClientRecords;
-use crate::limits;
+use crate::{limits, operator};
 
 /// A needless backoff of this length would use much of the recovery time that V14 allows.
 const LONG_BACKOFF: Duration = Duration::from_millis(500);
@@ -198,7 +198,8 @@ impl<'a> PendingRequest<'a> {
         call: Call,
         beside: Option<ExtraRecord>,
     ) -> Result<CallResult, HistoryClosed> {
-        let _permit = if self.unknowns > 0 {
+        // The operator's steps end an outage, so they must not wait behind the buyers' retries.
+        let _permit = if self.unknowns > 0 && call.session != operator::SESSION {
             self.market.retry_budget.of(&call.request).acquire().await.ok()
         } else {
             None
@@ -422,6 +423,21 @@ mod tests {
             assert!(futures_util::poll!(&mut sending).is_pending());
             tokio::task::yield_now().await;
         }
+    }
+
+    #[tokio::test]
+    async fn operator_retries_without_the_budget() {
+        // Accepts connections and never responds.
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let (market, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| {
+            it.attempt_deadline = Span::from_millis(5);
+            it.attempts_max = 2;
+        });
+        let call = RetryableCall { session: operator::SESSION, ..cancel_call(1) };
+        market.retry_budget.of(&call.request).forget_permits(limits::RETRIES_IN_FLIGHT_MAX);
+        let sent = tokio::time::timeout(Duration::from_secs(60), market.until_known(call)).await;
+        assert_eq!(sent.unwrap(), Ok(None));
+        assert_eq!(market.client.recorder().ops_so_far(), 2);
     }
 
     fn cancel_call(intended_ns: u64) -> RetryableCall {
