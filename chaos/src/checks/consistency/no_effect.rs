@@ -91,7 +91,10 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
                 _ if calls.is_empty() && !forged.is_empty() => {
                     format!("the command at position {place} is a forged notification")
                 }
-                _ if calls.is_empty() => format!("no client sent the command at position {place}"),
+                _ if calls.is_empty() => {
+                    let command = describe::request(request);
+                    format!("no client sent the command at position {place}: {command}")
+                }
                 _ if has_effect => format!("no call accounts for the effect at position {place}"),
                 _ => format!(
                     "the command at position {place} was already committed when a client first sent it"
@@ -198,12 +201,19 @@ fn refusals_come_from_the_ledger(case: &Case, finding: &mut Finding) {
     }
     for op in genuine {
         let listed = refusals(&op.invoke.request);
+        let call = || {
+            format!(
+                "the call \"{}\" to node {}",
+                describe::request(&op.invoke.request),
+                op.invoke.node
+            )
+        };
         for answer in &op.answers {
             let is_disk_low =
                 matches!(&answer.outcome, Outcome::NotDone { reason } if **reason == *DISK_LOW);
             if is_disk_low && !is_new_work(&op.invoke) {
                 finding.violated(&[op.id()], None, || {
-                    format!("a call that is not a new order was rejected with {DISK_LOW}")
+                    format!("{} is not a new order, but was rejected with {DISK_LOW}", call())
                 });
             }
             let Outcome::Refused { reason, place, .. } = &answer.outcome else { continue };
@@ -211,12 +221,13 @@ fn refusals_come_from_the_ledger(case: &Case, finding: &mut Finding) {
             if !listed.contains(&&**reason) {
                 finding.violated(&[op.id()], index, || {
                     format!(
-                        "refused with {reason}, which the protocol does not list for this request"
+                        "{} was refused with {reason}, which the protocol does not list for it",
+                        call()
                     )
                 });
             } else if place.is_none() && op.invoke.request.is_write() {
                 finding.violated(&[op.id()], None, || {
-                    format!("refused with {reason}, but without a log position")
+                    format!("{} was refused with {reason}, but without a log position", call())
                 });
             }
         }

@@ -45,7 +45,7 @@ impl Verdict {
         let onsets = onsets(evidence, &self.fault_times, &self.decisive(&findings));
         let sentence = if let Some(cause) = onsets.first() {
             let period_ms = quoted_period_ms(cause.at_ms, &self.fault_times, evidence);
-            let quote = quote_a_node(folder, evidence, &period_ms);
+            let quote = quote_a_node(folder, evidence, &period_ms, &cause.finding.id);
             format!("{}{quote}.", describe(cause, &self.fault_times))
         } else {
             let reason = self.doubts().into_iter().next().unwrap_or_default();
@@ -165,9 +165,14 @@ fn quoted_period_ms(at_ms: Option<f64>, faults: &[FaultTimes], evidence: &Eviden
     at_ms - SAME_INCIDENT_MS..end_ms
 }
 
-/// The sentence's last clause, which is empty if no node logged an error.
-fn quote_a_node(folder: &RunFolder, evidence: &Evidence, period_ms: &Range<f64>) -> String {
-    match first_error(folder, &evidence.facts, period_ms) {
+/// The sentence's last clause, which is empty if no node logged an error that bears on `check`.
+fn quote_a_node(
+    folder: &RunFolder,
+    evidence: &Evidence,
+    period_ms: &Range<f64>,
+    check: &str,
+) -> String {
+    match first_error(folder, &evidence.facts, period_ms, check) {
         Ok(Some(error)) => {
             let when = timestamp(error.at_ms);
             format!("; at {when}, node {} logged {}", error.node, excerpt(&error.text))

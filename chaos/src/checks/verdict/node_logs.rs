@@ -8,6 +8,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use serde_json::{Map, Value};
 use stampede_chaos_history::{RunFacts, RunFolder};
 
+use crate::Invariant;
+
 /// Events that report a wrong ledger or history, which a node may notice long afterwards.
 const DIAGNOSES: [&str; 5] =
     ["history_forked", "history_lost", "ledger_differs", "ledgers_disagree", "invariant_violated"];
@@ -24,7 +26,8 @@ pub(super) struct NodeError {
     is_diagnosis: bool,
 }
 
-/// The first diagnosis since `period_ms` began, or else the first error within it.
+/// The first diagnosis since `period_ms` began, or else the first error within it that bears on
+/// the check with the id `check`.
 ///
 /// # Errors
 /// A log exists, but cannot be read.
@@ -32,6 +35,7 @@ pub(super) fn first_error(
     folder: &RunFolder,
     facts: &RunFacts,
     period_ms: &Range<f64>,
+    check: &str,
 ) -> io::Result<Option<NodeError>> {
     let is_related = |error: &NodeError| {
         period_ms.contains(&error.at_ms) || error.is_diagnosis && error.at_ms >= period_ms.start
@@ -44,7 +48,7 @@ pub(super) fn first_error(
             opened => opened?,
         };
         for line in BufReader::new(log).split(b'\n') {
-            errors.extend(parse(&line?, *node, facts.started_at_ms).filter(is_related));
+            errors.extend(parse(&line?, *node, facts.started_at_ms, check).filter(is_related));
         }
     }
     Ok(errors.into_iter().min_by(|one, other| {
@@ -52,12 +56,44 @@ pub(super) fn first_error(
     }))
 }
 
+/// Whether a node's `event` can explain a violation of the check with this id.
+fn bears_on(event: &str, check: &str) -> bool {
+    use Invariant::{
+        AfterRestore, DiskFaults, Durability, Expiry, RaftSafety, Recovery, ReplicasAgree, Restore,
+        SteadyState, UnknownsResolve,
+    };
+    let explained: &[Invariant] = match event {
+        _ if DIAGNOSES.contains(&event) => return true,
+        "export_not_recorded" => &[],
+        "expiry_search_failed" => &[Expiry],
+        "receipt_conflict" => &[AfterRestore],
+        "cluster_halted" | "history_contradicted" => &[Restore, Recovery, UnknownsResolve],
+        "fatal" | "wrong_disk" | "repair_restart" | "repair_started" | "derived_data_discarded" => {
+            &[
+                Durability,
+                ReplicasAgree,
+                RaftSafety,
+                DiskFaults,
+                Recovery,
+                SteadyState,
+                UnknownsResolve,
+            ]
+        }
+        // Any other error can explain an outage, but not a wrong response.
+        _ => &[Recovery, SteadyState, UnknownsResolve],
+    };
+    explained.iter().any(|invariant| invariant.id() == check)
+}
+
 /// Returns `None` for any other line, such as one that a kill cut short.
-fn parse(line: &[u8], node: u16, started_at_ms: u64) -> Option<NodeError> {
+fn parse(line: &[u8], node: u16, started_at_ms: u64, check: &str) -> Option<NodeError> {
     let fields: Map<String, Value> = serde_json::from_slice(line).ok()?;
     // A library's lines have no event. The node repeats those that matter in its own words.
     let event = fields.get("event")?.as_str()?;
     if fields.get("level")?.as_str()? != "ERROR" && !WARNINGS.contains(&event) {
+        return None;
+    }
+    if !bears_on(event, check) {
         return None;
     }
     let logged = humantime::parse_rfc3339(fields.get("timestamp")?.as_str()?).ok()?;
@@ -76,4 +112,25 @@ fn parse(line: &[u8], node: u16, started_at_ms: u64) -> Option<NodeError> {
     };
     let at_ms = since_start.as_secs_f64() * 1_000.0;
     Some(NodeError { node, at_ms, text, is_diagnosis: DIAGNOSES.contains(&event) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn error_is_quoted_only_for_a_check_that_it_can_explain() {
+        for (event, expected) in [
+            ("export_not_recorded", [false, false, false]),
+            ("disk_low", [false, false, true]),
+            ("fatal", [true, false, true]),
+            ("history_forked", [true, true, true]),
+        ] {
+            assert_eq!(
+                ["V1", "V9", "V14"].map(|check| bears_on(event, check)),
+                expected,
+                "{event}"
+            );
+        }
+    }
 }

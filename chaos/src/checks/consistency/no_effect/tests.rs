@@ -178,6 +178,14 @@ fn refusals_of(op: Op) -> u64 {
 }
 
 #[test]
+fn unlisted_refusal_names_its_call_and_node() {
+    let op = call(1, [10, 20], place(3), refused("CREDENTIALS_INVALID"));
+    let finding = run_check(&Evidence::default(), &shard_with(vec![op]), refused_had_no_effect);
+    let text = &finding.shown[0].text;
+    assert!(text.starts_with("the call \"place order ") && text.contains(" to node "), "{text}");
+}
+
+#[test]
 fn refusal_needs_a_listed_reason_and_a_position() {
     let nowhere = |reason: &str| Outcome::Refused {
         reason: reason.into(),
