@@ -36,6 +36,9 @@ fn print_explanation(explanation: &Explanation, findings: &[Finding]) {
     if let Some(why) = &explanation.outside_promise {
         say!("note    {why}");
     }
+    if let Some(example) = second_example(explanation, findings) {
+        say!("also    {}", excerpt(example));
+    }
     let consequences = explanation
         .checks
         .iter()
@@ -43,6 +46,14 @@ fn print_explanation(explanation: &Explanation, findings: &[Finding]) {
         .filter_map(|check| findings.iter().find(|finding| finding.id == check.id))
         .map(|finding| format!("{} {} ({})", finding.id, finding.state(), finding.name));
     print_some("then", consequences.collect(), SUMMARY_ROWS_MAX);
+}
+
+/// Returns another violation of the check that the opening sentence names.
+fn second_example<'a>(explanation: &Explanation, findings: &'a [Finding]) -> Option<&'a str> {
+    let cause = explanation.checks.first()?;
+    let finding = findings.iter().find(|finding| finding.id == cause.id)?;
+    let other = finding.shown.iter().find(|example| example.text != cause.text)?;
+    Some(&other.text)
 }
 
 fn print_some(label: &str, rows: Vec<String>, rows_max: usize) {
