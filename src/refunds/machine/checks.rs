@@ -40,10 +40,26 @@ pub(super) fn rule_out_doubts<'a>(
     if count_failures(statement, Obstacle::is_doubt) > 0 && !records.refund.payout.is_released {
         return Err(Obstacle::BooksDiffer);
     }
+    if may_have_paid_a_lost_void(records) && !records.refund.payout.is_released {
+        return Err(Obstacle::BooksDiffer);
+    }
     if may_have_unseen_request(records) || may_have_unseen_cause(records) {
         return Err(Obstacle::StatusLagging);
     }
     Ok(statement)
+}
+
+/// Whether a payment that issued no stamps after a restore has been returned in part. A lost
+/// history may have issued its order, and refunded a void. The order's other payment then went back
+/// whole, so the rest of this one would be too much.
+fn may_have_paid_a_lost_void(records: &Records) -> bool {
+    let issued_stamps = matches!(
+        records.refund.reason,
+        RefundReason::Void | RefundReason::SellerFault | RefundReason::ReversalUndone
+    );
+    let precedes_recovery_end = records.payment.recorded_at <= records.recovered_at;
+    let is_partly_returned = records.refund.amount < records.payment.amount;
+    !issued_stamps && precedes_recovery_end && is_partly_returned
 }
 
 /// Whether the ledger has a reversal or a failed transfer that the gateway may not show yet.

@@ -160,6 +160,30 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
     shop.assert_paid_once("py-unpaid", AMOUNT);
 }
 
+#[test]
+fn rest_of_a_payment_whose_void_was_lost_waits_for_a_clerk() {
+    let mut shop = Shop::paying(1, NO_LAG);
+    let folder = tempfile::tempdir().unwrap();
+    let target = folder.path().to_str().unwrap();
+    shop.cluster.json(None, &["backup", "create", target]);
+    let part = shop.owe_part("t-voided", QRIS, &[]);
+    shop.assert_paid_once("t-voided", part);
+    restore(&mut shop, target);
+
+    // This time the order's other payment arrives first.
+    let order = shop.gateways.charge("t-voided").order.clone();
+    shop.place_as(&order);
+    shop.record("t-other", &order, PRICE);
+    shop.record("t-voided", &order, PRICE);
+    shop.run("recover finish --no-payouts");
+    shop.set_clock_ahead(LONG_LAG.status_lag);
+    assert_eq!(shop.until("t-voided", "/obstacle", "books_differ")["payer"], "clerk");
+    assert_eq!(shop.gateways.charge("t-voided").paid(), [part]);
+
+    shop.run("refund retry midtrans/t-voided");
+    until("the rest is paid", || shop.gateways.charge("t-voided").paid() == [part, PRICE - part]);
+}
+
 /// Replaces the shop's cluster with one that is restored from `target`.
 fn restore(shop: &mut Shop, target: &str) {
     shop.cluster.kill(1);
