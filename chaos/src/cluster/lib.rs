@@ -375,7 +375,7 @@ impl Cluster {
         for node in &self.nodes {
             node.wait_ready(node.restart_deadline()).await?;
             if self.uses_drill_controls {
-                node.set_clock(Clock::RIGHT).await?;
+                node.reset_clock().await?;
                 node.arm(None).await?;
                 node.will_go_on();
             }

@@ -73,3 +73,5 @@ pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) const SHUTDOWN_TIMEOUT_MAX: Duration = Duration::from_secs(24);
 /// Time for `stampede check invariants`, which replays millions of orders after a bulk load.
 pub(crate) const SELF_CHECK_DEADLINE: Duration = Duration::from_secs(1_200);
+/// Interval between calls to a node that refuses them until it has caught up.
+pub(crate) const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(100);

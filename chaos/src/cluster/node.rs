@@ -24,7 +24,7 @@ use stampede_chaos_proto::drill::{ArmCrashPointRequest, SetClockRequest};
 use stampede_chaos_proto::v1::VerifySerialRequest;
 use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_chaos_scenario::CrashPoint;
-use stampede_chaos_util::slowdown::timeout;
+use stampede_chaos_util::slowdown::{Deadline, timeout};
 use tonic::{Code, Status};
 
 use super::commands::Commands;
@@ -448,6 +448,19 @@ impl Node {
                 status.message()
             ))),
             Err(_) => Err(NodeUnavailable(format!("node {id} did not respond to SetClock"))),
+        }
+    }
+
+    /// Sets the clock right once the node accepts calls. After a start, a node that checks
+    /// credentials refuses them until it has caught up.
+    pub(crate) async fn reset_clock(&self) -> Result<(), NodeUnavailable> {
+        let deadline = Deadline::after(self.restart_deadline());
+        loop {
+            let result = self.set_clock(Clock::RIGHT).await;
+            if result.is_ok() || deadline.has_passed() {
+                return result;
+            }
+            tokio::time::sleep(limits::CATCH_UP_POLL_INTERVAL).await;
         }
     }
 
