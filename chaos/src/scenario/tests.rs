@@ -443,6 +443,11 @@ fn incidents_need_a_cluster_that_stays_at_feature_level_one() {
     assert!(
         refusal("smoke", |traffic| traffic.reconcile = true).contains("traffic.reconcile needs")
     );
+    let reconcile_lost_notices = |traffic: &mut Traffic| {
+        traffic.shares.lost_notice = Share::from_percent(3);
+        traffic.reconcile = true;
+    };
+    assert!(refusal("isolate-leader-switch", reconcile_lost_notices).contains("network.back_end"));
 }
 
 #[test]

@@ -350,6 +350,10 @@ fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
             "traffic.reconcile needs traffic.notice_retry_max or traffic.shares.lost_notice"
         );
         ensure!(!scenario.cluster.tls, "traffic.reconcile cannot be combined with cluster.tls");
+        ensure!(
+            scenario.network.back_end == crate::BackEnd::Proxies,
+            "traffic.reconcile cannot be combined with network.back_end"
+        );
     }
     let Some(key) = traffic.key_of_incidents() else { return Ok(()) };
     let changes_programs =
