@@ -312,6 +312,16 @@ pub trait LedgerState: LedgerView<Error = StorageError> {
     fn indexed(&self) -> Option<&RocksView> {
         None
     }
+
+    /// The same state, in which a read of a record fails if it needs the disk, or `None` if the
+    /// store cannot tell. The compatibility promise does not cover this method.
+    #[doc(hidden)]
+    fn memory_only(&self) -> Option<Self>
+    where
+        Self: Sized,
+    {
+        None
+    }
 }
 
 /// The durable state machine. It is a trait so that the simulation can substitute its own.

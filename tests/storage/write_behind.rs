@@ -4,10 +4,11 @@ use std::fs;
 use std::path::Path;
 
 use prost::Message;
-use stampede_domain::{Change, MemoryLedger, Overlay};
+use stampede_domain::{Change, LedgerView, MemoryLedger, Overlay};
 use stampede_storage::proto::{AuditRecord, OrderRecord, PaymentRecord};
 use stampede_storage::{
-    CommittedEntry, LedgerMeta, LedgerStore, MemoryBudget, RocksLedger, apply_entry, codec,
+    CommittedEntry, LedgerMeta, LedgerState, LedgerStore, MemoryBudget, RocksLedger, apply_entry,
+    codec,
 };
 
 use crate::ledger::{assert_same_answers, contents};
@@ -54,6 +55,33 @@ async fn views_keep_their_state_across_background_flushes() {
             assert_same_answers(view, &Twin::of(&all[..=index]));
         }
     }
+}
+
+#[tokio::test]
+async fn memory_only_view_gives_the_right_record_or_fails() {
+    let dir = tempfile::tempdir().unwrap();
+    let all = entries(21, 150);
+    let twin = Twin::of(&all);
+    open_ledger(dir.path()).unwrap().apply(all).await.unwrap();
+    // A ledger that was just opened has cached no payment.
+    let ledger = open_ledger(dir.path()).unwrap();
+    let view = ledger.view();
+    let memory = view.memory_only().unwrap();
+    let mut misses = 0;
+    for payment in twin.ledger.all_payments() {
+        match memory.payment(&payment.name) {
+            Ok(found) => assert_eq!(found.as_ref(), Some(payment)),
+            Err(_) => misses += 1,
+        }
+        let cold = memory.payments_of_order(payment.order, usize::MAX);
+        let expected = view.payments_of_order(payment.order, usize::MAX).unwrap();
+        assert!(cold.ok().is_none_or(|cold| cold == expected));
+        for (payment, refund) in &expected.payments {
+            assert_eq!(refund.as_ref(), twin.ledger.peek_refund(&payment.name));
+        }
+        assert_eq!(memory.payment(&payment.name).unwrap().as_ref(), Some(payment));
+    }
+    assert!(misses > 0, "the first look-up needs the disk");
 }
 
 #[tokio::test]

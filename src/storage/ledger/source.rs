@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rocksdb::{DB, DBRawIterator, ReadOptions, Snapshot};
+use rocksdb::{DB, DBRawIterator, ReadOptions, ReadTier, Snapshot};
 use stampede_base::planted::Bug;
 use stampede_domain::DrillId;
 
@@ -63,12 +63,30 @@ impl ReadSource for DB {
     }
 }
 
+/// A RocksDB snapshot, with the options that all look-ups in it share.
+struct SnapshotReader<'a> {
+    from_disk: ReadOptions,
+    from_cache: ReadOptions,
+    snapshot: Snapshot<'a>,
+}
+
+impl<'a> SnapshotReader<'a> {
+    fn new(snapshot: Snapshot<'a>) -> Self {
+        let mut from_disk = read_options();
+        from_disk.set_snapshot(&snapshot);
+        let mut from_cache = read_options();
+        from_cache.set_snapshot(&snapshot);
+        from_cache.set_read_tier(ReadTier::BlockCache);
+        Self { from_disk, from_cache, snapshot }
+    }
+}
+
 self_cell::self_cell!(
     /// A RocksDB snapshot together with the database that it borrows.
     struct PinnedSnapshot {
         owner: Arc<Generation>,
         #[covariant]
-        dependent: Snapshot,
+        dependent: SnapshotReader,
     }
 );
 
@@ -80,8 +98,9 @@ pub(super) struct Layers {
 
 impl Layers {
     pub(super) fn new(buffer: BufferView, generation: &Arc<Generation>) -> Self {
-        let flushed =
-            PinnedSnapshot::new(Arc::clone(generation), |generation| generation.snapshot());
+        let flushed = PinnedSnapshot::new(Arc::clone(generation), |generation| {
+            SnapshotReader::new(generation.snapshot())
+        });
         Self { buffers: vec![buffer], flushed: Arc::new(flushed) }
     }
 
@@ -96,12 +115,25 @@ impl Layers {
         self.flushed.borrow_owner()
     }
 
+    /// Like [`ReadSource::find_flushed`], but fails if it needs a block that is not cached.
+    ///
+    /// There is no such form of `MultiGet`, which may report an uncached key as an empty value.
+    pub(super) fn find_cached<T>(
+        &self,
+        key: &[u8],
+        read: impl FnOnce(&[u8]) -> T,
+    ) -> Result<Option<T>, StorageError> {
+        let options = &self.flushed.borrow_dependent().from_cache;
+        let found = self.generation().get_pinned_opt(key, options);
+        Ok(found.map_err(rocks("read the ledger"))?.as_deref().map(read))
+    }
+
     /// Returns the value of each key in the database alone.
     pub(super) fn find_all_flushed(
         &self,
         keys: &[Vec<u8>],
     ) -> Result<Vec<Option<Vec<u8>>>, StorageError> {
-        let values = self.flushed.borrow_dependent().multi_get_opt(keys, read_options());
+        let values = self.flushed.borrow_dependent().snapshot.multi_get_opt(keys, read_options());
         values.into_iter().collect::<Result<_, _>>().map_err(rocks("read the ledger"))
     }
 }
@@ -116,12 +148,13 @@ impl ReadSource for Layers {
         key: &[u8],
         read: impl FnOnce(&[u8]) -> T,
     ) -> Result<Option<T>, StorageError> {
-        let found = self.flushed.borrow_dependent().get_pinned_opt(key, read_options());
+        let options = &self.flushed.borrow_dependent().from_disk;
+        let found = self.generation().get_pinned_opt(key, options);
         Ok(found.map_err(rocks("read the ledger"))?.as_deref().map(read))
     }
 
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
-        self.flushed.borrow_dependent().raw_iterator_opt(options)
+        self.flushed.borrow_dependent().snapshot.raw_iterator_opt(options)
     }
 }
 

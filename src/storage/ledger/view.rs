@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use rocksdb::DB;
+use rocksdb::{DB, DBRawIterator, ReadOptions, ReadTier};
 use stampede_base::planted::Bug;
 use stampede_domain::ledger::DrillView;
 use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
@@ -16,6 +16,7 @@ use stampede_domain::{
     Stamping, Totals,
 };
 
+use super::buffer::BufferView;
 use super::source::{Layers, ReadSource, Records};
 use super::{RefundsDue, indexes};
 use crate::codec::{
@@ -102,22 +103,24 @@ pub struct RocksView {
     published: Arc<PublishedState>,
     /// The drill whose records it shows in place of the real ones.
     drill: Option<DrillId>,
+    /// A read of a record fails if it needs the disk.
+    is_memory_only: bool,
 }
 
 impl RocksView {
     pub(super) const fn new(published: Arc<PublishedState>) -> Self {
-        Self { published, drill: None }
+        Self { published, drill: None, is_memory_only: false }
     }
 
     /// The same state, showing the records of a drill, or the real ones. The metadata, the audit
     /// trail and [`Self::refunds_due_by_reason`] stay the same.
     #[must_use]
     pub fn of_ledger(&self, drill: Option<DrillId>) -> Self {
-        Self { published: Arc::clone(&self.published), drill }
+        Self { drill, ..self.clone() }
     }
 
-    pub(super) fn records(&self) -> Records<'_, Layers> {
-        Records { source: self.state(), drill: self.drill }
+    pub(super) fn records(&self) -> Records<'_, Self> {
+        Records { source: self, drill: self.drill }
     }
 
     /// Runs `look_up` with the watermarks of its ledger. A drill is too short to need any.
@@ -158,7 +161,38 @@ impl RocksView {
     }
 }
 
+impl ReadSource for RocksView {
+    fn buffers(&self) -> &[BufferView] {
+        self.state().buffers()
+    }
+
+    fn find_flushed<T>(
+        &self,
+        key: &[u8],
+        read: impl FnOnce(&[u8]) -> T,
+    ) -> Result<Option<T>, StorageError> {
+        if self.is_memory_only {
+            self.state().find_cached(key, read)
+        } else {
+            self.state().find_flushed(key, read)
+        }
+    }
+
+    fn cursor(&self, mut options: ReadOptions) -> DBRawIterator<'_> {
+        if self.is_memory_only {
+            options.set_read_tier(ReadTier::BlockCache);
+            // Otherwise the last cursor over a compacted file deletes that file.
+            options.set_background_purge_on_iterator_cleanup(true);
+        }
+        self.state().cursor(options)
+    }
+}
+
 impl LedgerState for RocksView {
+    fn memory_only(&self) -> Option<Self> {
+        Some(Self { is_memory_only: true, ..self.clone() })
+    }
+
     fn of_drill(&self, drill: DrillId) -> Option<Self> {
         Some(self.of_ledger(Some(drill)))
     }
