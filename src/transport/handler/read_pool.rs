@@ -6,11 +6,11 @@
 //! a wake-up. `spawn_blocking` offers none of that: it starts a thread for each waiting read, up to
 //! 512.
 
+use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Weak};
 
-use parking_lot::Mutex;
+use parking_lot::{Condvar, Mutex};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use crate::admission::sharer::Sharer;
@@ -41,12 +41,13 @@ pub enum Lane {
 /// Handle to the pool. Clones are cheap, and the threads exit when the last one is dropped.
 #[derive(Clone)]
 pub struct ReadPool {
-    jobs: SyncSender<Job>,
+    jobs: Arc<Sender>,
     history: Arc<Semaphore>,
     /// By [`Lane`]. Only the holder of a lane's permit queues for `history`.
     lanes: Arc<[Semaphore; 3]>,
     /// Only the holder of a gate's permit queues for its lane, so callers take turns within a lane.
     gates: Arc<Mutex<Vec<Gate>>>,
+    /// Each waiting job holds one, which bounds the queue.
     queue_slots: Arc<Semaphore>,
 }
 
@@ -54,13 +55,12 @@ impl ReadPool {
     /// # Errors
     /// A thread could not be spawned.
     pub fn start() -> std::io::Result<Self> {
-        let (jobs, waiting) = sync_channel::<Job>(stampede_consensus::limits::READS_WAITING_MAX);
-        let waiting = Arc::new(Mutex::new(waiting));
+        let jobs = Arc::new(Sender(Arc::default()));
         for number in 0..limits::READ_THREADS {
-            let waiting = waiting.clone();
+            let queue = Arc::clone(&jobs.0);
             std::thread::Builder::new()
                 .name(format!("ledger-read-{number}"))
-                .spawn(move || work(&waiting))?;
+                .spawn(move || work(&queue))?;
         }
         Ok(Self {
             jobs,
@@ -116,7 +116,7 @@ impl ReadPool {
                 drop(done.send(read()));
             }
         });
-        self.jobs.try_send(job).map_err(|_| ReadPoolError::Overloaded)?;
+        self.jobs.send(job);
         result.await.map_err(|_| ReadPoolError::Panicked)
     }
 
@@ -165,11 +165,50 @@ impl ReadPool {
     }
 }
 
-fn work(waiting: &Mutex<Receiver<Job>>) {
-    loop {
-        // The lock is held while waiting: one thread waits for work, and the others for the lock.
-        let job = waiting.lock().recv();
-        let Ok(job) = job else { return };
+/// Job queue in which a job wakes at most one thread. With a channel's receiver behind a lock, it
+/// would also wake the thread that waits for the lock.
+#[derive(Default)]
+struct Queue {
+    state: Mutex<QueueState>,
+    changed: Condvar,
+}
+
+#[derive(Default)]
+struct QueueState {
+    jobs: VecDeque<Job>,
+    is_closed: bool,
+}
+
+impl Queue {
+    /// Waits for a job. Returns `None` once the queue is closed and empty.
+    fn next_job(&self) -> Option<Job> {
+        let mut state = self.state.lock();
+        while state.jobs.is_empty() && !state.is_closed {
+            self.changed.wait(&mut state);
+        }
+        state.jobs.pop_front()
+    }
+}
+
+/// The sending end of a queue. Dropping it closes the queue.
+struct Sender(Arc<Queue>);
+
+impl Sender {
+    fn send(&self, job: Job) {
+        self.0.state.lock().jobs.push_back(job);
+        self.0.changed.notify_one();
+    }
+}
+
+impl Drop for Sender {
+    fn drop(&mut self) {
+        self.0.state.lock().is_closed = true;
+        self.0.changed.notify_all();
+    }
+}
+
+fn work(queue: &Queue) {
+    while let Some(job) = queue.next_job() {
         // The panic is printed to standard error, and the caller sees its channel close. The thread
         // survives to serve other reads.
         let _ = catch_unwind(AssertUnwindSafe(job));
