@@ -58,6 +58,12 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         None
     }
 
+    /// See [`LedgerState::memory_only`]. The compatibility promise does not cover this method.
+    #[doc(hidden)]
+    fn memory_only(_view: &Self::View) -> Option<Self::View> {
+        None
+    }
+
     /// Returns the last applied log index, without a read. The compatibility promise does not cover
     /// this method.
     #[doc(hidden)]
@@ -133,6 +139,10 @@ where
 
     fn indexed(view: &S::View) -> Option<&RocksView> {
         view.indexed()
+    }
+
+    fn memory_only(view: &S::View) -> Option<S::View> {
+        view.memory_only()
     }
 
     fn applied_index(&self) -> Option<u64> {

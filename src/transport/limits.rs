@@ -286,6 +286,9 @@ pub const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 // Reads, lists and streaming responses
 
+/// Commands of one call whose records an async worker reads from memory itself. Each needs up to
+/// four look-ups. A longer read would delay other calls, and a hand-off adds little to it.
+pub(crate) const INLINE_READ_COMMANDS_MAX: usize = 16;
 /// Threads that serve ledger reads. A point read takes microseconds, and the second thread keeps
 /// one slow read from blocking all others.
 pub const READ_THREADS: usize = 2;

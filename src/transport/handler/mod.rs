@@ -7,6 +7,7 @@ mod key_check;
 pub mod read_pool;
 mod submit;
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -181,6 +182,44 @@ impl<N: LedgerNode> Handler<N> {
         look_up: impl FnOnce(&N::View) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<(v1::ReadMark, T), Failure> {
         let deadline = tokio::time::Instant::now() + within;
+        let (mark, view) = self.state(consistency, within).await?;
+        // The view holds a store snapshot, so it is dropped on the read thread too.
+        let found = self.look_up(deadline, move || look_up(&view)).await?;
+        Ok((mark, found))
+    }
+
+    /// Like [`Self::read`], for a few look-ups. They run on this thread unless one needs the disk.
+    pub(super) async fn short_read<T: Send + 'static>(
+        &self,
+        consistency: Consistency,
+        within: Duration,
+        look_up: impl Fn(&N::View) -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<(v1::ReadMark, T), Failure> {
+        let deadline = tokio::time::Instant::now() + within;
+        let (mark, view) = self.state(consistency, within).await?;
+        if let Some(found) = Self::find_in_memory(&view, &look_up) {
+            return Ok((mark, found));
+        }
+        let found = self.look_up(deadline, move || look_up(&view)).await?;
+        Ok((mark, found))
+    }
+
+    /// Returns `None` after any failure. The read pool then repeats the look-up, and reports a
+    /// failure that was not a cache miss.
+    fn find_in_memory<T>(
+        view: &N::View,
+        look_up: &impl Fn(&N::View) -> Result<T, StorageError>,
+    ) -> Option<T> {
+        let view = N::memory_only(view)?;
+        catch_unwind(AssertUnwindSafe(|| look_up(&view))).ok()?.ok()
+    }
+
+    /// Returns a state of this handler's ledger, with its mark.
+    async fn state(
+        &self,
+        consistency: Consistency,
+        within: Duration,
+    ) -> Result<(v1::ReadMark, N::View), Failure> {
         let read = self.inner.node.read(consistency, within).await.map_err(|error| {
             let leader = match &error {
                 ReadError::Retry { leader, .. } => *leader,
@@ -188,14 +227,10 @@ impl<N: LedgerNode> Handler<N> {
             };
             self.with_leader(Failure::from(&error), leader)
         })?;
-        let index = read.index;
-        let view = read.view;
-        let drill = self.view_of_drill(&view)?;
-        // The view holds a store snapshot, so it is dropped on the read thread too.
-        let both =
-            move || Ok((view.totals()?.ledger_time, look_up(drill.as_ref().unwrap_or(&view))?));
-        let (ledger_time, found) = self.look_up(deadline, both).await?;
-        Ok((v1::ReadMark { read_index: index, ledger_time_ms: wire::ms(ledger_time.0) }, found))
+        // A view keeps the real ledger's totals in memory.
+        let ledger_time = read.view.totals().map_err(|error| self.stop_for(error))?.ledger_time;
+        let mark = v1::ReadMark { read_index: read.index, ledger_time_ms: wire::ms(ledger_time.0) };
+        Ok((mark, self.own_ledger(read.view)?))
     }
 
     /// Reads the ledger for the response to a write at `log_index`. The write was executed, so
@@ -209,6 +244,20 @@ impl<N: LedgerNode> Handler<N> {
         Ok(self.read_from(log_index, deadline, look_up).await?.1)
     }
 
+    /// Like [`Self::read_after_write`], for look-ups as in [`Self::short_read`].
+    pub(super) async fn short_read_after_write<T: Send + 'static>(
+        &self,
+        log_index: u64,
+        deadline: Instant,
+        look_up: impl Fn(&N::View) -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let (_, view) = self.state_from(log_index, deadline).await?;
+        if let Some(found) = Self::find_in_memory(&view, &look_up) {
+            return Ok(found);
+        }
+        self.look_up_after_write(deadline, move || look_up(&view)).await
+    }
+
     /// Like [`Self::read_after_write`], and also returns the index of the state. The read is
     /// linearizable unless this node has applied `log_index`.
     pub(super) async fn read_from<T: Send + 'static>(
@@ -217,6 +266,17 @@ impl<N: LedgerNode> Handler<N> {
         deadline: Instant,
         look_up: impl FnOnce(&N::View) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<(u64, T), Failure> {
+        let (index, view) = self.state_from(log_index, deadline).await?;
+        let found = self.look_up_after_write(deadline, move || look_up(&view)).await?;
+        Ok((index, found))
+    }
+
+    /// Returns a state that includes the write at `log_index`, with its own index.
+    async fn state_from(
+        &self,
+        log_index: u64,
+        deadline: Instant,
+    ) -> Result<(u64, N::View), Failure> {
         let unknown = |message: String| Failure::new(Reason::OutcomeUnknown, message);
         let read = |consistency| {
             self.inner.node.read(consistency, deadline.saturating_duration_since(Instant::now()))
@@ -228,17 +288,24 @@ impl<N: LedgerNode> Handler<N> {
                 read(Consistency::Linearizable).await.map_err(|error| unknown(error.to_string()))?
             }
         };
-        let drill = self.view_of_drill(&view).map_err(|failure| unknown(failure.message))?;
-        let look_up = move || look_up(drill.as_ref().unwrap_or(&view));
-        let looked_up =
-            self.await_read(deadline.into(), self.inner.reads.run_unshed(look_up)).await;
-        looked_up.map(|found| (index, found)).map_err(|failure| unknown(failure.message))
+        let view = self.own_ledger(view).map_err(|failure| unknown(failure.message))?;
+        Ok((index, view))
     }
 
-    /// Returns the ledger of this handler's drill, or `None` if it serves the real one.
-    fn view_of_drill(&self, view: &N::View) -> Result<Option<N::View>, Failure> {
-        let unsupported = || Failure::new(Reason::LevelTooLow, "this node has no drill ledgers");
-        self.drill.map(|drill| N::view_of_drill(view, drill).ok_or_else(unsupported)).transpose()
+    /// Returns the ledger of this handler's drill, or `view` itself if it serves the real one.
+    fn own_ledger(&self, view: N::View) -> Result<N::View, Failure> {
+        let Some(drill) = self.drill else { return Ok(view) };
+        N::view_of_drill(&view, drill)
+            .ok_or_else(|| Failure::new(Reason::LevelTooLow, "this node has no drill ledgers"))
+    }
+
+    async fn look_up_after_write<T: Send + 'static>(
+        &self,
+        deadline: Instant,
+        look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let found = self.await_read(deadline.into(), self.inner.reads.run_unshed(look_up)).await;
+        found.map_err(|failure| Failure::new(Reason::OutcomeUnknown, failure.message))
     }
 
     /// Runs `look_up` on the read pool, off the async workers.

@@ -79,25 +79,23 @@ impl<N: LedgerNode> Handler<N> {
                 (command, wire::receipt(reply.place, reply.replayed, term), &reply.outcome)
             })
             .collect();
-        let mut replies =
-            self.present_states(&executed, rights, deadline).await.into_iter().zip(executed);
+        let states = self.present_states(&executed, rights, deadline).await;
+        let records = self.call_records(&executed, rights, deadline).await;
+        let mut states = states.into_iter().enumerate();
         let mut budget = CodeBudget::per_response(rights);
         let mut results = Vec::with_capacity(bad.len());
         for bad in bad {
             let answer = match (bad, &submitted) {
                 (Some(bad), _) => Err(bad),
                 (None, Err(failure)) => Err(failure.clone()),
-                (None, Ok(_)) => match replies.next() {
-                    Some((Ok(present), (command, receipt, outcome))) => {
-                        self.command_response(
-                            command,
-                            (receipt, outcome.clone(), present),
-                            deadline,
-                            &mut budget,
-                        )
-                        .await
+                (None, Ok(_)) => match states.next() {
+                    Some((position, Ok(present))) => {
+                        let executed = executed[position];
+                        let records = records.get(position);
+                        self.command_response(executed, present, records, deadline, &mut budget)
+                            .await
                     }
-                    Some((Err(failure), _)) => Err(failure),
+                    Some((_, Err(failure))) => Err(failure),
                     None => Err(unexpected_reply()),
                 },
             };

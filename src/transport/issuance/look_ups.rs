@@ -59,7 +59,7 @@ impl<N: LedgerNode> Issuance<N> {
                 .collect();
             Ok(Some((order, (shown, payments.has_more), sale, unconfirmed)))
         };
-        let (mark, found) = self.handler.read(consistency, within, look_up).await?;
+        let (mark, found) = self.handler.short_read(consistency, within, look_up).await?;
         let Some((order, (payments, has_more_payments), sale, unconfirmed)) = found else {
             let message = format!("no order {id} as of index {}", mark.read_index);
             return Err(Failure::new(Reason::OrderUnknown, message)
@@ -100,7 +100,7 @@ impl<N: LedgerNode> Issuance<N> {
             let context = wire::refund_context(&view.totals()?);
             Ok(Some(with_refund(&(payment, refund), &context, rights.caller())))
         };
-        let (mark, found) = self.handler.read(consistency, within, look_up).await?;
+        let (mark, found) = self.handler.short_read(consistency, within, look_up).await?;
         let Some(found) = found else {
             let message = format!("no payment {name} as of index {}", mark.read_index);
             let failure =

@@ -12,6 +12,7 @@ mod new_ids;
 mod present;
 mod quota;
 mod receipts;
+mod records;
 pub mod stamps;
 mod stream;
 mod verify;
@@ -20,10 +21,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::stream::BoxStream;
-use receipts::StampRecords;
-use stampede_domain::stamping::StampSource;
+use present::Executed;
+use records::{CommandRecords, Records};
 use stampede_domain::{
-    Command, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode, StampNumber, serial_code,
+    Command, Outcome, PaymentOutcome, Refusal, SeriesCode, StampNumber, serial_code,
 };
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
@@ -74,17 +75,15 @@ impl<N: LedgerNode> Issuance<N> {
             let (receipt, outcome) = handler
                 .execute(command.clone(), deadline.saturating_duration_since(Instant::now()))
                 .await?;
-            let present = self
-                .handler
-                .present_state((&command, receipt, &outcome), &rights, deadline)
-                .await?;
+            let executed = (&command, receipt, &outcome);
+            let present = self.handler.present_state(executed, &rights, deadline).await?;
+            let records = self.handler.call_records(&[executed], &rights, deadline).await;
             let mut budget = CodeBudget::per_response(&rights);
-            Ok((
-                self.handler
-                    .command_response(&command, (receipt, outcome, present), deadline, &mut budget)
-                    .await?,
-                receipt,
-            ))
+            let responded = self
+                .handler
+                .command_response(executed, present, records.get(0), deadline, &mut budget)
+                .await?;
+            Ok((responded, receipt))
         };
         let (responded, receipt) = responded.await.map_err(|failure: Failure| {
             if failure.reason == Reason::StockExhausted {
@@ -108,15 +107,16 @@ impl<N: LedgerNode> Handler<N> {
     /// Converts the outcome of one of this service's commands.
     async fn command_response(
         &self,
-        command: &Command,
-        (receipt, outcome, present): (v1::Receipt, Outcome, v1::PresentState),
+        (command, receipt, outcome): Executed<'_>,
+        present: v1::PresentState,
+        records: CommandRecords<'_>,
         deadline: Instant,
         budget: &mut CodeBudget,
     ) -> Result<CommandResponse, Failure> {
         // The command took effect, even if its response cannot be built.
         let executed = |failure: Failure| failure.of_executed(receipt);
         let present = Some(present);
-        match outcome {
+        match *outcome {
             Outcome::OrderPlaced { amount, expires_at } => {
                 Ok(CommandResponse::PlaceOrder(v1::PlaceOrderResponse {
                     receipt: Some(receipt),
@@ -125,20 +125,22 @@ impl<N: LedgerNode> Handler<N> {
                     present,
                 }))
             }
-            Outcome::PaymentRecorded(outcome) => {
+            Outcome::PaymentRecorded(ref outcome) => {
                 let mut response = v1::RecordPaymentResponse {
                     receipt: Some(receipt),
                     present,
                     ..Default::default()
                 };
-                response.set_outcome(wire::payment_outcome(&outcome));
-                if let PaymentOutcome::Applied(range) = outcome {
+                response.set_outcome(wire::payment_outcome(outcome));
+                if let PaymentOutcome::Applied(range) = *outcome {
                     let serials =
                         self.range_with_codes(&range, deadline, budget).await.map_err(executed)?;
                     let sale =
                         receipts::sale_by(command, range).filter(|_| !serials.codes.is_empty());
-                    response.recovery_receipt =
-                        self.receipt_of_payment(sale, receipt, deadline).await.map_err(executed)?;
+                    response.recovery_receipt = self
+                        .receipt_of_payment(sale, receipt, records, deadline)
+                        .await
+                        .map_err(executed)?;
                     response.serials = Some(serials);
                 }
                 Ok(CommandResponse::RecordPayment(response))
@@ -155,11 +157,8 @@ impl<N: LedgerNode> Handler<N> {
                 }))
             }
             Outcome::DocumentStamped { series, number } => {
-                let Some((StampSource::Order(order), ..)) = command.action().as_stamp() else {
-                    return Err(unexpected_reply());
-                };
                 let it = self
-                    .stamped(order, (series, number), receipt, deadline)
+                    .stamped((series, number), receipt, records, deadline)
                     .await
                     .map_err(executed)?;
                 Ok(CommandResponse::StampDocument(v1::StampDocumentResponse {
@@ -173,8 +172,8 @@ impl<N: LedgerNode> Handler<N> {
                     present,
                 }))
             }
-            Outcome::StampedFromAccount { order, series, number } => self
-                .stamped(order, (series, number), receipt, deadline)
+            Outcome::StampedFromAccount { series, number, .. } => self
+                .stamped((series, number), receipt, records, deadline)
                 .await
                 .map(|stamped| {
                     CommandResponse::StampFromAccount(v1::StampFromAccountResponse {
@@ -185,7 +184,7 @@ impl<N: LedgerNode> Handler<N> {
                 .map_err(executed),
             Outcome::Refused(
                 refusal @ (Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded),
-            ) => Err(self.quota_failure(command, refusal, receipt, deadline).await),
+            ) => Err(quota::failure(command, refusal, receipt, records)),
             Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
             Outcome::SeriesOpened
             | Outcome::RefundSettled
@@ -207,25 +206,22 @@ impl<N: LedgerNode> Handler<N> {
     /// request may lack the reference of the stamping that it repeats.
     async fn stamped(
         &self,
-        order: OrderId,
         (series, number): (SeriesCode, StampNumber),
         receipt: v1::Receipt,
+        records: CommandRecords<'_>,
         deadline: Instant,
     ) -> Result<v1::StampFromAccountResponse, Failure> {
         let code = self.code_of(series, number, deadline).await?;
-        let look_up = move |view: &N::View| StampRecords::of(view, order, series, number);
-        let log_index = receipt.position.unwrap_or_default().log_index;
-        let records = self
-            .read_after_write(log_index, deadline, look_up)
-            .await?
-            .ok_or_else(unexpected_reply)?;
+        let Some(Records::Stamp(records)) = records.map_err(Failure::clone)? else {
+            return Err(unexpected_reply());
+        };
         Ok(v1::StampFromAccountResponse {
             receipt: Some(receipt),
-            order_id: order.to_string(),
+            order_id: records.stamping.order.to_string(),
             series_code: series.to_string(),
             number: number.get(),
             code,
-            recovery_receipt: self.receipt_of_stamping(&records, None, deadline).await?,
+            recovery_receipt: self.receipt_of_stamping(records, None, deadline).await?,
             stamped_at_ms: wire::ms(records.stamping.at.0),
             face_value_idr: wire::idr(records.face_value),
             present: None,

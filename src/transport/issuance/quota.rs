@@ -1,45 +1,32 @@
 //! The error of an order that a quota refuses: it names the limit, and when to retry.
 
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
 
 use stampede_domain::portal::{PortalName, Quota, QuotaHolder};
 use stampede_domain::{AccountId, Command, LedgerView, Refusal};
 use stampede_proto::v1;
 
+use super::records::{CommandRecords, Records};
 use crate::errors::Failure;
-use crate::handler::Handler;
-use crate::ledger_node::LedgerNode;
 use crate::limits;
 
-impl<N: LedgerNode> Handler<N> {
-    /// The figures are read just after the refusal. Without them, the refusal itself still stands.
-    pub(super) async fn quota_failure(
-        &self,
-        command: &Command,
-        refusal: Refusal,
-        receipt: v1::Receipt,
-        deadline: Instant,
-    ) -> Failure {
-        let failure = Failure::refused(refusal, Some(receipt));
-        let Command::PlaceOrder { account, quantity, .. } = command.action() else {
-            return failure;
-        };
-        let caller = command.caller().filter(|_| self.drill().is_none());
-        let portal = PortalName::of(caller, account);
-        let account = (refusal == Refusal::AccountQuotaExceeded).then(|| account.clone());
-        let log_index = receipt.position.unwrap_or_default().log_index;
-        match self
-            .read_after_write(log_index, deadline, move |view| limit_of(view, portal, account))
-            .await
-        {
-            Ok(Some((limit, quota))) => explain(failure, limit, &quota, quantity.get().into()),
-            Ok(None) | Err(_) => failure.with_retry_delay(limits::RETRY_DELAY_QUOTA),
-        }
-    }
+/// The figures are read just after the refusal. Without them, the refusal itself still stands.
+pub(super) fn failure(
+    command: &Command,
+    refusal: Refusal,
+    receipt: v1::Receipt,
+    records: CommandRecords<'_>,
+) -> Failure {
+    let failure = Failure::refused(refusal, Some(receipt));
+    let Command::PlaceOrder { quantity, .. } = command.action() else { return failure };
+    let Ok(Some(Records::Limit(limit, quota))) = records else {
+        return failure.with_retry_delay(limits::RETRY_DELAY_QUOTA);
+    };
+    explain(failure, *limit, quota, quantity.get().into())
 }
 
 /// Returns the limit and the quota of `account`, or else of the portal.
-fn limit_of<V: LedgerView>(
+pub(super) fn limit_of<V: LedgerView>(
     view: &V,
     portal: PortalName,
     account: Option<AccountId>,

@@ -17,6 +17,7 @@ use stampede_storage::codec::receipt;
 use tonic::{Request, Response, Status};
 
 use super::Issuance;
+use super::records::{CommandRecords, Records};
 use crate::errors::{Failure, Reason};
 use crate::handler::{Handler, unexpected_reply};
 use crate::ledger_node::LedgerNode;
@@ -88,19 +89,15 @@ impl<N: LedgerNode> Handler<N> {
         &self,
         mut sale: Option<LostSale>,
         executed: v1::Receipt,
+        records: CommandRecords<'_>,
         deadline: Instant,
     ) -> Result<String, Failure> {
         // A repeat may state the amount without its fee, or without naming the fee.
-        if let Some(sale) = sale.as_mut().filter(|_| executed.replayed && self.drill().is_none()) {
-            let order = sale.order;
-            let look_up = move |view: &N::View| {
-                view.order(order)?.map_or(Ok(None), |order| sale_of(view, &order))
-            };
-            let log_index = executed.position.unwrap_or_default().log_index;
-            if let Some(recorded) = self.read_after_write(log_index, deadline, look_up).await? {
-                sale.amount = recorded.amount;
-                sale.details.fee = recorded.details.fee;
-            }
+        if let Some(sale) = sale.as_mut().filter(|_| executed.replayed && self.drill().is_none())
+            && let Some(Records::Sale(recorded)) = records.map_err(Failure::clone)?
+        {
+            sale.amount = recorded.amount;
+            sale.details.fee = recorded.details.fee;
         }
         self.receipt_of_sale(sale, deadline).await
     }

@@ -309,6 +309,26 @@ async fn policy_is_set_once_per_version() {
     node.stop().await;
 }
 
+/// The batch is long enough for the read pool, and mixes in commands that need no records.
+#[tokio::test]
+async fn batch_gives_each_stamping_the_receipt_of_a_single_call() {
+    let mut node = start_with_series().await;
+    let commands = (1..=20).flat_map(|order| {
+        let invalid = place(order, "ani", "AAA", 0);
+        let placed = place(order, "ani", "AAA", 1);
+        [invalid, placed, payment(order, order, 10_000), Command::StampDocument(stamp(order, 7))]
+    });
+    let results = submit_all(&mut node, commands).await;
+    assert_eq!(results.len(), 80);
+    for (order, results) in (1..).zip(results.chunks(4)) {
+        let CommandResponse::StampDocument(batched) = &results[3] else { panic!("{results:?}") };
+        let single = node.client.stamp_document(stamp(order, 7)).await.unwrap().into_inner();
+        assert!(!batched.recovery_receipt.is_empty());
+        assert_eq!(batched.recovery_receipt, single.recovery_receipt);
+    }
+    node.stop().await;
+}
+
 #[tokio::test]
 async fn batches_carry_stamps_and_voids() {
     let mut node = start_with_series().await;
