@@ -153,7 +153,9 @@ impl Paginator {
         let list = Uuid::now_v7();
         {
             let mut kept = self.kept();
-            evict_if_full(&mut kept)?;
+            while is_full(&kept) {
+                evict_one(&mut kept)?;
+            }
             kept.insert(
                 list,
                 OpenList { view, mark, filter, used_at: Instant::now(), is_fully_read: false },
@@ -180,21 +182,23 @@ impl Paginator {
     }
 }
 
-/// Frees capacity for one more list. Evicts a fully read list if there is one, or else the least
-/// recently used list if it has been idle long enough to look abandoned.
+fn is_full(kept: &BTreeMap<Uuid, OpenList>) -> bool {
+    let pinned_bytes = RocksView::pinned_buffer_bytes(kept.values().map(|list| &list.view));
+    kept.len() >= limits::OPEN_LISTS_MAX || pinned_bytes > limits::OPEN_LISTS_BUFFER_BYTES_MAX
+}
+
+/// Evicts a fully read list if there is one, or else the least recently used list if it has been
+/// idle long enough to look abandoned.
 ///
 /// # Errors
 /// `OVERLOADED` if all lists are in use.
-fn evict_if_full(kept: &mut BTreeMap<Uuid, OpenList>) -> Result<(), Failure> {
-    if kept.len() < limits::OPEN_LISTS_MAX {
-        return Ok(());
-    }
+fn evict_one(kept: &mut BTreeMap<Uuid, OpenList>) -> Result<(), Failure> {
     let (id, idlest) = kept
         .iter()
         .min_by_key(|(_, list)| (!list.is_fully_read, list.used_at))
         .expect("the map is full");
     if !idlest.is_fully_read && idlest.used_at.elapsed() < limits::LIST_IDLE_BEFORE_EVICTION {
-        let message = format!("{} lists are already being read", limits::OPEN_LISTS_MAX);
+        let message = format!("{} lists are already being read", kept.len());
         return Err(Failure::new(Reason::Overloaded, message));
     }
     let id = *id;

@@ -79,9 +79,9 @@ pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
 /// Commands that consensus applies on its own thread. They take a fraction of a millisecond, so
 /// heartbeats do not wait for them.
 pub const INLINE_APPLY_COMMANDS_MAX: usize = 64;
-/// Largest size of each of the ledger's two write buffers. It bounds the replay after a crash, and
-/// the memory that an open list keeps.
-pub const LEDGER_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
+/// Largest size of each of the ledger's two write buffers, twice the default. It bounds the replay
+/// after a crash, and the memory that an open list keeps.
+pub const LEDGER_WRITE_BUFFER_BYTES: usize = 192 * 1024 * 1024;
 /// Keys that a reader sorts in a write buffer while the writer waits: about a millisecond.
 pub const LEDGER_SORT_STEP_KEYS: usize = 2_048;
 /// How often the ledger thread checks for a finished flush and for a failed compaction.
@@ -137,8 +137,9 @@ pub const RECENT_DIGESTS_MAX: usize = 4_096;
 
 // Both stores
 
-/// The default of `node.storage_memory`.
-pub const STORAGE_MEMORY_BYTES: usize = 256 * 1024 * 1024;
+/// The default of `node.storage_memory`. It gives the ledger write buffers of 96 MiB, in which most
+/// orders of a rush are paid before they are flushed.
+pub const STORAGE_MEMORY_BYTES: usize = 384 * 1024 * 1024;
 /// Bytes after which RocksDB starts writeback of a file. Otherwise a log sync could wait behind a
 /// whole flushed memtable that is still dirty in the page cache.
 pub const WRITE_BACK_BYTES: u64 = 1024 * 1024;

@@ -15,22 +15,39 @@ impl Default for MemoryBudget {
 impl MemoryBudget {
     /// One of the ledger's two write buffers.
     pub(crate) fn ledger_buffer_bytes(self) -> usize {
-        (self.0 / 8).min(limits::LEDGER_WRITE_BUFFER_BYTES)
+        (self.0 / 4).min(limits::LEDGER_WRITE_BUFFER_BYTES)
     }
 
     /// One of the log's memtables.
     pub(crate) fn log_buffer_bytes(self) -> usize {
-        (self.0 / 16).min(limits::LOG_WRITE_BUFFER_BYTES)
+        (self.0 / 24).min(limits::LOG_WRITE_BUFFER_BYTES)
     }
 
     pub(crate) fn log_cache_bytes(self) -> usize {
-        (self.0 / 16).min(limits::LOG_BLOCK_CACHE_BYTES)
+        (self.0 / 24).min(limits::LOG_BLOCK_CACHE_BYTES)
     }
 
-    /// The rest, which is at least half. It also holds index blocks and Bloom filters.
+    /// The rest, which is at least a third. It also holds index blocks and Bloom filters.
     pub(crate) fn ledger_cache_bytes(self) -> usize {
         let log_buffers =
             limits::LOG_WRITE_BUFFERS.unsigned_abs() as usize * self.log_buffer_bytes();
         self.0 - 2 * self.ledger_buffer_bytes() - log_buffers - self.log_cache_bytes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: usize = 1024 * 1024;
+
+    #[test]
+    fn write_buffers_follow_the_budget_and_leave_a_third_for_the_cache() {
+        assert_eq!(MemoryBudget::default().ledger_buffer_bytes(), 96 * MIB);
+        for (budget_mib, buffer_mib) in [(32, 8), (512, 128), (2_048, 192)] {
+            let budget = MemoryBudget(budget_mib * MIB);
+            assert_eq!(budget.ledger_buffer_bytes(), buffer_mib * MIB);
+            assert!(budget.ledger_cache_bytes() >= budget.0 / 3);
+        }
     }
 }

@@ -7,8 +7,8 @@ use prost::Message;
 use stampede_domain::{Change, LedgerView, MemoryLedger, Overlay};
 use stampede_storage::proto::{AuditRecord, OrderRecord, PaymentRecord};
 use stampede_storage::{
-    CommittedEntry, LedgerMeta, LedgerState, LedgerStore, MemoryBudget, RocksLedger, apply_entry,
-    codec,
+    CommittedEntry, LedgerMeta, LedgerState, LedgerStore, MemoryBudget, RocksLedger, RocksView,
+    apply_entry, codec,
 };
 
 use crate::ledger::{assert_same_answers, contents};
@@ -21,7 +21,7 @@ pub(crate) fn open_small(dir: &Path) -> RocksLedger {
     RocksLedger::open_with_memory(
         &dir.join("ledger"),
         &dir.join("snapshots"),
-        MemoryBudget(96 * 1024),
+        MemoryBudget(48 * 1024),
     )
     .unwrap()
 }
@@ -82,6 +82,26 @@ async fn memory_only_view_gives_the_right_record_or_fails() {
         assert_eq!(memory.payment(&payment.name).unwrap().as_ref(), Some(payment));
     }
     assert!(misses > 0, "the first look-up needs the disk");
+}
+
+#[tokio::test]
+async fn buffer_that_views_share_counts_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = open_ledger(dir.path()).unwrap();
+    let all = single_commands(3);
+    ledger.apply(all[..3].to_vec()).await.unwrap();
+    ledger.apply(all[3..50].to_vec()).await.unwrap();
+    let first = ledger.view();
+    ledger.apply(all[50..100].to_vec()).await.unwrap();
+    let second = ledger.view();
+    ledger.flush().await.unwrap();
+    ledger.apply(all[100..150].to_vec()).await.unwrap();
+    let third = ledger.view();
+
+    let flushed = RocksView::pinned_buffer_bytes([&first]);
+    let active = RocksView::pinned_buffer_bytes([&third]);
+    assert!(flushed > 0 && active > 0);
+    assert_eq!(RocksView::pinned_buffer_bytes([&first, &third, &second]), flushed + active);
 }
 
 #[tokio::test]

@@ -22,7 +22,7 @@ use super::indexes::{cross_check, rebuild};
 use super::source::{Layers, ReadSource, Records};
 use crate::codec::encode_meta;
 use crate::files::io;
-use crate::{LedgerMeta, StorageError, keys, limits};
+use crate::{LedgerMeta, RocksView, StorageError, keys, limits};
 
 /// Keys with their values in the database, if they have any.
 type Cache = HashMap<Vec<u8>, Option<Vec<u8>>>;
@@ -206,6 +206,18 @@ impl WriteBehind {
                 Some(spawn("ledger-merge", move || merge_small_files(&generation, files_max))?);
         }
         Ok(())
+    }
+}
+
+impl RocksView {
+    /// Returns the size of the write buffers that `views` keep in memory, which they may share.
+    pub fn pinned_buffer_bytes<'a>(views: impl IntoIterator<Item = &'a Self>) -> usize {
+        let sizes: HashMap<*const WriteBuffer, usize> = views
+            .into_iter()
+            .flat_map(|view| &view.state().buffers)
+            .map(|pinned| (Arc::as_ptr(&pinned.buffer), pinned.buffer.size_bytes()))
+            .collect();
+        sizes.values().sum()
     }
 }
 
