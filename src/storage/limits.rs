@@ -152,8 +152,9 @@ pub const ROCKSDB_INFO_LOG_BYTES: usize = 4 * 1024 * 1024;
 
 // Snapshots
 
-/// Snapshots retained: the newest, and the previous one for a follower that is still receiving it.
-pub const SNAPSHOTS_KEPT: usize = 2;
+/// Snapshots retained: only the newest, because each pins the files that were compacted since. A
+/// transfer keeps its own snapshot until it ends.
+pub const SNAPSHOTS_KEPT: usize = 1;
 /// Bytes of a snapshot in one message.
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
 /// Chunks read ahead of the network.

@@ -86,10 +86,8 @@ async fn is_joint_still(dir: &Path) {
 /// Builds enough snapshots to retire the first, which another thread removes.
 async fn outdate_a_snapshot(ledger: &RocksLedger) {
     ledger.build_snapshot().await.unwrap();
-    for entry in entries(1, AFTER as u64)[BEFORE..BEFORE + 2].iter().cloned() {
-        ledger.apply(vec![entry]).await.unwrap();
-        ledger.build_snapshot().await.unwrap();
-    }
+    ledger.apply(entries(1, AFTER as u64)[BEFORE..=BEFORE].to_vec()).await.unwrap();
+    ledger.build_snapshot().await.unwrap();
     let _timed_out = tokio::time::timeout(TIMEOUT, std::future::pending::<()>()).await;
 }
 
@@ -168,7 +166,7 @@ async fn every_crash_point_recovers() {
             "snapshot.build.after_rename" => ledger_holds(dir, BEFORE, &[BEFORE]).await,
             "snapshot.remove.after_rename" => {
                 assert!(names(dir, "snapshots").contains(&"removing-0".to_owned()));
-                ledger_holds(dir, BEFORE + 2, &[BEFORE + 1, BEFORE + 2]).await;
+                ledger_holds(dir, BEFORE + 1, &[BEFORE + 1]).await;
             }
             "snapshot.receive.before_finish" => ledger_holds(dir, BEFORE, &[]).await,
             "snapshot.install.after_verify" | "snapshot.install.before_switch" => {
@@ -181,7 +179,7 @@ async fn every_crash_point_recovers() {
                 crash_at(point, again.path());
                 assert_starts_behind_a_snapshot(again.path(), position(AFTER as u64 - 1)).await;
             }
-            "snapshot.install.after_adopt" => ledger_holds(dir, AFTER, &[BEFORE, AFTER]).await,
+            "snapshot.install.after_adopt" => ledger_holds(dir, AFTER, &[AFTER]).await,
             _ => panic!("crash point {point} has no test"),
         }
     }

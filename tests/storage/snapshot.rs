@@ -223,7 +223,7 @@ async fn aborted_transfer_leaves_no_files() {
 }
 
 #[tokio::test]
-async fn two_newest_snapshots_and_those_in_use_are_kept() {
+async fn newest_snapshot_and_those_in_use_are_kept() {
     let (dir, ledger) = ledger_with(10).await;
     let (_, oldest) = ledger.build_snapshot().await.unwrap();
     let mut metas: Vec<LedgerMeta> = Vec::new();
@@ -234,7 +234,7 @@ async fn two_newest_snapshots_and_those_in_use_are_kept() {
             .unwrap();
         metas.push(ledger.build_snapshot().await.unwrap().0);
     }
-    wait_until(|| names(&dir.path().join("snapshots")) == ["11-1", "12-1", "9-1"]).await;
+    wait_until(|| names(&dir.path().join("snapshots")) == ["12-1", "9-1"]).await;
     let bytes: u64 = oldest.manifest().files.iter().map(|file| file.size_bytes).sum();
     let mut sent = 0;
     let mut chunks = oldest.chunks();
@@ -245,7 +245,7 @@ async fn two_newest_snapshots_and_those_in_use_are_kept() {
     }
     assert_eq!(sent, bytes);
     drop((oldest, chunks));
-    wait_until(|| names(&dir.path().join("snapshots")) == ["11-1", "12-1"]).await;
+    wait_until(|| names(&dir.path().join("snapshots")) == ["12-1"]).await;
     assert_eq!(ledger.current_snapshot().unwrap().0, metas[2]);
 }
 
@@ -325,4 +325,17 @@ async fn snapshot_has_the_format_of_its_level_and_the_released_table_format() {
     ledger.apply(vec![raise_level(30, FeatureLevel::ONE)]).await.unwrap();
     let (meta, snapshot) = ledger.build_snapshot().await.unwrap();
     assert_eq!((snapshot.manifest().format_version, meta.cluster.level), (5, FeatureLevel::ONE));
+}
+
+#[tokio::test]
+async fn overtaken_build_leaves_a_snapshot_in_use_alone() {
+    let (dir, ledger) = ledger_with(10).await;
+    let (_, in_use) = ledger.build_snapshot().await.unwrap();
+    let slow = ledger.build_snapshot();
+    ledger.apply(entries(5, 11).split_off(10)).await.unwrap();
+    let (newest, _) = ledger.build_snapshot().await.unwrap();
+    assert_eq!(slow.await.unwrap().1.verify(), Ok(()));
+    wait_until(|| names(&dir.path().join("snapshots")) == ["10-1", "9-1"]).await;
+    assert_eq!(in_use.verify(), Ok(()));
+    assert_eq!(ledger.current_snapshot().unwrap().0, newest);
 }

@@ -133,8 +133,7 @@ async fn newer_snapshot_needs_only_its_new_tables() {
         assert!(!shared.is_empty());
         assert_eq!(missing_tables(&second, &target).await, new);
         install(&second, &target).await;
-        wait_until(|| names(&dir.path().join("snapshots")).len() == 1 + usize::from(is_installed))
-            .await;
+        wait_until(|| names(&dir.path().join("snapshots")) == [second.name()]).await;
     }
 }
 

@@ -279,7 +279,6 @@ async fn interrupted_repair_leaves_the_old_indexes_or_the_new_and_can_be_repeate
         [("ledger.flush.after_ingest", 1), ("snapshot.remove.after_rename", 0)]
     {
         let node = Stopped::new().await;
-        node.open().build_snapshot().await.unwrap();
         node.damage(Table::Holders as u8, false, LOSE);
         let ledger = node.open();
         ledger.apply(vec![entry(5, 1, Vec::new())]).await.unwrap();
@@ -297,7 +296,9 @@ async fn interrupted_repair_leaves_the_old_indexes_or_the_new_and_can_be_repeate
             "{output:?}"
         );
         assert_eq!(node.repair(&[])["faults"], json!(before[..faults_left]));
-        assert_eq!(node.rebuild()["faulty_snapshots"], json!(["5-1"]));
+        if faults_left > 0 {
+            assert_eq!(node.rebuild()["faulty_snapshots"], json!(["5-1"]));
+        }
         assert_eq!(node.repair(&[])["outcome"], "intact");
         assert_sound(&node.open());
     }

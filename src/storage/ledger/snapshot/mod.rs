@@ -253,6 +253,10 @@ fn name_of(meta: &LedgerMeta) -> String {
     format!("{}-{}", applied.index, applied.term)
 }
 
+fn sort_key(meta: &LedgerMeta) -> Option<(u64, u64)> {
+    meta.applied.map(|applied| (applied.index, applied.term))
+}
+
 /// Computes the size and hash of a file on disk.
 fn hash_file(path: &Path, name: &str) -> Result<SnapshotFile, StorageError> {
     let file = File::open(path)
@@ -317,7 +321,7 @@ impl Snapshots {
         Ok(names.into_iter().filter(|name| is_snapshot_name(name)).collect())
     }
 
-    /// Removes the snapshots of a stopped node, oldest first, so that a crash leaves the newest.
+    /// Removes the snapshots of a stopped node.
     pub(crate) fn remove_all(self) -> Result<(), StorageError> {
         for snapshot in self.kept.into_inner() {
             let aside = self.dir.join(format!("{REMOVING}{}", snapshot.name()));
@@ -407,6 +411,10 @@ impl Snapshots {
         let manifest = SnapshotManifest { format_version, meta: Some(meta_to_proto(&meta)), files };
         manifest::write(building, &manifest)?;
         crash_point::reach("snapshot.build.before_rename");
+        if self.newest().is_some_and(|newest| sort_key(newest.meta()) > sort_key(&meta)) {
+            // It is outdated already, and a retired snapshot may still have its final name.
+            return RocksSnapshot::new(building.to_owned(), manifest, true, &self.ledger);
+        }
         if let Some(lost) = self.find(&name_of(&meta)) {
             // Its handles get an unused path, so that the last one does not delete the new files.
             let mut dir = lock(&lost.shared.dir);
@@ -443,19 +451,15 @@ impl Snapshots {
         lock(&self.kept).iter().find(|kept| kept.name() == name).cloned()
     }
 
-    /// Adds `more`, retains the newest snapshots and retires the rest.
+    /// Adds `more`, retains the newest snapshot and retires the rest.
     fn retain_newest(&self, more: impl IntoIterator<Item = RocksSnapshot>) {
         let mut kept = lock(&self.kept);
         kept.extend(more);
         // A slow build may finish after a newer snapshot was installed.
-        kept.sort_by_key(|snapshot| {
-            snapshot.meta().applied.map(|applied| (applied.index, applied.term))
-        });
-        // A lost snapshot goes once another follows it, as its replacement does in a stable sort.
-        let newest = kept.len().saturating_sub(1);
-        let mut old: Vec<_> = kept.extract_if(..newest, |snapshot| snapshot.is_lost()).collect();
+        // The sort is stable, so the replacement of a lost snapshot follows it.
+        kept.sort_by_key(|snapshot| sort_key(snapshot.meta()));
         let surplus = kept.len().saturating_sub(limits::SNAPSHOTS_KEPT);
-        old.extend(kept.drain(..surplus));
+        let old: Vec<_> = kept.drain(..surplus).collect();
         // Release the lock, so that a reader of the newest snapshot never waits for a removal.
         drop(kept);
         // Each is removed when its last handle is dropped: here, or when its last transfer ends.
