@@ -24,11 +24,17 @@ ROCKSDB_VERSION := $(shell sed -n '/^name = "librocksdb-sys"/{n;s/version = "\(.
 $(if $(ROCKSDB_VERSION),,$(error Cargo.lock names no version of librocksdb-sys))
 ROCKSDB_DIR := $(CACHE)/rocksdb-$(ROCKSDB_VERSION)
 # Compiled from source and linked statically: for everything that is shipped.
-ROCKSDB_COMPILED := $(ROCKSDB_DIR)/librocksdb.a
+ROCKSDB_COMPILED_DIR := $(ROCKSDB_DIR)/lz4
+ROCKSDB_COMPILED := $(ROCKSDB_COMPILED_DIR)/librocksdb.a
+# The same as releases up to 0.3.0 have it. They cannot link the one with LZ4.
+ROCKSDB_WITHOUT_LZ4 := $(ROCKSDB_DIR)/librocksdb.a
 # Holds the folder of the library that all other builds link: prebuilt if possible, else compiled.
 ROCKSDB_CHOICE := $(ROCKSDB_DIR)/lib-dir
-WITH_ROCKSDB := ROCKSDB_LIB_DIR="$$(cat $(ROCKSDB_CHOICE))"
-WITH_STATIC_ROCKSDB := ROCKSDB_LIB_DIR=$(ROCKSDB_DIR) ROCKSDB_STATIC=1
+# ROCKSDB=static makes those builds link the library as a release does.
+ROCKSDB ?=
+$(if $(filter-out static,$(ROCKSDB)),$(error ROCKSDB must be empty or static))
+WITH_STATIC_ROCKSDB := ROCKSDB_LIB_DIR=$(ROCKSDB_COMPILED_DIR) ROCKSDB_STATIC=1
+WITH_ROCKSDB := $(if $(ROCKSDB),$(WITH_STATIC_ROCKSDB),ROCKSDB_LIB_DIR="$$(cat $(ROCKSDB_CHOICE))")
 CARGO := STAMPEDE_REVISION=unknown $(WITH_ROCKSDB) cargo
 CARGO_DRILL := $(WITH_REVISION) $(WITH_ROCKSDB) cargo
 CARGO_RELEASE := $(WITH_REVISION) $(WITH_STATIC_ROCKSDB) cargo
@@ -95,7 +101,7 @@ RELEASE_0.2.0 := 14031837
 RELEASE_0.3.0 := bcc803b7
 FROM ?= 0.3.0
 RELEASED_COMMIT := $(RELEASE_$(FROM))
-RELEASED := $(CACHE)/released-$(RELEASED_COMMIT)/stampede
+RELEASED := $(CACHE)/released-$(RELEASED_COMMIT)$(ROCKSDB:%=-%)/stampede
 
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
@@ -146,7 +152,7 @@ drills: build drill-tools ## Run every scenario except soak and casn2024-full wi
 explore: build drill-tools ## Run random combinations of features and faults with new seeds, and shrink the failures (FOR=2h DRILL_ARGS=--no-shrink)
 	$(BIN)/stampede-chaos explore --for $(FOR) $(DRILL_ARGS)
 
-upgrade-drill: $(RELEASED) build ## Upgrade three nodes under load from a release, which it builds from the git history (FROM=0.1.0)
+upgrade-drill: $(RELEASED) build ## Upgrade three nodes under load from a release, which it builds from the git history (FROM=0.1.0 ROCKSDB=static)
 	@# Release 0.1.0 does not record the folder of a shared RocksDB.
 	LD_LIBRARY_PATH="$$(cat $(ROCKSDB_CHOICE))" $(BIN)/stampede-chaos run rolling-upgrade --previous-binary $(RELEASED) --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
@@ -331,27 +337,47 @@ install-check: setup nextest release ## Test the archive of `make dist` and a `c
 	$(INSTALLED)/bin/stampede --version | grep -F "$$(git rev-parse HEAD | cut -c 1-7)"
 	PROGRAMS_TO_PACK=$(INSTALLED)/bin $(RUN_TESTS) $(ALL) --test drills installed::
 
-setup: libclang $(ROCKSDB_CHOICE)
+setup: libclang $(ROCKSDB_CHOICE) $(if $(ROCKSDB),$(ROCKSDB_COMPILED))
+
+# A cache that has chosen the library without LZ4 must choose again.
+ifeq ($(shell cat $(ROCKSDB_CHOICE) 2>/dev/null),$(ROCKSDB_DIR))
+.PHONY: $(ROCKSDB_CHOICE)
+endif
 
 $(ROCKSDB_CHOICE): | libclang
 	@mkdir -p $(ROCKSDB_DIR)
 	@if .ci/prebuilt-rocksdb $(lastword $(subst +, ,$(ROCKSDB_VERSION))) $(ROCKSDB_DIR)/prebuilt; then \
 	  echo "Using the prebuilt RocksDB in $(ROCKSDB_DIR)/prebuilt."; echo $(ROCKSDB_DIR)/prebuilt/lib > $@; \
-	else $(MAKE) $(ROCKSDB_COMPILED); echo $(ROCKSDB_DIR) > $@; fi
+	else $(MAKE) $(ROCKSDB_COMPILED); echo $(ROCKSDB_COMPILED_DIR) > $@; fi
+
+# The library gets the features that the workspace in the folder $(1) asks for.
+define compile_rocksdb
+@echo "Compiling RocksDB, once: about twenty minutes on two cores. It is kept in $(@D)."
+cd $(1) && env -u ROCKSDB_LIB_DIR CARGO_TARGET_DIR=$(@D)/build cargo build --locked --release -p librocksdb-sys
+cp "$$(find $(@D)/build -name librocksdb.a | head -1)" $@.partial
+mv $@.partial $@
+rm -rf $(@D)/build
+endef
 
 $(ROCKSDB_COMPILED): | libclang
-	@echo "Compiling RocksDB, once: about twenty minutes on two cores. It is kept in $(ROCKSDB_DIR)."
-	env -u ROCKSDB_LIB_DIR CARGO_TARGET_DIR=$(ROCKSDB_DIR)/build cargo build --locked --release -p librocksdb-sys
-	cp "$$(find $(ROCKSDB_DIR)/build -name librocksdb.a | head -1)" $@.partial
-	mv $@.partial $@
-	rm -rf $(ROCKSDB_DIR)/build
+	$(call compile_rocksdb,.)
 
+$(ROCKSDB_WITHOUT_LZ4): | libclang
+	mkdir -p $(@D)/source
+	git archive $(RELEASE_0.3.0) | tar -x -C $(@D)/source
+	$(call compile_rocksdb,$(@D)/source)
+	rm -rf $(@D)/source
+
+# These are expanded in the recipe, once the choice is made.
+IS_RELEASED_STATIC = $(or $(ROCKSDB),$(filter $(ROCKSDB_COMPILED_DIR),$(shell cat $(ROCKSDB_CHOICE))))
+WITH_RELEASED_ROCKSDB = $(if $(IS_RELEASED_STATIC),ROCKSDB_LIB_DIR=$(ROCKSDB_DIR) ROCKSDB_STATIC=1,$(WITH_ROCKSDB))
 $(RELEASED): | libclang $(ROCKSDB_CHOICE)
 	@[ -n "$(RELEASED_COMMIT)" ] || { echo "There is no release $(FROM): CHANGELOG.md lists them." >&2; exit 1; }
 	@git cat-file -e $(RELEASED_COMMIT)^{commit} || { echo "This clone lacks release $(FROM): run git fetch --unshallow." >&2; exit 1; }
+	$(if $(IS_RELEASED_STATIC),$(MAKE) $(ROCKSDB_WITHOUT_LZ4))
 	mkdir -p $(@D)/source
 	git archive $(RELEASED_COMMIT) | tar -x -C $(@D)/source
-	cd $(@D)/source && CARGO_TARGET_DIR=$(@D)/build STAMPEDE_REVISION=$(RELEASED_COMMIT) $(WITH_ROCKSDB) cargo build --locked --bin stampede
+	cd $(@D)/source && CARGO_TARGET_DIR=$(@D)/build STAMPEDE_REVISION=$(RELEASED_COMMIT) $(WITH_RELEASED_ROCKSDB) cargo build --locked --bin stampede
 	mv $(@D)/build/debug/stampede $@
 	rm -rf $(@D)/source $(@D)/build
 

@@ -224,7 +224,7 @@ pub(super) fn replay_failure(
     damaged: impl FnOnce(VerifyError) -> Failure,
 ) -> Failure {
     let VerifyError::Local(cause) = error else { return damaged(error) };
-    let next = "pass --work-dir a writable folder with room for 2.5 times the backup";
+    let next = "pass --work-dir a writable folder with room for 3 times the backup";
     Failure::new(Code::Failed, format!("cannot replay the backup: {cause}"), next)
 }
 

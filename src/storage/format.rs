@@ -25,6 +25,10 @@ pub const FORMAT_VERSION_READ_MIN: u32 = 3;
 /// so a newer library's default would lock older nodes out.
 pub(super) const TABLE_FORMAT_VERSION: i32 = 7;
 
+/// The level from which the ledger's tables may be compressed. Earlier releases have no LZ4, and
+/// refuse the format of this level before they open a table.
+pub(super) const FIRST_COMPRESSED_LEVEL: FeatureLevel = FeatureLevel::THREE;
+
 /// The format of a data directory or a snapshot at `level`.
 #[must_use]
 pub const fn format_of(level: FeatureLevel) -> u32 {

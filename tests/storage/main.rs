@@ -9,6 +9,7 @@
 )]
 
 mod audit;
+mod compression;
 mod crash;
 mod data_dir;
 mod digest;

@@ -180,7 +180,7 @@ backup:
   # Verifying needs up to 1 GiB of memory.
   resources:
     requests: {cpu: 500m, memory: 1Gi}
-  # Room for verifying: 2.5 times the backup. It is requested as ephemeral storage, unless
+  # Room for verifying: 3 times the backup. It is requested as ephemeral storage, unless
   # `resources` names that, or with `volume` as a claim that lives as long as the pod.
   work: {size: 5Gi, volume: false, storageClass: ""}
   # Alerts for a job that fails or does not start, if the Prometheus Operator is installed. They

@@ -115,7 +115,7 @@ pub(super) struct TargetArg {
 
 #[derive(Debug, Args)]
 struct WorkDirArg {
-    /// Folder with room for 2.5 times one backup [default: the system's temporary folder, or
+    /// Folder with room for 3 times one backup [default: the system's temporary folder, or
     /// /var/tmp if that is not on a disk]
     #[arg(long, value_name = "FOLDER")]
     work_dir: Option<PathBuf>,

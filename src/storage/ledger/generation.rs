@@ -9,13 +9,15 @@ use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, CompactionPri, DB, DBCompressionType,
     DBRecoveryMode, ErrorKind, IteratorMode, Options, WriteBatch, WriteOptions, properties,
 };
+use stampede_domain::FeatureLevel;
 
-use super::recovery;
+use super::{recovery, view};
 use crate::codec::corrupt;
 use crate::files::{
     create_dir, exists, io, list_dir, read_file, remove_dir, replace_file, rocks,
     spawn_blocking_or_run, sync_dir,
 };
+use crate::format::FIRST_COMPRESSED_LEVEL;
 use crate::{MemoryBudget, StorageError, crash_point, limits};
 
 const CURRENT: &str = "CURRENT";
@@ -38,6 +40,8 @@ pub(crate) struct Generation {
     db: Option<DB>,
     /// A newer generation is in use, so the files are deleted when the last reader finishes.
     retired: AtomicBool,
+    /// The feature level on disk allows compressed tables.
+    may_compress: AtomicBool,
 }
 
 impl Generation {
@@ -131,10 +135,44 @@ impl Generation {
         let dir = Self::path(ledger_dir, number);
         let mut options = options_with_cache(memory.ledger_cache_bytes());
         options.create_if_missing(create);
-        let db = DB::open(&options, &dir).map_err(rocks("open the ledger"))?;
+        // The ledger has no blob files. This only makes a library without LZ4 fail now, instead of
+        // when the level rises.
+        options.set_blob_compression_type(DBCompressionType::Lz4);
+        // Compactions wait until the level is known, or their files could stay uncompressed.
+        options.set_disable_auto_compactions(true);
+        let db = DB::open(&options, &dir).map_err(open_error)?;
         sync_dir(&dir)?;
         sync_dir(ledger_dir)?;
-        Ok(Self { number, memory, dir, db: Some(db), retired: AtomicBool::new(false) })
+        let level = view::stored_meta(&db)?.cluster.level;
+        let generation = Self {
+            number,
+            memory,
+            dir,
+            db: Some(db),
+            retired: AtomicBool::new(false),
+            may_compress: AtomicBool::new(false),
+        };
+        generation.note_stored_level(level)?;
+        generation.set_option("disable_auto_compactions", "false")?;
+        Ok(generation)
+    }
+
+    /// Starts to compress if `level` allows it. The database must hold that level already, so that
+    /// no checkpoint of a lower one has a compressed file (`tests/storage/compression.rs`).
+    pub(super) fn note_stored_level(&self, level: FeatureLevel) -> Result<(), StorageError> {
+        if level >= FIRST_COMPRESSED_LEVEL && !self.may_compress() {
+            self.set_option("bottommost_compression", "kLZ4Compression")?;
+            self.may_compress.store(true, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+
+    pub(super) fn may_compress(&self) -> bool {
+        self.may_compress.load(Ordering::Relaxed)
+    }
+
+    fn set_option(&self, name: &str, value: &str) -> Result<(), StorageError> {
+        self.set_options(&[(name, value)]).map_err(rocks("configure the ledger"))
     }
 
     /// Points `CURRENT` at this generation. Any start after the rename uses it.
@@ -193,6 +231,16 @@ impl Drop for Generation {
             }
         });
     }
+}
+
+fn open_error(error: rocksdb::Error) -> StorageError {
+    if error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("compression type")
+    {
+        let message = "this program is linked to a RocksDB without LZ4: install a release, or \
+                       build it with `make release`";
+        return StorageError::Unusable(message.to_owned());
+    }
+    rocks("open the ledger")(error)
 }
 
 /// Moves a checkpoint into `ledger_dir`, which must hold no ledger, as its first generation.
@@ -293,16 +341,18 @@ fn options_with_cache(cache_bytes: usize) -> Options {
 }
 
 /// Options for a file that a flush writes. Its filter is in one piece, which is quicker to probe.
-pub(super) fn file_options(has_filter: bool) -> &'static Options {
-    static OPTIONS: LazyLock<[Options; 2]> = LazyLock::new(|| {
+pub(super) fn file_options(has_filter: bool, is_compressed: bool) -> &'static Options {
+    static OPTIONS: LazyLock<[[Options; 2]; 2]> = LazyLock::new(|| {
         [false, true].map(|has_filter| {
-            let mut options = Options::default();
-            options.set_compression_type(DBCompressionType::None);
-            options.set_block_based_table_factory(&table_options(has_filter));
-            options
+            [DBCompressionType::None, DBCompressionType::Lz4].map(|compression| {
+                let mut options = Options::default();
+                options.set_compression_type(compression);
+                options.set_block_based_table_factory(&table_options(has_filter));
+                options
+            })
         })
     });
-    &OPTIONS[usize::from(has_filter)]
+    &OPTIONS[usize::from(has_filter)][usize::from(is_compressed)]
 }
 
 /// Indexes are partitioned, so that a cache miss reads one small block of them.

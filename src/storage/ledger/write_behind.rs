@@ -168,8 +168,12 @@ impl WriteBehind {
             .buffers
             .insert(0, spare.map_or_else(|| new_buffer(&generation), BufferView::live));
         self.buffer_created_at = Instant::now();
-        self.flushing =
-            Some(spawn("ledger-flush", move || then(&generation, flush(&generation, &full)))?);
+        let level = meta.cluster.level;
+        self.flushing = Some(spawn("ledger-flush", move || {
+            let flushed =
+                flush(&generation, &full).and_then(|()| generation.note_stored_level(level));
+            then(&generation, flushed)
+        })?);
         Ok(())
     }
 

@@ -211,7 +211,7 @@ storageClassName: {{ quote . }}
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: {storage: {{ required "backup.work.size is not set: set it to 2.5 times the backup" $work.size | quote }}}
+          requests: {storage: {{ required "backup.work.size is not set: set it to 3 times the backup" $work.size | quote }}}
         {{- with $work.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}

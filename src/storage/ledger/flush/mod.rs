@@ -4,6 +4,9 @@
 //! holds the ledger as of some log index (`tests/storage/crash.rs`, and the `power-cut` drill). A
 //! file that overlaps no stored key goes straight to the last level, where compaction leaves it
 //! alone. That is always so for the audit trail.
+//!
+//! Such a file is therefore compressed here, if the feature level allows it. The others have the
+//! records that are read most, and are compressed when a compaction takes them to the last level.
 
 pub(super) mod merge;
 
@@ -13,7 +16,7 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Duration;
 
-use rocksdb::{DB, IngestExternalFileOptions, SstFileWriter};
+use rocksdb::{DB, IngestExternalFileOptions, LiveFile, SstFileWriter};
 use stampede_base::planted::ReadBackBug;
 
 use super::buffer::WriteBuffer;
@@ -26,10 +29,14 @@ use crate::{StorageError, StoreStats, crash_point, limits};
 pub(super) fn flush(generation: &Generation, buffer: &WriteBuffer) -> Result<(), StorageError> {
     // The first tables are tiny and change in every flush, so they share a file.
     let others = (Table::Orders as u8..=Table::LAST as u8).map(|table| table..=table);
+    let stored = generation.live_files().map_err(rocks("list the ledger's files"))?;
+    let compresses = |first_key: &[u8]| {
+        generation.may_compress() && !stored.iter().any(|file| spans(file, first_key))
+    };
     let mut paths = Vec::new();
     for tables in [Table::Meta as u8..=Table::Series as u8].into_iter().chain(others) {
         let path = DB::path(generation).join(format!("flush-{}.tmp", tables.start()));
-        if write_file(&path, buffer, tables)? {
+        if write_file(&path, buffer, tables, compresses)? {
             paths.push(path);
         }
     }
@@ -45,11 +52,17 @@ pub(super) fn flush(generation: &Generation, buffer: &WriteBuffer) -> Result<(),
     Ok(())
 }
 
-/// Returns false, and writes no file, if the tables have no changes.
+fn spans(file: &LiveFile, key: &[u8]) -> bool {
+    (file.start_key.as_deref()..=file.end_key.as_deref()).contains(&Some(key))
+}
+
+/// Returns false, and writes no file, if the tables have no changes. `compresses` decides by the
+/// file's first key.
 fn write_file(
     path: &Path,
     buffer: &WriteBuffer,
     tables: RangeInclusive<u8>,
+    compresses: impl Fn(&[u8]) -> bool,
 ) -> Result<bool, StorageError> {
     // After a crash this name may be a second link to a live file, which must not be overwritten.
     match fs::remove_file(path) {
@@ -59,8 +72,7 @@ fn write_file(
         Ok(()) | Err(_) => {}
     }
     let has_look_ups = keys::has_look_ups(*tables.start());
-    let mut writer = SstFileWriter::create(file_options(has_look_ups));
-    let mut is_open = false;
+    let mut opened = None::<SstFileWriter<'_>>;
     for table in tables {
         let mut drops_entry =
             ReadBackBug::FlushDropsIndexEntry.is_active() && table == Table::PlacedOrders as u8;
@@ -68,7 +80,11 @@ fn write_file(
             if std::mem::take(&mut drops_entry) {
                 return Ok(());
             }
-            if !std::mem::replace(&mut is_open, true) {
+            let is_first = opened.is_none();
+            let writer = opened.get_or_insert_with(|| {
+                SstFileWriter::create(file_options(has_look_ups, compresses(key)))
+            });
+            if is_first {
                 writer.open(path)?;
             }
             match value {
@@ -78,13 +94,12 @@ fn write_file(
         });
         written.map_err(rocks("write the ledger"))?;
     }
-    if is_open {
-        writer.finish().map_err(rocks("write the ledger"))?;
-        if has_look_ups {
-            warm_page_cache(path).map_err(io("read the ledger"))?;
-        }
+    let Some(mut writer) = opened else { return Ok(false) };
+    writer.finish().map_err(rocks("write the ledger"))?;
+    if has_look_ups {
+        warm_page_cache(path).map_err(io("read the ledger"))?;
     }
-    Ok(is_open)
+    Ok(true)
 }
 
 /// RocksDB drops the file that it writes from the page cache, but its orders are about to be paid.

@@ -28,7 +28,7 @@ impl From<VerifyError> for Failure {
             ),
             VerifyError::Local(StorageError::Io { .. }) => (
                 Code::Failed,
-                "pass --work-dir or --state-dir a writable folder with room for 1.5 times the \
+                "pass --work-dir or --state-dir a writable folder with room for twice the \
                  ledger",
             ),
         };
