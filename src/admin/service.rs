@@ -336,6 +336,7 @@ impl AdminService for Admin {
         };
         Rights::of(&request).record_or_log_export(Export::Scan).await;
         let scan = self.node().ledger().scan().of_ledger(self.handler.drill());
+        let applied_index = scan.meta().applied.map_or(0, |applied| applied.index);
         let node_id = self.node().status().node_id;
         let handler = self.handler.clone();
         let records = permit.spawn_blocking(limits::STREAMING_RECORDS_AHEAD, move |sender| {
@@ -343,7 +344,9 @@ impl AdminService for Admin {
             send_scan(&scan, node_id, &rebuilds, sender)
                 .unwrap_or_else(|error| Err(handler.stop_for(error).status()))
         });
-        Ok(Response::new(call.until_the_end_of(records)))
+        let mut response = Response::new(call.until_the_end_of(records));
+        response.metadata_mut().insert(stampede_proto::SCAN_INDEX_KEY, applied_index.into());
+        Ok(response)
     }
 
     type ExportLogStream = BoxStream<'static, Result<admin::ExportLogResponse, Status>>;

@@ -279,7 +279,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
 }
 
 /// Runs a command on a single-threaded runtime, which is enough for a client.
-fn block_on(command: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+fn block_on<T>(command: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| {
             Failure::new(

@@ -34,6 +34,9 @@ pub const CLIENT_DESCRIPTORS: &[u8] =
 pub const OPERATOR_DESCRIPTORS: &[u8] =
     include_bytes!(concat!(env!("OUT_DIR"), "/operator_descriptors.bin"));
 
+/// The key of `ScanLedger`'s response metadata that has the log index of the scanned state.
+pub const SCAN_INDEX_KEY: &str = "stampede-applied-index";
+
 impl admin::Member {
     /// Returns the member's lag, unless the member has not responded to this leader. `lag_entries`
     /// is then the whole log, which is only an upper bound.

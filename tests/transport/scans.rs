@@ -81,3 +81,13 @@ async fn excess_scan_is_rejected_until_one_ends() {
     }
     assert_eq!(orders, ORDERS, "one that is read is complete");
 }
+
+#[tokio::test]
+async fn scan_announces_its_log_index_before_its_header_is_read() {
+    let mut node = start_with_series().await;
+    let response = node.admin.scan_ledger(ScanLedgerRequest {}).await.unwrap();
+    let announced = response.metadata().get(stampede_proto::SCAN_INDEX_KEY).unwrap().clone();
+    let first = response.into_inner().message().await.unwrap().unwrap();
+    let Some(Item::Header(header)) = first.item else { panic!("the header comes first") };
+    assert_eq!(announced.to_str().unwrap(), header.applied_index.to_string());
+}

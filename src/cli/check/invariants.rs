@@ -11,36 +11,33 @@
 
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
-use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
-use stampede_proto::admin::scan_ledger_response::Item;
-use stampede_proto::admin::{ScanHeader, ScanLedgerRequest};
+use stampede_proto::admin::ScanHeader;
 use stampede_storage::offline::{Replayed, Verifier, VerifyError};
 
+use super::scan::{ISOLATE_NODE, Scan};
 use crate::audit::replay_args::{ReplayArgs, conclude};
 use crate::audit::stream_records;
-use crate::connection::Call;
 use crate::{Global, output};
 
-const ISOLATE_NODE: &str = "stop sending traffic to the node, preserve its data, and report this";
 const REPAIR_INDEXES: &str = "the node rebuilds its indexes, so check it again; if the fault remains, stop the node, and \
      run `stampede repair indexes --data-dir DIR` on its data directory";
 
 pub(super) async fn run(global: &Global, replay: &ReplayArgs) -> Result<(), Failure> {
     let mut verifier = replay.open()?;
-    let scan = match header(global).await {
+    let scan = match check(global, &mut verifier).await {
         Ok(scan) => scan,
         Err(failure) => return conclude(verifier, Err(failure)),
     };
-    let result = check(global, &scan, &mut verifier).await;
     // A faulty index says nothing against the history, so the state folder keeps its replay.
-    conclude(verifier, result)?;
+    conclude(verifier, Ok(()))?;
     check_indexes(&scan)
 }
 
-async fn check(global: &Global, scan: &ScanHeader, verifier: &mut Verifier) -> Result<(), Failure> {
+async fn check(global: &Global, verifier: &mut Verifier) -> Result<ScanHeader, Failure> {
+    let scan = Scan::start(global.admins()).await?;
     let mut digest_there = None;
     let streamed = stream_records(global, verifier.first_needed(), |record| {
-        if verifier.feed(record).map_err(replay_failed)?.position.index == scan.applied_index {
+        if verifier.feed(record).map_err(replay_failed)?.position.index == scan.applied_index() {
             digest_there = Some(verifier.flush().map_err(replay_failed)?.digest.to_string());
         }
         Ok(())
@@ -48,9 +45,11 @@ async fn check(global: &Global, scan: &ScanHeader, verifier: &mut Verifier) -> R
     .await;
     // A fault in the records received so far matters more than a broken stream.
     verifier.flush().map_err(replay_failed)?;
+    // A node that meets damage in its scan stops, which also breaks the stream.
+    let scan = scan.header().await?;
     streamed?;
     let Replayed { meta, violations, .. } = verifier.check().map_err(replay_failed)?;
-    check_not_behind(scan, verifier.resumed_after())?;
+    check_not_behind(&scan, verifier.resumed_after())?;
     let index_faults = scan.index_check.iter().flat_map(|check| check.faults.clone());
     output::print_record(
         global.output,
@@ -70,7 +69,8 @@ async fn check(global: &Global, scan: &ScanHeader, verifier: &mut Verifier) -> R
             ),
         ],
     );
-    check_result(scan, digest_there.as_deref(), violations.first().map(ToString::to_string))
+    check_result(&scan, digest_there.as_deref(), violations.first().map(ToString::to_string))?;
+    Ok(scan)
 }
 
 fn failed(message: String) -> Failure {
@@ -138,21 +138,6 @@ fn check_indexes(scan: &ScanHeader) -> Result<(), Failure> {
         }
     }
     Ok(())
-}
-
-/// Reads only the header of a scan. The node digests all records before it sends the first one, so
-/// the rest of the stream is not needed.
-async fn header(global: &Global) -> Result<ScanHeader, Failure> {
-    let call = Call::read("scanning the ledger");
-    let mut items = global.admins().send(&call, Client::scan_ledger, &ScanLedgerRequest {}).await?;
-    match items.message().await.map(|item| item.and_then(|item| item.item)) {
-        Ok(Some(Item::Header(header))) => Ok(header),
-        Ok(_) => Err(failed("the ledger scan has no header".to_owned())),
-        Err(status) => {
-            let message = format!("scanning the ledger: {}", status.message());
-            Err(Failure::new(Code::TimedOut, message, "check the node's log, then retry"))
-        }
-    }
 }
 
 #[cfg(test)]

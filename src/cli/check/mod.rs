@@ -2,6 +2,7 @@
 
 mod hash;
 mod invariants;
+mod scan;
 
 use clap::Subcommand;
 use stampede_base::exit::Failure;

@@ -5,8 +5,10 @@
 
 use std::fs::{File, Metadata};
 use std::io::{ErrorKind, Read as _};
+use std::panic::resume_unwind;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::thread;
 
 use bytes::Bytes;
 
@@ -73,6 +75,21 @@ impl RocksSnapshot {
     }
 
     fn scan_records(&self) -> Result<Vec<IndexFault>, StorageError> {
+        let dir = self.dir();
+        thread::scope(|scope| {
+            let indexes = thread::Builder::new()
+                .name("index-check".to_owned())
+                .spawn_scoped(scope, || index_faults_of_checkpoint(&dir))
+                .map_err(io("start a thread"))?;
+            let digest = self.verify_digest();
+            let faults = indexes.join();
+            // The check of the indexes trusts the records, so it counts only if they are intact.
+            digest?;
+            faults.unwrap_or_else(|panic| resume_unwind(panic))
+        })
+    }
+
+    fn verify_digest(&self) -> Result<(), StorageError> {
         let promised = self.meta().digest;
         let scanned = digest_of_checkpoint(&self.dir())?;
         if scanned != promised {
@@ -80,7 +97,7 @@ impl RocksSnapshot {
                 format!("the manifest has digest {promised}, but the records hash to {scanned}");
             return Err(corrupt(&format!("snapshot {}", self.name()), cause));
         }
-        index_faults_of_checkpoint(&self.dir())
+        Ok(())
     }
 }
 

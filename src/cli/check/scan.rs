@@ -1,0 +1,94 @@
+//! A node's scan of its ledger, which runs while the command replays the history.
+//!
+//! Only the header is read, because the node digests all records before it sends the first one. The
+//! call has its own thread: a replay blocks, and a connection that misses a keep-alive is closed.
+
+use stampede_base::exit::{Code, Failure};
+use stampede_proto::SCAN_INDEX_KEY;
+use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
+use stampede_proto::admin::scan_ledger_response::Item;
+use stampede_proto::admin::{ScanHeader, ScanLedgerRequest, ScanLedgerResponse};
+use tokio::sync::oneshot;
+use tonic::transport::Channel;
+use tonic::{Request, Response, Status, Streaming};
+
+use crate::block_on;
+use crate::connection::{Call, Servers};
+
+pub(super) const ISOLATE_NODE: &str =
+    "stop sending traffic to the node, preserve its data, and report this";
+
+type PendingHeader = oneshot::Receiver<Result<ScanHeader, Failure>>;
+
+pub(super) enum Scan {
+    Running { applied_index: u64, header: PendingHeader },
+    Finished(Box<ScanHeader>),
+}
+
+impl Scan {
+    /// Returns once the log index is known. Releases up to 0.3.0 give it only in the header.
+    pub(super) async fn start(admins: Servers) -> Result<Self, Failure> {
+        let (index_sender, index) = oneshot::channel();
+        let (header_sender, header) = oneshot::channel();
+        let read = move || drop(header_sender.send(block_on(read_header(&admins, index_sender))));
+        std::thread::Builder::new().spawn(read).map_err(thread_failed)?;
+        if let Ok(applied_index) = index.await {
+            return Ok(Self::Running { applied_index, header });
+        }
+        let header = header.await.map_err(thread_failed)??;
+        Ok(Self::Finished(Box::new(header)))
+    }
+
+    pub(super) fn applied_index(&self) -> u64 {
+        match self {
+            Self::Running { applied_index, .. } => *applied_index,
+            Self::Finished(header) => header.applied_index,
+        }
+    }
+
+    pub(super) async fn header(self) -> Result<ScanHeader, Failure> {
+        match self {
+            Self::Running { header, .. } => header.await.map_err(thread_failed)?,
+            Self::Finished(header) => Ok(*header),
+        }
+    }
+}
+
+fn thread_failed(error: impl std::fmt::Display) -> Failure {
+    Failure::new(
+        Code::Failed,
+        format!("the thread of the ledger scan failed: {error}"),
+        "check the machine's resource limits",
+    )
+}
+
+async fn read_header(admins: &Servers, index: oneshot::Sender<u64>) -> Result<ScanHeader, Failure> {
+    let call = Call::read("scanning the ledger");
+    let (applied_index, mut items) = admins.send(&call, open_scan, &ScanLedgerRequest {}).await?;
+    if let Some(applied_index) = applied_index {
+        let _ = index.send(applied_index);
+    }
+    match items.message().await.map(|item| item.and_then(|item| item.item)) {
+        Ok(Some(Item::Header(header))) => Ok(header),
+        Ok(_) => Err(Failure::new(
+            Code::VerificationFailed,
+            "the ledger scan has no header".to_owned(),
+            ISOLATE_NODE,
+        )),
+        Err(status) => {
+            let message = format!("scanning the ledger: {}", status.message());
+            Err(Failure::new(Code::TimedOut, message, "check the node's log, then retry"))
+        }
+    }
+}
+
+/// Returns the log index that the node announces, if any, and the stream.
+async fn open_scan(
+    client: &mut Client<Channel>,
+    request: Request<ScanLedgerRequest>,
+) -> Result<Response<(Option<u64>, Streaming<ScanLedgerResponse>)>, Status> {
+    let response = client.scan_ledger(request).await?;
+    let announced = response.metadata().get(SCAN_INDEX_KEY);
+    let applied_index = announced.and_then(|index| index.to_str().ok()?.parse::<u64>().ok());
+    Ok(response.map(|items| (applied_index, items)))
+}
