@@ -12,7 +12,8 @@
 //!         01 index                      LogEntry
 //! ledger  00                            LedgerMeta
 //!         00 "books"                    log index(8) up to which 1c and 1d are complete
-//!         00 "groups"                   log index(8) up to which 12, 13, 1a and 1b are complete
+//!         00 "groups"                   log index(8) up to which 12, 1b, 1e and 1f are complete,
+//!                                       and their layout(1), which release 0.3.0 omits
 //!         00 "indexes"                  release 0.2.0 only: the same for tables 11 to 15
 //!         01                            TotalsRecord
 //!         02 code(3)                    SeriesRecord
@@ -30,17 +31,18 @@
 //!         0e gateway 2f alias           payment id: index of payment aliases
 //!         0f drill id(8) key            a record or index entry of a drill's ledger
 //!         10 drill id(8)                empty: index of drills that have unpaid orders
-//!         11, 14, 15                    indexes of release 0.2.0, which a start removes
+//!         11, 13, 14, 15, 1a            indexes of earlier releases, which a start removes
 //!         12 order id(16) [place(12)]   PaymentRecord key: index of payments that issued nothing
-//!         13 account 2f !place(12)      order id(16): index of orders, by account, newest first
 //!         16 gateway 2f payment id      ApprovalRecord
 //!         17 code(3) number(8)          SealsRecord
 //!         18 "a" account, "d" or "p" portal       QuotaRecord
 //!         19 portal                     EndpointRecord
-//!         1a account 2f [place(12)]     index of unused stamps, by account (`indexes::unused`)
 //!         1b account 2f document(32) [place(12)]    place(12) order id(16): index of stampings
 //!         1c "g" gateway or "s" code(3), 2f kind(1) day(8)    RunningSumRecord
 //!         1d place(12)                  MovementRecord
+//!         1e account 2f                 row: index of orders by account (`indexes::accounts`)
+//!         1e account 2f place(12)       link: an older order with unused stamps, by its issue
+//!         1f account 2f !place(12)      page: older orders, by the place of the oldest
 //! ```
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
@@ -100,6 +102,8 @@ pub enum Table {
     AccountDocuments = 27,
     RunningSums = 28,
     Movements = 29,
+    AccountRows = 30,
+    OrderPages = 31,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -109,6 +113,7 @@ pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
 pub(super) fn has_look_ups(tag: u8) -> bool {
     (tag < Table::Accounts as u8
         || tag == Table::UnappliedPayments as u8
+        || tag == Table::AccountRows as u8
         || (Table::Approvals as u8..=Table::AccountDocuments as u8).contains(&tag))
         && [Table::Expiry, Table::Holders, Table::RefundsDue, Table::Audit]
             .iter()
@@ -116,7 +121,7 @@ pub(super) fn has_look_ups(tag: u8) -> bool {
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::Movements;
+    pub(super) const LAST: Self = Self::OrderPages;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -188,8 +193,8 @@ pub(super) fn decode_place(bytes: &[u8]) -> Result<Place, StorageError> {
     Ok(Place { log_index: u64::from_be_bytes(*log_index), offset: u32::from_be_bytes(*offset) })
 }
 
-/// Reverses the order of places. It is its own inverse.
-pub(super) const fn inverted(place: Place) -> Place {
+/// Reverses the order of places.
+const fn inverted(place: Place) -> Place {
     Place { log_index: !place.log_index, offset: !place.offset }
 }
 
@@ -209,12 +214,25 @@ pub(super) fn unapplied_payment(order: OrderId, recorded: Option<Place>) -> Vec<
     tagged(Table::UnappliedPayments, &[order.as_bytes(), in_group(&recorded.map(place))])
 }
 
-pub(super) fn placed_order(account: &AccountId, placed: Place) -> Vec<u8> {
-    tagged(Table::PlacedOrders, &[account.as_str().as_bytes(), b"/", &place(inverted(placed))])
+pub(super) fn account_row(account: &AccountId) -> Vec<u8> {
+    tagged(Table::AccountRows, &[account.as_str().as_bytes(), b"/"])
 }
 
-pub(super) fn unused_order(account: &AccountId, issued: Option<Place>) -> Vec<u8> {
-    tagged(Table::UnusedOrders, &[account.as_str().as_bytes(), b"/", in_group(&issued.map(place))])
+pub(super) fn unused_order(account: &AccountId, issued: Place) -> Vec<u8> {
+    tagged(Table::AccountRows, &[account.as_str().as_bytes(), b"/", &place(issued)])
+}
+
+pub(super) fn order_page(account: &AccountId, oldest: Place) -> Vec<u8> {
+    tagged(Table::OrderPages, &[account.as_str().as_bytes(), b"/", &place(inverted(oldest))])
+}
+
+/// Returns the account in a key of an index by account, and what follows its separator.
+pub(super) fn decode_account(key: &[u8]) -> Result<(AccountId, &[u8]), StorageError> {
+    let decoded = key.iter().position(|byte| *byte == b'/').and_then(|end| {
+        let id = str::from_utf8(key.get(1..end)?).ok()?;
+        Some((AccountId::new(id).ok()?, &key[end + 1..]))
+    });
+    decoded.ok_or_else(|| corrupt("account index", "a key names no account"))
 }
 
 pub(super) fn account_stamping(

@@ -31,6 +31,7 @@ mod memory_budget;
 pub mod metrics;
 pub mod offline;
 pub mod proto;
+mod sort;
 mod stats;
 mod wal;
 

@@ -12,7 +12,7 @@ pub const LOG_READ_ENTRIES_MAX: u64 = 64;
 /// Audit records that a verification replays in one apply: a few thousand commands, so that the
 /// cost of an apply does not matter.
 pub const VERIFY_PAGE_BYTES: usize = 256 * 1024;
-/// The buffer of a verification's external sort. Only one is in use at a time.
+/// The buffer of an external sort. A verification or a rebuild uses only one at a time.
 pub const VERIFY_SORT_BYTES: usize = 64 * 1024 * 1024;
 /// Sorted runs at which they are merged into one. Each has an open file and an index in memory.
 pub const VERIFY_SORT_RUNS_MAX: usize = 128;
@@ -196,6 +196,9 @@ pub const SNAPSHOT_FILES_MAX: usize = 50_000;
 pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
 /// Order ids of one account that are read and sorted for one page, which takes about as long.
 pub(crate) const LIST_IDS_SORTED_MAX: usize = 10 * LIST_RECORDS_EXAMINED_MAX;
+/// Orders in an account's index row at which they move to other keys. Each sale rewrites the row,
+/// and most accounts never have this many.
+pub(crate) const ACCOUNT_ROW_ORDERS_MAX: usize = 16;
 /// An account's newest orders that are read before it is refused for having no stamps.
 pub(crate) const EMPTY_BALANCE_ORDERS_CHECKED: usize = 8;
 /// Bytes of audit records in one read. The record of a full batch is under 300 KiB.

@@ -55,7 +55,7 @@ impl Payment {
 }
 
 /// Returns the other ways in which the gateway writes the id of `name`.
-fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
+pub fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
     let prefixed = |prefix| {
         PaymentId::new(&format!("{prefix}{}", name.payment_id))
             .expect("a UUID with a short prefix is valid")

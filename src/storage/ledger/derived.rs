@@ -15,7 +15,7 @@ use crate::StorageError;
 pub(super) const LOST_COPY: &str = "a copy of the ledger";
 
 /// The `what` of each [`StorageError::Corrupt`] about a row of an index or of the books.
-const DERIVED_ROWS: [&str; 12] = [
+const DERIVED_ROWS: [&str; 11] = [
     "account index",
     "alias index",
     "documents index",
@@ -25,7 +25,6 @@ const DERIVED_ROWS: [&str; 12] = [
     "index of payments by order",
     "index of refunds due",
     "index of stampings by account",
-    "index of unused stamps",
     "movement",
     "running sum",
 ];

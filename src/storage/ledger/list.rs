@@ -10,6 +10,7 @@ use stampede_domain::{
 };
 
 use super::RocksView;
+use super::indexes::AccountIndex;
 use crate::codec::{
     corrupt, decode_correction, decode_endpoint, decode_order, decode_payment, decode_quota,
     decode_refund,
@@ -54,20 +55,16 @@ impl RocksView {
         size: usize,
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
-        let (start, end) = keys::of_account(Table::PlacedOrders, account);
-        let mut cursor = self.records().scan(start, end);
+        let mut orders = AccountIndex::new(&self.records(), account).newest_orders(None)?;
         let mut ids = Vec::new();
-        cursor.seek_to_first();
-        while let Some(id) = cursor.value() {
+        while let Some(placed) = orders.next_order()? {
             if ids.len() == limits::LIST_IDS_SORTED_MAX {
                 return self.orders_page(from, size, |order| {
                     order.account == *account && is_wanted(order)
                 });
             }
-            ids.push(keys::decode_order_value(id)?);
-            cursor.next();
+            ids.push(placed.order);
         }
-        cursor.status().map_err(rocks("list the ledger"))?;
         ids.sort_unstable();
         let mut records = Vec::new();
         for (examined, id) in
@@ -185,13 +182,13 @@ impl RocksView {
         prefix: &AccountId,
         limit: usize,
     ) -> Result<Vec<AccountId>, StorageError> {
-        let mut from = [&Table::PlacedOrders.start(), prefix.as_str().as_bytes()].concat();
+        let mut from = [&Table::OrderPages.start(), prefix.as_str().as_bytes()].concat();
         let end = [&from[..], &[u8::MAX]].concat();
         let mut found = Vec::new();
         while found.len() < limit
             && let Some(account) = self.first_account(from, end.clone())?
         {
-            (_, from) = keys::of_account(Table::PlacedOrders, &account);
+            (_, from) = keys::of_account(Table::OrderPages, &account);
             found.push(account);
         }
         Ok(found)
@@ -200,12 +197,11 @@ impl RocksView {
     /// Returns the distinct starts of the accounts' ids, up to and with their first dot. Each costs
     /// one of the `seeks`, and so does each account without a dot.
     pub fn account_prefixes(&self, seeks: usize) -> Result<Vec<String>, StorageError> {
-        let table = Table::PlacedOrders.start();
+        let table = Table::OrderPages.start();
         let mut from = table.to_vec();
         let mut found = Vec::new();
         for _ in 0..seeks {
-            let Some(account) = self.first_account(from, Table::PlacedOrders.end().to_vec())?
-            else {
+            let Some(account) = self.first_account(from, Table::OrderPages.end().to_vec())? else {
                 break;
             };
             if let Some((portal, _)) = account.as_str().split_once('.') {
@@ -213,7 +209,7 @@ impl RocksView {
                 from = [&table[..], prefix.as_bytes(), &[u8::MAX]].concat();
                 found.push(prefix);
             } else {
-                (_, from) = keys::of_account(Table::PlacedOrders, &account);
+                (_, from) = keys::of_account(Table::OrderPages, &account);
             }
         }
         Ok(found)
@@ -224,11 +220,8 @@ impl RocksView {
         from: Vec<u8>,
         end: Vec<u8>,
     ) -> Result<Option<AccountId>, StorageError> {
-        let account_of = |key: &[u8], _: &[u8]| {
-            let id = key[1..].split(|byte| *byte == b'/').next().unwrap_or_default();
-            AccountId::new(&String::from_utf8_lossy(id))
-                .map_err(|error| corrupt("account index", format_args!("an id {error}")))
-        };
+        let account_of =
+            |key: &[u8], _: &[u8]| keys::decode_account(key).map(|(account, _)| account);
         self.records().range(from, end).read_first(account_of)?.transpose()
     }
 
@@ -274,7 +267,7 @@ impl RocksView {
         order.ok_or_else(|| corrupt("account index", "refers to no order of its account"))
     }
 
-    pub(super) fn page<R>(
+    fn page<R>(
         &self,
         (start, end): (Vec<u8>, Vec<u8>),
         from: &[u8],

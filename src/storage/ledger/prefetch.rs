@@ -4,10 +4,12 @@
 //! RocksDB does that much faster for many keys at once. A key that is missing here is only read
 //! later.
 
+use stampede_domain::ledger::payment_ids::other_spellings;
 use stampede_domain::portal::QuotaHolder;
 use stampede_domain::stamping::{DocumentRef, StampSource};
-use stampede_domain::{AccountId, Command, DrillId};
+use stampede_domain::{AccountId, Command, DocumentDigest, DrillId, OrderId, PaymentName};
 
+use super::indexes::AccountIndex;
 use super::source::Records;
 use super::view;
 use super::write_behind::WriteBehind;
@@ -15,6 +17,67 @@ use crate::{CommittedEntry, EntryBody, StorageError, keys, limits};
 
 fn quota_of(account: AccountId) -> Vec<u8> {
     keys::quota(&QuotaHolder::Account(account))
+}
+
+fn want_payment(name: &PaymentName, want: &mut impl FnMut(Vec<u8>)) {
+    for spelling in std::iter::once(name).chain(&other_spellings(name)) {
+        want(keys::payment(spelling));
+        want(keys::alias(spelling));
+    }
+}
+
+/// The request of a stamping. It names an account or an order, whose key leads to the other.
+struct Stamp {
+    source: StampSource,
+    document: DocumentDigest,
+    reference: Option<DocumentRef>,
+}
+
+impl Stamp {
+    fn want_source(&self, want: impl FnMut(Vec<u8>)) {
+        match &self.source {
+            StampSource::Account(account) => self.want_account(account, want),
+            StampSource::Order(order) => self.want_order(*order, want),
+        }
+    }
+
+    fn want_rest(
+        &self,
+        records: &Records<'_, WriteBehind>,
+        want: impl FnMut(Vec<u8>),
+    ) -> Result<(), StorageError> {
+        match &self.source {
+            StampSource::Account(account) => {
+                let index = AccountIndex::new(records, account);
+                let oldest = index.unused_after(None)?.next().transpose()?;
+                if let Some(entry) = oldest {
+                    self.want_order(entry.order, want);
+                }
+            }
+            StampSource::Order(id) => {
+                if let Some(order) = view::order(records, *id)? {
+                    self.want_account(&order.account, want);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn want_account(&self, account: &AccountId, mut want: impl FnMut(Vec<u8>)) {
+        want(keys::account_row(account));
+        want(keys::account_stamping(account, self.document, None));
+        if let Some(reference) = self.reference {
+            want(keys::account_stamping(account, reference.index_key(), None));
+        }
+    }
+
+    fn want_order(&self, order: OrderId, mut want: impl FnMut(Vec<u8>)) {
+        want(keys::order(order));
+        // The key of a stamping with a reference would cost a hash.
+        if self.reference.is_none() {
+            want(keys::stamping(order, self.document));
+        }
+    }
 }
 
 /// Starts the store's read cache, with the keys of the entries' commands.
@@ -33,36 +96,38 @@ pub(super) fn prefetch(
     }
     let mut wanted = Vec::with_capacity(3 * commands.len());
     let mut paid = Vec::new();
+    let mut stamps = Vec::new();
     for (drill, command) in commands {
         let mut want = |key| wanted.push(keys::in_ledger(drill, key));
         match command.action() {
             Command::PlaceOrder { order, account, .. } => {
                 want(keys::order(*order));
                 want(quota_of(account.clone()));
+                want(keys::account_row(account));
             }
             Command::RecordPayment { payment, order, .. }
             | Command::RecordDetailedPayment { payment, order, .. } => {
-                [keys::payment(payment), keys::alias(payment), keys::order(*order)]
-                    .into_iter()
-                    .for_each(want);
+                want(keys::order(*order));
+                want_payment(payment, &mut want);
+                if let Command::RecordDetailedPayment { details, .. } = command.action() {
+                    for id in details.exclusive_id.iter().chain(&details.other_ids) {
+                        want_payment(&payment.with_id(id.clone()), &mut want);
+                    }
+                }
                 paid.push((drill, *order));
             }
-            Command::StampFromAccount { .. } | Command::Document(_) => {
-                let stamp = command.action().as_stamp();
-                let Some((StampSource::Account(account), document, reference)) = stamp else {
-                    continue;
-                };
-                want(keys::unused_order(&account, None));
-                want(keys::account_stamping(
-                    &account,
-                    reference.map_or(document, DocumentRef::index_key),
-                    None,
-                ));
+            Command::StampDocument { .. }
+            | Command::StampFromAccount { .. }
+            | Command::Document(_) => {
+                if let Some((source, document, reference)) = command.action().as_stamp() {
+                    let stamp = Stamp { source, document, reference };
+                    stamp.want_source(want);
+                    stamps.push((drill, stamp));
+                }
             }
             Command::OpenSeries(_)
             | Command::CancelOrder { .. }
             | Command::VoidOrder { .. }
-            | Command::StampDocument { .. }
             | Command::SettleRefund { .. }
             | Command::SetPolicy(_)
             | Command::ExpireOrders { .. }
@@ -84,10 +149,14 @@ pub(super) fn prefetch(
     for (drill, order) in paid {
         if let Some(order) = view::order(&Records { source: store, drill }, order)? {
             wanted.extend(
-                [keys::unused_order(&order.account, None), quota_of(order.account)]
+                [keys::account_row(&order.account), quota_of(order.account)]
                     .map(|key| keys::in_ledger(drill, key)),
             );
         }
+    }
+    for (drill, stamp) in stamps {
+        let records = Records { source: store, drill };
+        stamp.want_rest(&records, |key| wanted.push(keys::in_ledger(drill, key)))?;
     }
     store.read_into_cache(wanted)
 }

@@ -96,7 +96,7 @@ fn all_nodes_rebuild_an_index_that_an_entry_finds_faulty() {
     until("all hold the order", || cluster.same_digest());
     for node in cluster.nodes() {
         stop(&mut cluster, node);
-        delete_first_keys(&cluster, node, &[Table::UnusedOrders]);
+        delete_first_keys(&cluster, node, &[Table::AccountRows]);
         start(&mut cluster, node);
     }
     let document = "ab".repeat(32);

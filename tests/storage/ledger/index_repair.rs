@@ -10,7 +10,7 @@ use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
     Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Rupiah, StampNumber,
 };
-use stampede_storage::keys::{DRILL_PREFIX_BYTES, Table};
+use stampede_storage::keys::{DRILL_PREFIX_BYTES, Table, in_ledger};
 use stampede_storage::{DataDir, LedgerStore, RocksLedger, RocksSnapshot, crash_point};
 use tempfile::TempDir;
 use tokio_stream::StreamExt;
@@ -23,7 +23,7 @@ use crate::support::{
     place_order, quantity_of, record_payment, series_code, stamp_document,
 };
 
-pub(super) const INDEXES: [u8; 10] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x13, 0x1a, 0x1b];
+pub(super) const INDEXES: [u8; 10] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f];
 const REFUSED: Option<i32> = Some(5);
 
 pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -183,6 +183,8 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
             [(LOSE, "lacks entries"), (ADD, "has extra entries"), (CHANGE, "has wrong entries")]
         {
             node.damage(tag, is_of_drill, damage);
+            // The pages belong to the index of the rows.
+            let tag = tag.min(Table::AccountRows as u8);
             let expected = format!(
                 "(table {tag:02x}{}) {finding}",
                 if is_of_drill { " of the drill ledgers" } else { "" }
@@ -200,36 +202,47 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
 }
 
 #[tokio::test]
-async fn wrong_link_or_missing_head_of_a_group_is_found() {
+async fn missing_head_of_a_group_is_found() {
     let node = Stopped::new().await;
-    let buy = |order| {
-        [place_order(order), record_payment(order, order, u64::from(quantity_of(order)) * 10_000)]
-    };
-    node.open()
-        .apply(vec![entry(5, 1, [21, 28, 35, 42].into_iter().flat_map(buy).collect())])
-        .await
-        .unwrap();
     let intact = node.rows();
-    let assert_found = |table: &str| {
-        let faults = index_faults(&node.open().scan());
-        assert!(matches!(&faults[..], [fault] if fault.contains(table)), "{faults:?}");
-        node.rebuild();
-        assert!(node.rows() == intact);
-    };
-    let queue: Vec<_> =
-        intact.iter().filter(|(key, _)| key[0] == Table::UnusedOrders as u8).collect();
-    assert!(queue.len() > 4);
-    // The last bytes of the two links.
-    for ((key, value), link) in queue.into_iter().flat_map(|row| [(row, 23), (row, 35)]) {
-        let mut value = value.clone();
-        value[link] ^= 2;
-        node.database().put(key, value).unwrap();
-        assert_found("(table 1a) has wrong entries");
+    let head = intact.keys().find(|key| key[0] == Table::UnappliedPayments as u8).unwrap();
+    node.database().delete(head).unwrap();
+    let faults = index_faults(&node.open().scan());
+    assert_eq!(faults, ["the index of payments by order (table 12) has wrong entries"]);
+    node.rebuild();
+    assert!(node.rows() == intact);
+}
+
+/// Leaves a ledger as release 0.3.0 does after a rollback: with its marker and its indexes, and
+/// with rows that it has not kept up.
+fn index_as_third_release(node: &Stopped) {
+    node.damage(Table::AccountRows as u8, false, CHANGE);
+    node.damage(Table::OrderPages as u8, true, ADD);
+    let db = node.database();
+    db.put(b"\x00groups", 4_u64.to_be_bytes()).unwrap();
+    for drill in [None, DrillId::new(1)] {
+        for key in [b"\x13portal-1/", b"\x1aportal-1/"] {
+            db.put(in_ledger(drill, key.to_vec()), b"entry").unwrap();
+        }
     }
-    node.database()
-        .delete(intact.keys().find(|key| key[0] == Table::UnappliedPayments as u8).unwrap())
-        .unwrap();
-    assert_found("(table 12) has wrong entries");
+}
+
+/// That release deletes its marker first, and then the indexes that it knows.
+fn interrupt_build_of_third_release(node: &Stopped) {
+    node.database().delete(b"\x00groups").unwrap();
+    node.damage(Table::AccountDocuments as u8, false, LOSE);
+}
+
+#[tokio::test]
+async fn upgrade_after_a_rollback_builds_the_indexes_even_if_nothing_was_applied() {
+    for roll_back in [index_as_third_release, interrupt_build_of_third_release] {
+        let node = Stopped::new().await;
+        let intact = node.rows();
+        roll_back(&node);
+        assert_eq!(node.repair(&[])["outcome"], "intact");
+        assert_sound(&node.open());
+        assert!(node.rows() == intact);
+    }
 }
 
 #[tokio::test]

@@ -297,7 +297,7 @@ async fn spent_orders_leave_the_queue_in_any_order() {
     }
     assert_sound(&ledger);
     drop(ledger);
-    assert_eq!(rows(dir.path(), Table::UnusedOrders as u8..=Table::UnusedOrders as u8).len(), 2);
+    assert_eq!(rows(dir.path(), Table::AccountRows as u8..=Table::AccountRows as u8).len(), 2);
 
     let ledger = open_small(dir.path());
     assert_eq!(
@@ -330,10 +330,13 @@ async fn start_removes_the_indexes_of_the_second_release_with_their_marker() {
     let dir = tempfile::tempdir().unwrap();
     let mut both = Ledgers::start(dir.path(), 0);
     both.trade(&open_small(dir.path()), 30).await;
+    // A build may split a long queue elsewhere than the upkeep did.
+    open_database(dir.path()).delete(b"\x00groups").unwrap();
+    drop(open_small(dir.path()));
     let before = rows(dir.path(), 0..=u8::MAX);
     let db = open_database(dir.path());
     db.put(b"\x00indexes", (both.next_index() - 1).to_be_bytes()).unwrap();
-    [0x11, 0x14, 0x15]
+    [0x11, 0x13, 0x14, 0x15]
         .into_iter()
         .for_each(|tag| db.put([&[tag], &b"shop/entry"[..]].concat(), b"").unwrap());
     drop(db);
@@ -353,7 +356,7 @@ async fn layout_is_frozen() {
 
     assert_eq!(
         open_database(dir.path()).get(b"\x00groups").unwrap(),
-        Some(3_u64.to_be_bytes().into())
+        Some(vec![0, 0, 0, 0, 0, 0, 0, 3, 1])
     );
     let shop = hex::encode("shop/");
     let [three, six, nine] = [3, 6, 9].map(|id| format!("{id:032x}"));
@@ -362,20 +365,16 @@ async fn layout_is_frozen() {
     let expected = [
         format!("12{six}="),
         format!("12{six}{}=04{}", at(6), hex::encode("midtrans/pay-1")),
-        format!("13{shop}fffffffffffffffcfffffffb={nine}"),
-        format!("13{shop}fffffffffffffffcfffffffd={six}"),
-        format!("13{shop}fffffffffffffffcffffffff={three}"),
-        format!("1a{shop}={}{}{}{six}{}00000001", at(3), at(5), at(5), hex::encode("A00")),
-        format!(
-            "1a{shop}{}={}{}{}{nine}{}00000003",
-            at(5),
-            at(5),
-            at(3),
-            at(3),
-            hex::encode("A01")
-        ),
         format!("1b{shop}{document}={}{three}", at(7)),
         format!("1b{shop}{document}{}={}{six}", at(8), at(8)),
     ];
     assert_eq!(rows(dir.path(), Table::Accounts as u8..=Table::AccountDocuments as u8), expected);
+
+    let placed = format!("010300020302{six}0304{nine}");
+    let unused = format!("030301{}01030502{}03", hex::encode("A00"), hex::encode("A01"));
+    let expected = [
+        format!("1e{shop}={placed}00{unused}"),
+        format!("1f{shop}fffffffffffffffcffffffff=00010300{three}"),
+    ];
+    assert_eq!(rows(dir.path(), Table::AccountRows as u8..=Table::OrderPages as u8), expected);
 }

@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use stampede_domain::{AccountId, Command, LedgerTime, LedgerView, PaymentDetails, Rupiah};
+use stampede_domain::{
+    AccountId, Command, LedgerTime, LedgerView, Outcome, PaymentDetails, Rupiah,
+};
 use stampede_storage::keys::{self, Table};
 use stampede_storage::ledger::is_lost_copy;
 use stampede_storage::{LedgerStore, StorageError};
@@ -26,7 +28,7 @@ fn is_rebuilt(node: &Stopped) -> bool {
 async fn apply_that_meets_a_faulty_index_is_undone_and_repeated_after_a_rebuild() {
     for is_flushing in [false, true] {
         let faulty = Stopped::new().await;
-        faulty.damage(Table::UnusedOrders as u8, false, LOSE);
+        faulty.damage(Table::AccountRows as u8, false, LOSE);
         let intact = Stopped::new().await;
         let mut replies = Vec::new();
         for node in [&faulty, &intact] {
@@ -163,7 +165,9 @@ async fn row_that_would_change_a_decision_is_rebuilt_first() {
         (Table::Expiry, LOSE, Command::ExpireOrders { limit: 10 }),
         (Table::Aliases, LOSE, record_payment(60, 2, 30_000)),
         (Table::Aliases, CHANGE, record_payment(60, 2, 30_000)),
-        (Table::UnusedOrders, LOSE, stamp_from_account(22)),
+        (Table::AccountRows, LOSE, stamp_from_account(22)),
+        (Table::AccountRows, LOSE, record_payment(3, 3, 40_000)),
+        (Table::AccountRows, CHANGE, stamp_document(2, 22)),
         (Table::AccountDocuments, LOSE, stamp_from_account(21)),
     ] {
         let faulty = node_with_an_aliased_sale().await;
@@ -178,6 +182,17 @@ async fn row_that_would_change_a_decision_is_rebuilt_first() {
         assert!(is_rebuilt(&faulty) && !is_rebuilt(&intact), "{table:?}");
         assert!(faulty.rows() == intact.rows(), "{table:?}");
     }
+}
+
+#[tokio::test]
+async fn new_order_does_not_hide_a_lost_row_from_a_refusal() {
+    let node = node_with_an_aliased_sale().await;
+    damage_every_row(&node, Table::AccountRows, LOSE);
+    let ledger = node.open();
+    ledger.apply(vec![entry(6, 1, vec![place_order(4)])]).await.unwrap();
+    let replies = ledger.apply(vec![entry(7, 1, vec![stamp_from_account(22)])]).await.unwrap();
+    assert!(matches!(replies[0][0].outcome, Outcome::StampedFromAccount { .. }));
+    assert_sound(&ledger);
 }
 
 #[tokio::test]

@@ -75,7 +75,7 @@ fn write_file(
     let mut opened = None::<SstFileWriter<'_>>;
     for table in tables {
         let mut drops_entry =
-            ReadBackBug::FlushDropsIndexEntry.is_active() && table == Table::PlacedOrders as u8;
+            ReadBackBug::FlushDropsIndexEntry.is_active() && table == Table::OrderPages as u8;
         let written = buffer.for_each_change(table, |key, value| {
             if std::mem::take(&mut drops_entry) {
                 return Ok(());
@@ -133,7 +133,7 @@ mod tests {
     fn tables_with_random_keys_are_compacted_in_turn() {
         let dir = tempfile::tempdir().unwrap();
         let db = Generation::open_current(dir.path(), MemoryBudget::default()).unwrap();
-        let tables = [Table::Payments, Table::UnappliedPayments, Table::UnusedOrders]
+        let tables = [Table::Payments, Table::UnappliedPayments, Table::AccountRows]
             .map(|table| table as u8);
         let trigger = usize::try_from(limits::LEDGER_COMPACTION_FILES).unwrap();
         for _ in 0..2 * trigger {

@@ -11,6 +11,7 @@ use std::path::Path;
 
 use rocksdb::DB;
 
+use super::accounts::plain;
 use super::derive::{Index, for_each_entry, for_each_row};
 use super::groups::GroupCheck;
 use super::{cross_check, rebuild};
@@ -21,7 +22,7 @@ use crate::ledger::view;
 use crate::{StateDigest, StorageError};
 
 /// Every index, with its name in messages.
-pub(super) const INDEXES: [(Table, &str); 10] = [
+pub(super) const INDEXES: [(Table, &str); 9] = [
     (Table::Expiry, "unpaid orders"),
     (Table::Holders, "stamp holders"),
     (Table::RefundsDue, "refunds due"),
@@ -29,9 +30,8 @@ pub(super) const INDEXES: [(Table, &str); 10] = [
     (Table::Aliases, "payment aliases"),
     (Table::UnpaidDrills, "drills with unpaid orders"),
     (Table::UnappliedPayments, "payments by order"),
-    (Table::PlacedOrders, "newest orders by account"),
-    (Table::UnusedOrders, "unused stamps by account"),
     (Table::AccountDocuments, "stampings by account"),
+    (Table::AccountRows, "orders by account"),
 ];
 
 /// An index that differs from the records.
@@ -72,7 +72,7 @@ struct Tally {
     difference: StateDigest,
     stored_entries: u64,
     expected_entries: u64,
-    has_broken_group: bool,
+    has_broken_structure: bool,
 }
 
 impl LedgerScan {
@@ -111,11 +111,13 @@ pub(in crate::ledger) fn faults(source: &impl ReadSource) -> Result<Vec<IndexFau
             Ok(())
         })?;
         for (table, _) in INDEXES {
-            let index = Index { is_of_drills: drill.is_some(), tag: table as u8 };
+            let index = Index::with_table(drill, table);
             subtract_stored(&records, table, tallies.entry(index).or_default())?;
         }
     }
-    tallies.retain(|_, tally| tally.difference != StateDigest::default() || tally.has_broken_group);
+    tallies.retain(|_, tally| {
+        tally.difference != StateDigest::default() || tally.has_broken_structure
+    });
     let fault = |(index, Tally { stored_entries, expected_entries, .. })| IndexFault {
         index,
         stored_entries,
@@ -129,15 +131,21 @@ fn subtract_stored(
     table: Table,
     tally: &mut Tally,
 ) -> Result<(), StorageError> {
-    let mut groups = GroupCheck::default();
-    for_each_row(records, table, |key, value| {
-        groups.take(table, key, value, |key, value| {
-            tally.difference.remove(&keys::in_ledger(records.drill, key.to_vec()), value);
-            tally.stored_entries += 1;
-        });
-        Ok(())
-    })?;
-    tally.has_broken_group |= !groups.finish();
+    let mut subtract = |key: Vec<u8>, value: &[u8]| {
+        tally.difference.remove(&keys::in_ledger(records.drill, key), value);
+        tally.stored_entries += 1;
+    };
+    let is_sound = if table == Table::AccountRows {
+        plain::check(records, subtract)?
+    } else {
+        let mut groups = GroupCheck::default();
+        for_each_row(records, table, |key, value| {
+            groups.take(table, key, value, |key, value| subtract(key.to_vec(), value));
+            Ok(())
+        })?;
+        groups.is_sound()
+    };
+    tally.has_broken_structure |= !is_sound;
     Ok(())
 }
 
@@ -158,6 +166,8 @@ mod tests {
             // The books have a check of their own.
             Table::RunningSums,
             Table::Movements,
+            // These are checked with the rows of their accounts.
+            Table::OrderPages,
         ]
         .map(|table| table as u8);
         let is_other = |tag: &u8| {

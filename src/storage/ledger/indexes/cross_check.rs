@@ -8,19 +8,18 @@ use stampede_domain::{
     AccountId, DocumentDigest, Order, OrderId, PaymentId, PaymentName, Stamping,
 };
 
+use super::accounts::{self, AccountIndex};
 use crate::codec::corrupt;
-use crate::files::rocks;
-use crate::keys::{self, Table};
 use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view;
-use crate::{StorageError, limits};
+use crate::{StorageError, keys, limits};
 
 /// A drill must be the one to detect a planted bug.
 pub(in crate::ledger) fn is_enabled() -> bool {
     !DiskBug::SkipIndexCheck.is_active() && !planted::disables_repair()
 }
 
-fn require(holds: bool, index: &str) -> Result<(), StorageError> {
+pub(super) fn require(holds: bool, index: &str) -> Result<(), StorageError> {
     if holds || !is_enabled() {
         return Ok(());
     }
@@ -72,19 +71,17 @@ pub(super) fn replaced_stamping(
     require(row.is_some(), "index of stampings by account")
 }
 
-/// The oldest stamps are used first, so the newest orders are the likeliest to have some left.
+/// The oldest stamps are used first, so the newest orders are the likeliest to have some left. The
+/// walk also fails on a page whose row is lost.
 pub(in crate::ledger) fn empty_balance(
     records: &Records<'_, impl ReadSource>,
     account: &AccountId,
 ) -> Result<(), StorageError> {
-    let (start, end) = keys::of_account(Table::PlacedOrders, account);
-    let mut cursor = records.range(start, end);
-    cursor.seek_to_first();
+    let mut orders = AccountIndex::new(records, account).newest_orders(None)?;
     for _ in 0..limits::EMPTY_BALANCE_ORDERS_CHECKED {
-        let Some(id) = cursor.value() else { break };
-        let order = view::order(records, keys::decode_order_value(id)?)?;
-        require(order.is_none_or(|it| it.unused_stamps() == 0), "index of unused stamps")?;
-        cursor.next();
+        let Some(placed) = orders.next_order()? else { break };
+        let order = view::order(records, placed.order)?;
+        require(order.is_none_or(|it| it.unused_stamps() == 0), accounts::NAME)?;
     }
-    cursor.status().map_err(rocks("read the ledger"))
+    Ok(())
 }

@@ -1,9 +1,9 @@
 //! Derivation of every index from the records, for a check or a rebuild. It must agree with what
 //! `entry_writer` and `IndexWriter` leave after each entry.
 
-use stampede_domain::Order;
+use stampede_domain::{DrillId, Order};
 
-use super::unused::Entry;
+use super::accounts::plain;
 use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::StorageError;
 use crate::codec::{decode_order, decode_payment, decode_refund, decode_stamping};
@@ -20,7 +20,13 @@ pub(super) struct Index {
 }
 
 impl Index {
-    /// Returns the index to which a stored key belongs.
+    /// The pages of orders are checked and rebuilt with the rows that refer to them.
+    pub(super) fn with_table(drill: Option<DrillId>, table: Table) -> Self {
+        let table = if table == Table::OrderPages { Table::AccountRows } else { table };
+        Self { is_of_drills: drill.is_some(), tag: table as u8 }
+    }
+
+    /// Returns the index to which a derived entry belongs.
     pub(super) fn of(key: &[u8]) -> Self {
         let is_of_drills = key[0] == Table::Drills as u8;
         Self { is_of_drills, tag: key[if is_of_drills { keys::DRILL_PREFIX_BYTES } else { 0 }] }
@@ -33,7 +39,7 @@ impl Index {
 }
 
 /// Visits the stored key and the value of each index entry that one ledger's records call for. The
-/// entries of a group are plain (`groups`).
+/// entries of a group or an account are plain (`groups`, `accounts::plain`).
 pub(super) fn for_each_entry(
     records: &Records<'_, impl ReadSource>,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>,
@@ -79,7 +85,9 @@ fn of_order(
     order: &Order,
     add: &mut impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>,
 ) -> Result<(), StorageError> {
-    add(keys::placed_order(&order.account, order.placed), order.id.as_bytes())?;
+    for entry in plain::entries(order) {
+        entry.encode(&order.account, &mut *add)?;
+    }
     if order.is_awaiting_payment() {
         add(keys::expiry(order.expires_at, order.id), &[])?;
     }
@@ -87,11 +95,7 @@ fn of_order(
     add(
         keys::holder(order.series, issue.first),
         &keys::holder_value(order.id, order.quantity.get()),
-    )?;
-    let entry = Entry::of(order).filter(|entry| entry.stamps > 0);
-    entry.map_or(Ok(()), |entry| {
-        add(keys::unused_order(&order.account, Some(entry.issued)), &entry.encode())
-    })
+    )
 }
 
 /// Visits a table in key order. The keys are those within its ledger.

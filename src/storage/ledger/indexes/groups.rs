@@ -6,21 +6,18 @@
 //! | table | group | head |
 //! |---|---|---|
 //! | 12 | an order | Empty. It may outlive the entries |
-//! | 1a | an account | The first entry, in place of its own key (`unused`) |
 //! | 1b | an account and a document | The first entry, in place of its own key |
 //!
-//! A single record does not determine a head or a link. So `derive` yields *plain* entries, a
+//! A single record does not determine a head. So `derive` yields *plain* entries, a
 //! rebuild turns those into groups, and a check turns groups back into them.
 
 use super::derive::for_each_row;
 use super::rebuild::Writer;
-use super::unused::Entry;
 use crate::StorageError;
 use crate::keys::{self, PLACE_BYTES, Table};
 use crate::ledger::source::{ReadSource, Records};
 
-pub(super) const GROUPED: [Table; 3] =
-    [Table::UnappliedPayments, Table::UnusedOrders, Table::AccountDocuments];
+pub(super) const GROUPED: [Table; 2] = [Table::UnappliedPayments, Table::AccountDocuments];
 
 /// Splits a key of `table` into its group's prefix and the rest. Returns `None` if the table has no
 /// groups, or the key is cut short.
@@ -28,7 +25,6 @@ fn split(table: Table, key: &[u8]) -> Option<(&[u8], &[u8])> {
     let after_account = || key.iter().position(|byte| *byte == b'/').map(|at| at + 1);
     key.split_at_checked(match table {
         Table::UnappliedPayments => 1 + 16,
-        Table::UnusedOrders => after_account()?,
         Table::AccountDocuments => after_account()? + 32,
         _ => return None,
     })
@@ -41,58 +37,27 @@ pub(super) fn form(
     writer: &mut Writer<'_>,
 ) -> Result<(), StorageError> {
     let stored = |key: &[u8]| keys::in_ledger(records.drill, key.to_vec());
-    let mut current = Vec::new();
-    let mut ends = None::<(Entry, Entry)>;
-    // Writes the first and the last entry of a queue, whose links were still open.
-    let close = |writer: &mut Writer<'_>, prefix: &[u8], ends: Option<(Entry, Entry)>| {
-        let Some((first, last)) = ends.filter(|(first, last)| first.issued != last.issued) else {
-            return Ok(());
-        };
-        writer.put(&stored(prefix), &Entry { previous: last.issued, ..first }.encode())?;
-        writer.put(
-            &stored(&[prefix, &keys::place(last.issued)].concat()),
-            &Entry { next: first.issued, ..last }.encode(),
-        )
-    };
+    let mut current = Vec::<u8>::new();
     for_each_row(records, table, |key, value| {
         let Some((prefix, _)) = split(table, key) else { return Ok(()) };
-        let is_first = prefix != current;
-        if is_first {
-            close(writer, &std::mem::replace(&mut current, prefix.to_vec()), ends.take())?;
-            if table == Table::UnappliedPayments {
-                return writer.put(&stored(prefix), &[]);
-            }
-            writer.delete(&stored(key))?;
-            writer.put(&stored(prefix), value)?;
+        if prefix == current {
+            return Ok(());
         }
-        if table == Table::UnusedOrders {
-            let entry = Entry::decode(value)?;
-            ends = Some(match ends {
-                None => (entry, entry),
-                Some((first, last)) if first.issued == last.issued => (
-                    Entry { next: entry.issued, ..first },
-                    Entry { previous: last.issued, ..entry },
-                ),
-                Some((first, last)) => {
-                    let key = stored(&[prefix, &keys::place(last.issued)].concat());
-                    writer.put(&key, &Entry { next: entry.issued, ..last }.encode())?;
-                    (first, Entry { previous: last.issued, ..entry })
-                }
-            });
+        prefix.clone_into(&mut current);
+        if table == Table::UnappliedPayments {
+            return writer.put(&stored(prefix), &[]);
         }
-        Ok(())
-    })?;
-    close(writer, &current, ends)
+        writer.delete(&stored(key))?;
+        writer.put(&stored(prefix), value)
+    })
 }
 
-/// Checks the heads and links of one ledger's table, given all its rows in key order.
+/// Checks the heads of one ledger's table, given all its rows in key order.
 #[derive(Default)]
 pub(super) struct GroupCheck {
     /// The key of the last head, and the place that its value starts with.
     head: Vec<u8>,
     first_place: Vec<u8>,
-    /// The first entry of the current queue, and the latest.
-    ends: Option<(Entry, Entry)>,
     is_broken: bool,
 }
 
@@ -108,7 +73,6 @@ impl GroupCheck {
         let Some((prefix, place)) = split(table, key) else { return plain(key, value) };
         let is_head = place.is_empty();
         if is_head {
-            self.end_queue();
             prefix.clone_into(&mut self.head);
             value.get(..PLACE_BYTES).unwrap_or(value).clone_into(&mut self.first_place);
             if table == Table::UnappliedPayments && value.is_empty() {
@@ -117,27 +81,11 @@ impl GroupCheck {
         }
         self.is_broken |= !is_head && (prefix != self.head || *place <= *self.first_place);
         let key = [prefix, if is_head { &self.first_place } else { place }].concat();
-        let Some(entry) =
-            (table == Table::UnusedOrders).then(|| Entry::decode(value).ok()).flatten()
-        else {
-            return plain(&key, value);
-        };
-        self.is_broken |= self.ends.is_some_and(|(_, last)| !are_linked(last, entry));
-        self.ends = Some((self.ends.map_or(entry, |(first, _)| first), entry));
-        plain(&key, &entry.unlinked().encode());
+        plain(&key, value);
     }
 
-    fn end_queue(&mut self) {
-        self.is_broken |= self.ends.take().is_some_and(|(first, last)| !are_linked(last, first));
-    }
-
-    /// Returns whether all heads and links are right.
-    pub(super) fn finish(mut self) -> bool {
-        self.end_queue();
+    /// Returns whether all heads are right.
+    pub(super) const fn is_sound(&self) -> bool {
         !self.is_broken
     }
-}
-
-fn are_linked(one: Entry, next: Entry) -> bool {
-    one.next == next.issued && next.previous == one.issued
 }

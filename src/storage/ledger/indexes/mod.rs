@@ -2,10 +2,11 @@
 //!
 //! They derive from the records alone, and the state digest does not cover them. So they exist at
 //! every feature level, also for records that an earlier release wrote (`rebuild`). Their upkeep,
-//! and what a sale or a stamping reads, takes only point look-ups (`groups`).
+//! and what a sale or a stamping reads, takes only point look-ups (`accounts`, `groups`).
 //!
 //! `check` and `repair` cover these and the indexes that `entry_writer` maintains.
 
+mod accounts;
 pub(super) mod check;
 pub(super) mod cross_check;
 pub(super) mod derive;
@@ -15,8 +16,8 @@ mod reads;
 pub(super) mod rebuild;
 pub(super) mod repair;
 mod stamps;
-mod unused;
 
+pub(super) use accounts::AccountIndex;
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, next_unused};
 use stampede_domain::ledger::Edit;
@@ -25,7 +26,7 @@ use stampede_domain::{
 };
 pub use stamps::{StampCursor, StampQuery, UsedStamp};
 
-use self::unused::{Entry, Queue};
+use self::accounts::writes::AccountWriter;
 use super::buffer::WriteBuffer;
 use super::source::Records;
 use super::view;
@@ -38,8 +39,7 @@ use crate::{StorageError, keys};
 pub(super) struct IndexWriter {
     /// Each with whether it is new.
     stampings: Vec<(Option<DrillId>, Stamping, bool)>,
-    /// The orders whose unused stamps have changed, each with whether it was just issued.
-    unused: Vec<(Option<DrillId>, AccountId, Entry, bool)>,
+    accounts: AccountWriter,
     /// The stampings that were changed, as they were before.
     replaced: Vec<(Option<DrillId>, Stamping)>,
     /// The orders that a new payment names without issuing them.
@@ -65,27 +65,15 @@ impl IndexWriter {
         }
         match (before, after) {
             (Some(Change::Order(before)), Change::Order(order)) => {
-                self.count_unused(drill, before.unused_stamps(), order)
+                self.accounts.edit(drill, Some(before), order)
             }
-            (None, Change::Order(order)) => {
-                buffer.put(
-                    &keys::in_ledger(drill, keys::placed_order(&order.account, order.placed)),
-                    order.id.as_bytes(),
-                );
-                self.count_unused(drill, 0, order);
-            }
+            (None, Change::Order(order)) => self.accounts.edit(drill, None, order),
             (_, Change::Payment(payment)) => add_payment(buffer, drill, payment),
             (_, Change::Stamping(stamping)) => {
                 self.stampings.push((drill, *stamping, before.is_none()))
             }
             _ => {}
         }
-    }
-
-    fn count_unused(&mut self, drill: Option<DrillId>, unused_before: u32, order: &Order) {
-        let changed = Entry::of(order).filter(|entry| entry.stamps != unused_before);
-        self.unused
-            .extend(changed.map(|entry| (drill, order.account.clone(), entry, unused_before == 0)));
     }
 
     /// Writes the entries that depend on others. Call it when `store` has all of the edits.
@@ -109,12 +97,7 @@ impl IndexWriter {
                 buffer.put(&keys::in_ledger(drill, key), &keys::holder_value(order.id, 1));
             }
         }
-        self.unused.sort_unstable_by_key(|(_, _, entry, _)| entry.issued);
-        for (drill, account, entry, is_new) in self.unused {
-            let queue = Queue { records: &Records { source: store, drill }, account: &account };
-            if is_new { queue.push(buffer, entry) } else { queue.update(buffer, entry) }?;
-        }
-        Ok(())
+        self.accounts.finish(store, buffer)
     }
 }
 
@@ -123,7 +106,7 @@ pub(super) fn read_for_sale(
     records: &Records<'_, WriteBehind>,
     order: &Order,
 ) -> Result<(), StorageError> {
-    order.issue().map_or(Ok(()), |_| Queue { records, account: &order.account }.read_ends())
+    records.read(keys::account_row(&order.account), |_| Ok(())).map(drop)
 }
 
 /// After a restore, a stamping may have serials outside its order's range. Each is a range of its

@@ -8,7 +8,7 @@ use stampede_domain::{
     Stamping,
 };
 
-use super::unused::{self, Queue};
+use super::accounts::{self, AccountIndex};
 use crate::codec::{corrupt, decode_payment, decode_stamping};
 use crate::files::rocks;
 use crate::ledger::source::{ReadSource, Records};
@@ -55,8 +55,14 @@ impl RocksView {
         let mut payments = self.oldest_payments(id, order, limit.saturating_add(1))?;
         let has_more = payments.len() > limit;
         payments.truncate(limit);
-        let with_refund =
-            |payment: Payment| self.refund(&payment.name).map(|refund| (payment, refund));
+        let is_whole = order.is_some_and(|order| order.is_issued() && order.revoked.is_none());
+        let with_refund = |payment: Payment| {
+            // Only a void or an undone reversal gives an applied payment a refund.
+            if is_whole && payment.outcome.serials().is_some() && payment.failures.is_empty() {
+                return Ok((payment, None));
+            }
+            self.refund(&payment.name).map(|refund| (payment, refund))
+        };
         Ok(OrderPayments {
             payments: payments.into_iter().map(with_refund).collect::<Result<_, _>>()?,
             has_more,
@@ -148,20 +154,17 @@ impl RocksView {
         size: usize,
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<(Vec<Order>, Option<Place>), StorageError> {
-        let from = keys::placed_order(account, from.unwrap_or(keys::LAST_PLACE));
-        let page = self.page(
-            keys::of_account(keys::Table::PlacedOrders, account),
-            &from,
-            size,
-            |_, id| {
-                Ok(Some(self.indexed_order(account, keys::decode_order_value(id)?)?)
-                    .filter(&is_wanted))
-            },
-        )?;
-        Ok((
-            page.records,
-            page.next.map(|key| keys::decode_place(&key)).transpose()?.map(keys::inverted),
-        ))
+        let mut orders = AccountIndex::new(&self.records(), account).newest_orders(from)?;
+        let mut found = Vec::new();
+        let mut examined = 0;
+        while let Some(placed) = orders.next_order()? {
+            if found.len() == size || examined == limits::LIST_RECORDS_EXAMINED_MAX {
+                return Ok((found, Some(placed.place)));
+            }
+            examined += 1;
+            found.extend(Some(self.indexed_order(account, placed.order)?).filter(&is_wanted));
+        }
+        Ok((found, None))
     }
 
     /// Counts an account's unused stamps in up to [`limits::LIST_RECORDS_EXAMINED_MAX`] orders.
@@ -174,13 +177,15 @@ impl RocksView {
         account: &AccountId,
         from: Option<Place>,
     ) -> Result<BalancePage, StorageError> {
-        let queue = Queue { records: &self.records(), account };
-        let mut next = queue.first_after(from)?;
+        let index = AccountIndex::new(&self.records(), account);
+        let mut entries = index.unused_after(from)?;
         let mut page = BalancePage::default();
         for _ in 0..limits::LIST_RECORDS_EXAMINED_MAX {
-            let Some(entry) = next else { return Ok(BalancePage { next: None, ..page }) };
+            let Some(entry) = entries.next().transpose()? else {
+                return Ok(BalancePage { next: None, ..page });
+            };
             *page.unused.entry(entry.series).or_default() += u64::from(entry.stamps);
-            (page.next, next) = (Some(entry.issued), queue.following(&entry)?);
+            page.next = Some(entry.issued);
         }
         Ok(page)
     }
@@ -191,12 +196,13 @@ pub(in crate::ledger) fn next_unused(
     account: &AccountId,
     after: Option<Place>,
 ) -> Result<Option<Order>, StorageError> {
-    let Some(entry) = (Queue { records, account }).first_after(after)? else { return Ok(None) };
+    let index = AccountIndex::new(records, account);
+    let Some(entry) = index.unused_after(after)?.next().transpose()? else { return Ok(None) };
     let order = view::order(records, entry.order)?;
     let order = order.filter(|order| {
         order.account == *account && order.unused_stamps() == entry.stamps && entry.stamps > 0
     });
-    order.map(Some).ok_or_else(|| unused::broken(&format!("differs from order {}", entry.order)))
+    order.map(Some).ok_or_else(|| accounts::broken(&format!("differs from order {}", entry.order)))
 }
 
 pub(in crate::ledger) fn account_stamping(

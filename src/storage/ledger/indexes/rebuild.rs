@@ -6,9 +6,14 @@
 //!
 //! Release 0.2.0 does the same with indexes and a marker of its own. The build removes both, so
 //! that release can still open the ledger.
+//!
+//! Release 0.3.0 has the same key for its marker, but not the [`LAYOUT`] in the value, so neither
+//! program trusts the other's. The key must be shared: that release deletes it before it clears
+//! tables 12 and 1b, and a marker elsewhere would outlive an interrupted build of those.
 
 use rocksdb::DB;
 
+use super::accounts::plain;
 use super::check::INDEXES;
 use super::derive::{Index, for_each_entry, for_each_row};
 use super::groups::{self, GROUPED};
@@ -18,23 +23,37 @@ use crate::ledger::flush::flush;
 use crate::ledger::generation::Generation;
 use crate::ledger::scan::all_drills;
 use crate::ledger::source::{ReadSource, Records};
+use crate::sort::{Insert, sorted};
 use crate::{LedgerMeta, StorageError};
 
-/// The indexes that only release 0.2.0 has.
-pub(super) const RETIRED: [Table; 3] =
-    [Table::Accounts, Table::IssuedOrders, Table::AccountStampings];
+/// The indexes that only earlier releases have.
+pub(super) const RETIRED: [Table; 5] = [
+    Table::Accounts,
+    Table::PlacedOrders,
+    Table::IssuedOrders,
+    Table::AccountStampings,
+    Table::UnusedOrders,
+];
+
+/// The version of the indexes' stored form.
+const LAYOUT: u8 = 1;
+
+fn marker(applied_index: u64) -> [u8; 9] {
+    let mut value = [LAYOUT; 9];
+    value[..8].copy_from_slice(&applied_index.to_be_bytes());
+    value
+}
 
 pub(in crate::ledger) fn mark_complete(buffer: &WriteBuffer, meta: &LedgerMeta) {
     if let Some(applied) = meta.applied {
-        buffer.put(keys::INDEXED_THROUGH, &applied.index.to_be_bytes());
+        buffer.put(keys::INDEXED_THROUGH, &marker(applied.index));
     }
 }
 
 pub(super) fn is_complete(db: &DB, meta: &LedgerMeta) -> Result<bool, StorageError> {
     let Some(applied) = meta.applied else { return Ok(true) };
-    let is_marked = db
-        .find(keys::INDEXED_THROUGH, |marked| marked == applied.index.to_be_bytes())?
-        == Some(true);
+    let is_marked =
+        db.find(keys::INDEXED_THROUGH, |marked| marked == marker(applied.index))? == Some(true);
     Ok(is_marked && db.find(keys::RELEASED_INDEXED_THROUGH, |_| ())?.is_none())
 }
 
@@ -56,7 +75,7 @@ pub(in crate::ledger) fn complete(
     // The markers go first, so that no release trusts what a crash leaves.
     [keys::INDEXED_THROUGH, keys::RELEASED_INDEXED_THROUGH]
         .into_iter()
-        .try_for_each(|marker| writer.delete(marker))?;
+        .try_for_each(|key| writer.delete(key))?;
     writer.flush()?;
     rebuild(generation, Index::is_built_at_start)?;
     mark_complete(&writer.buffer, meta);
@@ -77,12 +96,13 @@ pub(super) fn rebuild(
         .map(|drill| Records { source, drill })
         .collect();
     let has_wanted = |records: &Records<'_, DB>, table: Table| {
-        is_wanted(Index { is_of_drills: records.drill.is_some(), tag: table as u8 })
+        is_wanted(Index::with_table(records.drill, table))
     };
     for records in &ledgers {
         for table in INDEXES
             .map(|(table, _)| table)
             .into_iter()
+            .chain([Table::OrderPages])
             .chain(RETIRED)
             .filter(|table| has_wanted(records, *table))
         {
@@ -92,9 +112,7 @@ pub(super) fn rebuild(
         }
     }
     for records in &ledgers {
-        for_each_entry(records, |key, value| {
-            if is_wanted(Index::of(key)) { writer.put(key, value) } else { Ok(()) }
-        })?;
+        write_entries(records, &is_wanted, &mut writer)?;
     }
     writer.flush()?;
     for records in &ledgers {
@@ -103,6 +121,29 @@ pub(super) fn rebuild(
         }
     }
     writer.flush()
+}
+
+/// Writes one ledger's wanted entries. Those of the accounts are sorted in temporary files first.
+fn write_entries(
+    records: &Records<'_, DB>,
+    is_wanted: &impl Fn(Index) -> bool,
+    writer: &mut Writer<'_>,
+) -> Result<(), StorageError> {
+    let prefix_bytes = if records.drill.is_some() { keys::DRILL_PREFIX_BYTES } else { 0 };
+    let fill = |insert: Insert<'_>| {
+        for_each_entry(records, |key, value| {
+            let index = Index::of(key);
+            if !is_wanted(index) {
+                Ok(())
+            } else if index.tag == Table::AccountRows as u8 {
+                insert(key[prefix_bytes..].to_vec(), value)
+            } else {
+                writer.put(key, value)
+            }
+        })
+    };
+    let entries = sorted(records.source.path(), fill, plain::Entry::decode);
+    plain::form(entries, |key, value| writer.put(&keys::in_ledger(records.drill, key), value))
 }
 
 /// A write buffer that flushes itself when it is full.

@@ -10,6 +10,7 @@ use stampede_domain::{
     AccountId, DocumentDigest, LedgerView, Place, SeriesCode, StampNumber, Stamping,
 };
 
+use super::accounts::AccountIndex;
 use crate::codec::corrupt;
 use crate::files::rocks;
 use crate::ledger::view::RocksView;
@@ -65,18 +66,14 @@ impl RocksView {
     fn stamps_by_order(&self, query: &StampQuery) -> Result<StampPage, StorageError> {
         let account = &query.account;
         let from = query.from;
-        let (_, end) = keys::of_account(keys::Table::PlacedOrders, account);
-        let mut cursor = self.records().scan(
-            keys::placed_order(account, from.map_or(keys::LAST_PLACE, |from| from.order)),
-            end,
-        );
-        cursor.seek_to_first();
+        let index = AccountIndex::new(&self.records(), account);
+        let mut orders = index.newest_orders(from.map(|from| from.order))?;
         // A receipt can add a stamping that its order does not count.
         let is_restored = self.totals()?.recovery.has_begun();
         let mut page = StampPage::default();
         let mut examined = 0;
-        while let Some(id) = cursor.value() {
-            let order = self.indexed_order(account, keys::decode_order_value(id)?)?;
+        while let Some(placed) = orders.next_order()? {
+            let order = self.indexed_order(account, placed.order)?;
             if examined >= limits::LIST_RECORDS_EXAMINED_MAX {
                 page.next = Some(StampCursor {
                     order: order.placed,
@@ -101,9 +98,7 @@ impl RocksView {
                     return Ok(page);
                 }
             }
-            cursor.next();
         }
-        cursor.status().map_err(rocks("list the ledger"))?;
         Ok(page)
     }
 

@@ -7,7 +7,6 @@
 
 mod disk_replay;
 pub(super) mod failure;
-mod sort;
 mod state_dir;
 mod tables;
 

@@ -11,13 +11,13 @@ use stampede_domain::{
     Policy, Quantity, Refund, SerialRange, Series, SeriesCode, StampNumber, Stamping,
 };
 
-use super::sort::{Insert, sorted};
 use crate::codec::{
     corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_quota,
     decode_refund, decode_seals, decode_series, decode_stamping, encode_quota, encode_stamping,
 };
 use crate::keys::{self, Table};
 use crate::limits::VERIFY_VIOLATIONS_MAX;
+use crate::sort::{Insert, sorted};
 use crate::{LedgerScan, StorageError};
 
 /// Checks every invariant on the real ledger and on each drill's, and returns at most

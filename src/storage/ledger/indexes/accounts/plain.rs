@@ -1,0 +1,167 @@
+//! Plain entries of the index by account, each of which a single order determines.
+//!
+//! They are never stored. A rebuild sorts them and forms rows, and a check turns rows back into
+//! them. The key is that of the account's row, then a kind and a place.
+
+use stampede_domain::{AccountId, Order, Place};
+
+use super::{Link, Page, Placed, Row, Unused};
+use crate::keys::{self, Table};
+use crate::ledger::indexes::derive::for_each_row;
+use crate::ledger::source::{ReadSource, Records};
+use crate::{StateDigest, StorageError};
+
+const PLACED: u8 = 0;
+const UNUSED: u8 = 1;
+
+#[derive(Debug, Clone, Copy)]
+pub(in crate::ledger::indexes) enum Entry {
+    Placed(Placed),
+    Unused(Unused),
+}
+
+fn plain_key(account: &AccountId, kind: u8, place: Place) -> Vec<u8> {
+    let table = Table::AccountRows.start();
+    [&table[..], account.as_str().as_bytes(), &[b'/', kind], &keys::place(place)].concat()
+}
+
+pub(in crate::ledger::indexes) fn entries(order: &Order) -> impl Iterator<Item = Entry> {
+    let unused = Unused::from_order(order).filter(|entry| entry.stamps > 0);
+    std::iter::once(Entry::Placed(Placed::from_order(order))).chain(unused.map(Entry::Unused))
+}
+
+impl Entry {
+    /// Passes its key and its value to `visit`.
+    pub(in crate::ledger::indexes) fn encode<T>(
+        self,
+        account: &AccountId,
+        visit: impl FnOnce(Vec<u8>, &[u8]) -> T,
+    ) -> T {
+        match self {
+            Self::Placed(it) => visit(plain_key(account, PLACED, it.place), it.order.as_bytes()),
+            Self::Unused(it) => visit(plain_key(account, UNUSED, it.issued), &it.encode()),
+        }
+    }
+
+    pub(in crate::ledger::indexes) fn decode(
+        key: &[u8],
+        value: &[u8],
+    ) -> Result<(AccountId, Self), StorageError> {
+        let (account, rest) = keys::decode_account(key)?;
+        let entry = if rest.first() == Some(&PLACED) {
+            let place = keys::decode_place(rest)?;
+            Self::Placed(Placed { place, order: keys::decode_order_value(value)? })
+        } else {
+            Self::Unused(Unused::decode(value)?)
+        };
+        Ok((account, entry))
+    }
+}
+
+/// Passes the rows, pages and links of one ledger to `store`, given its entries in key order.
+pub(in crate::ledger::indexes) fn form(
+    sorted: impl Iterator<Item = Result<(AccountId, Entry), StorageError>>,
+    mut store: impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>,
+) -> Result<(), StorageError> {
+    let mut sorted = sorted.peekable();
+    let mut row = Row::default();
+    let mut value = Vec::new();
+    while let Some((account, entry)) = sorted.next().transpose()? {
+        match entry {
+            Entry::Placed(placed) => row.push_placed(&account, placed, &mut store)?,
+            Entry::Unused(unused) => row.push_unused(&account, unused, &mut store)?,
+        }
+        if !matches!(sorted.peek(), Some(Ok((next, _))) if *next == account) {
+            row.encode_into(&mut value);
+            store(keys::account_row(&account), &value)?;
+            row.clear();
+        }
+    }
+    Ok(())
+}
+
+/// Visits the plain entries that one ledger stores, and any malformed row as it is. Returns
+/// whether they are all in order, and can be reached from their accounts' rows.
+pub(in crate::ledger::indexes) fn check(
+    records: &Records<'_, impl ReadSource>,
+    visit: impl FnMut(Vec<u8>, &[u8]),
+) -> Result<bool, StorageError> {
+    let mut check = Check { visit, references: StateDigest::default(), is_sound: true };
+    for table in [Table::AccountRows, Table::OrderPages] {
+        for_each_row(records, table, |key, value| {
+            if check.take(table, key, value).is_err() {
+                check.is_sound = false;
+                (check.visit)(key.to_vec(), value);
+            }
+            Ok(())
+        })?;
+    }
+    Ok(check.is_sound && check.references == StateDigest::default())
+}
+
+struct Check<V> {
+    visit: V,
+    /// Each reference is added at its source and removed at its target. They all point one way,
+    /// so a sum of zero leaves each account one chain of pages and one of links.
+    references: StateDigest,
+    is_sound: bool,
+}
+
+impl<V: FnMut(Vec<u8>, &[u8])> Check<V> {
+    fn take(&mut self, table: Table, key: &[u8], value: &[u8]) -> Result<(), StorageError> {
+        let (account, rest) = keys::decode_account(key)?;
+        if table == Table::OrderPages {
+            self.take_page(&account, key, &Page::decode(value)?);
+        } else if rest.is_empty() {
+            self.take_row(&account, &Row::decode(value)?);
+        } else {
+            self.take_link(&account, key, &Link::decode(value)?);
+        }
+        Ok(())
+    }
+
+    fn take_row(&mut self, account: &AccountId, row: &Row) {
+        self.is_sound &= row.placed.previous.is_some();
+        self.is_sound &= row.unused.is_sorted_by_key(|entry| entry.issued);
+        self.take_orders(account, &row.placed);
+        if let Some(ends) = row.linked {
+            let in_row = plain_key(account, UNUSED, row.unused[0].issued);
+            self.references.add(&plain_key(account, UNUSED, ends.first), &[]);
+            self.references.remove(&in_row, &keys::place(ends.last));
+        }
+        for entry in &row.unused {
+            Entry::Unused(*entry).encode(account, &mut self.visit);
+        }
+    }
+
+    fn take_link(&mut self, account: &AccountId, key: &[u8], link: &Link) {
+        let issued = link.entry.issued;
+        let previous = link.previous.map(keys::place);
+        let previous = previous.as_slice().as_flattened();
+        self.is_sound &= keys::unused_order(account, issued) == key;
+        self.references.add(&plain_key(account, UNUSED, link.next), &keys::place(issued));
+        self.references.remove(&plain_key(account, UNUSED, issued), previous);
+        Entry::Unused(link.entry).encode(account, &mut self.visit);
+    }
+
+    fn take_page(&mut self, account: &AccountId, key: &[u8], page: &Page) {
+        let oldest = page.orders.first();
+        self.is_sound &= oldest.is_some_and(|it| keys::order_page(account, it.place) == key);
+        if let Some(newest) = page.newest() {
+            self.references.remove(&plain_key(account, PLACED, newest), &[]);
+        }
+        self.take_orders(account, page);
+    }
+
+    fn take_orders(&mut self, account: &AccountId, page: &Page) {
+        let mut previous = page.previous;
+        if let Some(place) = previous {
+            self.references.add(&plain_key(account, PLACED, place), &[]);
+        }
+        for placed in &page.orders {
+            self.is_sound &= previous < Some(placed.place);
+            previous = Some(placed.place);
+            Entry::Placed(*placed).encode(account, &mut self.visit);
+        }
+    }
+}
