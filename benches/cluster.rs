@@ -5,6 +5,8 @@
 //! for being slow. It fails if an order is not issued, if a payment is shed, or if it cannot
 //! measure. docs/reference/benchmarks.md describes the parts.
 
+// The futures of a measurement nest deeply.
+#![recursion_limit = "256"]
 // A failed unwrap is a failed test.
 #![allow(
     clippy::unwrap_used,
@@ -102,10 +104,12 @@ async fn measure(part: Part) -> Result<(), BenchError> {
     cluster::version().await?;
     match part {
         Part::Compare => compare::all_systems().await?,
-        Part::Realistic => compare::run("realistic", "stampede postgres", loads::REALISTIC).await?,
+        Part::Realistic => {
+            compare::run("realistic", "stampede postgres etcd", loads::REALISTIC).await?
+        }
         Part::Unary => compare::run("unary", "stampede", loads::UNARY).await?,
         Part::Batches => compare::run("batches", "stampede", loads::BATCHES).await?,
-        Part::Failover => compare::run("failover", "stampede", loads::FAILOVER).await?,
+        Part::Failover => compare::run("failover", "stampede etcd", loads::FAILOVER).await?,
         Part::Growth => growth::run().await?,
         Part::Scrape => scrape::scrape(&Cluster::start().await).await,
         Part::Handover => handover::handover(&mut Cluster::start().await).await,

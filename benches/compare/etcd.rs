@@ -11,8 +11,9 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use stampede_transport::security::Dialer;
 use tempfile::TempDir;
+use tonic::Status;
 
-use super::failover;
+use super::failover::RaftGroup;
 use super::loads::{Kind, Load};
 use super::system::{Servers, eventually};
 use crate::load::grpc::{Connection, connections_for};
@@ -23,12 +24,18 @@ use crate::support::{machine, process, settings};
 
 const PUT: &str = "http://localhost/etcdserverpb.KV/Put";
 const RANGE: &str = "http://localhost/etcdserverpb.KV/Range";
+const TXN: &str = "http://localhost/etcdserverpb.KV/Txn";
 const STATUS: &str = "http://localhost/etcdserverpb.Maintenance/Status";
 /// First bytes of the keys.
 const ORDERS: u8 = b'o';
 const PAYMENTS: u8 = b'p';
+/// The size of a value that is read: about that of an order and its payment in the ledger.
+const RECORD_BYTES: usize = 300;
+/// etcd allows a transaction 128 operations.
+const PRELOAD_BATCH_ORDERS: usize = 100;
+const PRELOAD_CALLERS: usize = 8;
 /// stampede's default heartbeat, and the shortest election timeout that etcd allows with it.
-const FAILOVER_TIMING: [&str; 2] = ["--heartbeat-interval=30", "--election-timeout=150"];
+pub const FAILOVER_TIMING: [&str; 2] = ["--heartbeat-interval=30", "--election-timeout=150"];
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct Etcd {
@@ -89,17 +96,8 @@ impl Etcd {
                 format!("{error}\n{}", process::log_tail(&log_path)),
             )
         };
-        etcd.leader().await.map_err(with_log)?;
+        etcd.leading_member().await.map_err(with_log)?;
         Ok(etcd)
-    }
-
-    async fn connect(&self, member: usize) -> Result<Connection, BenchError> {
-        let opened = Connection::open(
-            &format!("127.0.0.1:{}", self.client_ports[member]),
-            &Dialer::Plaintext,
-        )
-        .await;
-        opened.map_err(|status| BenchError::failed("connecting to etcd", status))
     }
 
     async fn statuses(&self) -> Result<Vec<StatusResponse>, BenchError> {
@@ -111,20 +109,8 @@ impl Etcd {
             .map_err(|error| BenchError::failed("etcd's status", error))?
     }
 
-    async fn leader(&self) -> Result<usize, BenchError> {
-        eventually(async || {
-            let leader = self
-                .statuses()
-                .await?
-                .iter()
-                .position(|status| status.header.member_id == status.leader);
-            leader.ok_or_else(|| BenchError::failed("etcd's election", "there is no leader"))
-        })
-        .await
-    }
-
     async fn at_leader(&self, callers: usize) -> Result<Vec<Connection>, BenchError> {
-        let leader = self.leader().await?;
+        let leader = self.leading_member().await?;
         try_join_all((0..connections_for(callers)).map(|_| self.connect(leader))).await
     }
 }
@@ -134,9 +120,19 @@ impl Servers for Etcd {
         self.members.iter().map(Child::id).collect()
     }
 
-    async fn preload(&self, count: u64) -> Result<Range<u64>, BenchError> {
+    /// Stores each order with its payment as one value, so that a read needs one key.
+    async fn preload(&self, _kind: Kind, count: u64) -> Result<Range<u64>, BenchError> {
         let first = orders::next_number();
-        self.write(Load { kind: Kind::Unary, callers: 128, size: 1 }, Plan::Orders(count)).await?;
+        let connections = self.at_leader(1).await?;
+        closed_loop(PRELOAD_CALLERS, PRELOAD_BATCH_ORDERS, Plan::Orders(count), |_| {
+            let connection = &connections[0];
+            async move || {
+                let numbers = orders::reserve(PRELOAD_BATCH_ORDERS as u64);
+                let puts = TxnRequest { success: numbers.map(put_record).collect() };
+                call::<()>(connection, TXN, &puts).await
+            }
+        })
+        .await?;
         Ok(first..orders::next_number())
     }
 
@@ -155,7 +151,7 @@ impl Servers for Etcd {
 
     async fn read(
         &self,
-        callers: usize,
+        Load { callers, .. }: Load,
         numbers: &Range<u64>,
         plan: Plan,
     ) -> Result<Window, BenchError> {
@@ -165,7 +161,7 @@ impl Servers for Etcd {
             let mut random = SmallRng::seed_from_u64(caller as u64);
             async move || {
                 let read = RangeRequest {
-                    key: key(ORDERS, random.random_range(numbers.clone())),
+                    key: key(PAYMENTS, random.random_range(numbers.clone())),
                     ..RangeRequest::default()
                 };
                 BenchError::check_issued(
@@ -206,19 +202,31 @@ fn kill(member: &mut Child) {
     member.kill().and_then(|()| member.wait()).expect("a child can be killed");
 }
 
-pub async fn failover_pause() -> Result<Duration, BenchError> {
-    let mut etcd = Etcd::start(&FAILOVER_TIMING).await?;
-    let leader = etcd.leader().await?;
-    let followers =
-        try_join_all((0..3).filter(|member| *member != leader).map(|member| etcd.connect(member)))
-            .await?;
-    failover::pause(
-        &followers,
-        PUT,
-        || put(ORDERS, orders::reserve(1).start),
-        || kill(&mut etcd.members[leader]),
-    )
-    .await
+impl RaftGroup for Etcd {
+    async fn leading_member(&self) -> Result<usize, BenchError> {
+        eventually(async || {
+            let leader = self
+                .statuses()
+                .await?
+                .iter()
+                .position(|status| status.header.member_id == status.leader);
+            leader.ok_or_else(|| BenchError::failed("etcd's election", "there is no leader"))
+        })
+        .await
+    }
+
+    async fn connect(&self, member: usize) -> Result<Connection, BenchError> {
+        let opened = Connection::open(
+            &format!("127.0.0.1:{}", self.client_ports[member]),
+            &Dialer::Plaintext,
+        )
+        .await;
+        opened.map_err(|status| BenchError::failed("connecting to etcd", status))
+    }
+
+    async fn write_one(&self, connection: &Connection) -> Result<(), Status> {
+        connection.call(PUT, &put(ORDERS, orders::reserve(1).start)).await
+    }
 }
 
 async fn call<R: Message + Default>(
@@ -237,6 +245,12 @@ fn put(table: u8, number: u64) -> PutRequest {
     PutRequest { key: key(table, number), value: b"bench.a BEN 2 20000".to_vec() }
 }
 
+fn put_record(number: u64) -> RequestOp {
+    RequestOp {
+        request_put: PutRequest { key: key(PAYMENTS, number), value: vec![1; RECORD_BYTES] },
+    }
+}
+
 // The fields of etcd's v3 API that are used. Its client crate would need protoc, and would give
 // etcd a more expensive client than stampede has.
 
@@ -246,6 +260,18 @@ struct PutRequest {
     key: Vec<u8>,
     #[prost(bytes = "vec", tag = "2")]
     value: Vec<u8>,
+}
+
+#[derive(Message)]
+struct TxnRequest {
+    #[prost(message, repeated, tag = "2")]
+    success: Vec<RequestOp>,
+}
+
+#[derive(Message)]
+struct RequestOp {
+    #[prost(message, required, tag = "2")]
+    request_put: PutRequest,
 }
 
 /// Linearizable, which is the default.

@@ -9,12 +9,16 @@ use clap::ValueEnum;
 use serde::{Serialize, Serializer};
 use stampede_domain::limits::BATCH_COMMANDS_MAX;
 
-pub const REALISTIC: &str =
-    "sale-1 sale-64 sale-256 sale-4x1000 rest-256 rest-4x1000 stamp-64 stamp-256 lookup-64";
+/// The loads that add fewest orders come first, so that a shared ledger has about the same size in
+/// every system.
+pub const REALISTIC: &str = "stale-16 stale-64 lookup-64 sale-1 stamp-16 stamp-64 stamp-256 \
+                             sale-16 sale-64 sale-256 rest-256 sale-2x1000 sale-4x1000 rest-4x1000";
 pub const UNARY: &str = "unary-1 unary-16 unary-64 unary-256";
 pub const BATCHES: &str = "batch-2x1000 batch-4x1000 stream-4x1000 random-4x1000";
 pub const READS: &str = "read-64";
-pub const FAILOVER: &str = "failover";
+pub const FAILOVER: &str = "failover failover-loaded failover-silent";
+/// The load that fills a ledger.
+pub const FILL: Load = Load { kind: Kind::Sale, callers: 4, size: 1_000 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
@@ -24,10 +28,13 @@ pub enum Kind {
     Random,
     Read,
     Failover,
+    FailoverLoaded,
+    FailoverSilent,
     Sale,
     Rest,
     Stamp,
     Lookup,
+    Stale,
 }
 
 impl Kind {
@@ -36,7 +43,15 @@ impl Kind {
     }
 
     pub const fn is_realistic(self) -> bool {
-        matches!(self, Self::Sale | Self::Rest | Self::Stamp | Self::Lookup)
+        matches!(self, Self::Sale | Self::Rest | Self::Stamp | Self::Lookup | Self::Stale)
+    }
+
+    pub const fn is_read(self) -> bool {
+        matches!(self, Self::Read | Self::Lookup | Self::Stale)
+    }
+
+    pub const fn is_failover(self) -> bool {
+        matches!(self, Self::Failover | Self::FailoverLoaded | Self::FailoverSilent)
     }
 }
 
@@ -49,6 +64,12 @@ pub struct Load {
 }
 
 impl Load {
+    /// Single calls are too slow to fill a write buffer in their window. Batches fill several, and
+    /// would leave each system with a ledger of another size.
+    pub const fn shares_filled_ledger(self) -> bool {
+        self.kind.is_realistic() && self.size == 1
+    }
+
     /// Batches run for longer, so that a window includes several flushes, and realistic ones also
     /// compactions.
     pub const fn default_length(self) -> Duration {
@@ -62,7 +83,8 @@ impl Load {
 
     fn parse(name: &str) -> Option<Self> {
         let number = |text: &str| text.parse().ok().map(NonZeroUsize::get);
-        let (kind, shape) = name.split_once('-').unwrap_or((name, "1"));
+        let (kind, shape) =
+            name.split_once('-').filter(|(kind, _)| *kind != "failover").unwrap_or((name, "1"));
         let (callers, size) = shape.split_once('x').unwrap_or((shape, "1"));
         let load = Self {
             kind: Kind::from_str(kind, false).ok()?,
@@ -79,8 +101,9 @@ impl FromStr for Load {
     fn from_str(name: &str) -> Result<Self, String> {
         Self::parse(name).ok_or_else(|| {
             format!(
-                "expected sale-N, sale-NxM, rest-N, rest-NxM, stamp-N, lookup-N, unary-N, read-N, \
-                 batch-NxM, stream-NxM, random-NxM or failover, with M up to {BATCH_COMMANDS_MAX}"
+                "expected sale-N, sale-NxM, rest-N, rest-NxM, stamp-N, lookup-N, stale-N, \
+                 unary-N, read-N, batch-NxM, stream-NxM, random-NxM, failover, failover-loaded or \
+                 failover-silent, with M up to {BATCH_COMMANDS_MAX}"
             )
         })
     }
@@ -91,6 +114,8 @@ impl fmt::Display for Load {
         let kind = format!("{:?}", self.kind).to_lowercase();
         f.pad(&match self.kind {
             Kind::Failover => kind,
+            Kind::FailoverLoaded => "failover-loaded".to_owned(),
+            Kind::FailoverSilent => "failover-silent".to_owned(),
             Kind::Batch | Kind::Stream | Kind::Random => {
                 format!("{kind}-{}x{}", self.callers, self.size)
             }

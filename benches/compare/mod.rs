@@ -1,27 +1,27 @@
 //! Comparison with PostgreSQL and etcd at the same work; docs/reference/benchmarks.md has the
 //! method.
 //!
-//! The systems take turns at each load, so that a change in the machine's speed affects all alike.
-//! Every measurement has a new cluster, and only one cluster runs at a time.
+//! The systems take turns, so that a change in the machine's speed affects all alike. Every turn
+//! has a new cluster, and only one cluster runs at a time.
 
 mod etcd;
 mod failover;
+pub mod ledger;
 pub mod loads;
 mod nodes;
 mod plot;
-mod postgres;
+pub mod postgres;
 mod report;
-mod sql;
-mod system;
+pub mod system;
 
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::time::Duration;
 
 use self::etcd::Etcd;
-use self::loads::{Kind, Load};
+use self::loads::Load;
 use self::postgres::Postgres;
 use self::report::Report;
-use self::system::{System, measure, measure_ledger};
+use self::system::{Stats, System, measure};
 use crate::load::Plan;
 use crate::support::cluster::{self, Cluster};
 use crate::support::failed::BenchError;
@@ -30,7 +30,7 @@ use crate::support::{results, settings};
 const ROUNDS: usize = 3;
 const WARM_UP: Duration = Duration::from_secs(1);
 /// Election timeouts are random, so a pause needs more samples than a rate.
-const KILLS_PER_ROUND: usize = 3;
+const FAULTS_PER_ROUND: usize = 3;
 
 pub async fn all_systems() -> Result<(), BenchError> {
     let loads = [loads::REALISTIC, loads::UNARY, loads::BATCHES, loads::READS, loads::FAILOVER];
@@ -61,11 +61,11 @@ pub async fn run(name: &str, systems: &str, loads: &str) -> Result<(), BenchErro
     }
     for round in 0..rounds {
         report::print_header(&format!("round {} of {rounds}", round + 1));
-        for load in &loads {
-            let turns: Vec<_> = systems.iter().filter(|system| system.runs(load.kind)).collect();
-            for system in turns.iter().cycle().skip(round).take(turns.len()) {
-                take_turn(&mut report, **system, *load, length.unwrap_or(load.default_length()))
-                    .await?;
+        for turn in turns(&loads) {
+            let runs_any = |system: &System| turn.iter().any(|load| system.runs(load.kind));
+            let runners: Vec<System> = systems.iter().copied().filter(runs_any).collect();
+            for system in runners.iter().cycle().skip(round).take(runners.len()) {
+                take_turn(&mut report, *system, &turn, length).await?;
                 plot::save(name, &report)?;
             }
         }
@@ -75,29 +75,62 @@ pub async fn run(name: &str, systems: &str, loads: &str) -> Result<(), BenchErro
     results::print_paths(name)
 }
 
+/// Returns the loads of each turn: those that share a filled ledger, and then each other one alone.
+fn turns(loads: &[Load]) -> Vec<Vec<Load>> {
+    let (shared, others): (Vec<Load>, Vec<Load>) =
+        loads.iter().copied().partition(|load| load.shares_filled_ledger());
+    std::iter::once(shared).chain(others.into_iter().map(|load| vec![load])).collect()
+}
+
 async fn take_turn(
     report: &mut Report,
     system: System,
-    load: Load,
-    length: Duration,
+    turn: &[Load],
+    length: Option<Duration>,
 ) -> Result<(), BenchError> {
-    if load.kind == Kind::Failover {
-        for _ in 0..KILLS_PER_ROUND {
-            let pause = if system == System::Etcd {
-                etcd::failover_pause().await
-            } else {
-                nodes::failover_pause().await
-            };
-            report.add_pause(system, pause?);
+    if turn[0].kind.is_failover() {
+        for _ in 0..FAULTS_PER_ROUND {
+            report.add_pause(system, turn[0], measure_pause(system, turn[0]).await?);
         }
         return Ok(());
     }
-    let plan = Plan::Time { warm_up: WARM_UP, length };
-    let stats = match system {
-        System::Stampede => measure_ledger(Cluster::start().await, load, plan).await,
-        System::Postgres => measure_ledger(Postgres::start(load).await?, load, plan).await,
-        System::Etcd => measure(Etcd::start(&[]).await?, load, plan).await,
-    };
-    report.add(system, load, length, stats?);
+    let length = |load: Load| length.unwrap_or(load.default_length());
+    let planned: Vec<_> = turn
+        .iter()
+        .filter(|load| system.runs(load.kind))
+        .map(|load| (*load, Plan::Time { warm_up: WARM_UP, length: length(*load) }))
+        .collect();
+    let results = measure_rates(system, &planned).await?;
+    for ((load, _), stats) in planned.into_iter().zip(results) {
+        report.add(system, load, length(load), stats);
+    }
     Ok(())
+}
+
+async fn measure_pause(system: System, load: Load) -> Result<Duration, BenchError> {
+    if system == System::Etcd {
+        failover::pause(Etcd::start(&etcd::FAILOVER_TIMING).await?, load.kind).await
+    } else {
+        failover::pause(Cluster::start().await, load.kind).await
+    }
+}
+
+async fn measure_rates(system: System, loads: &[(Load, Plan)]) -> Result<Vec<Stats>, BenchError> {
+    let kind = loads[0].0.kind;
+    let callers = loads.iter().map(|(load, _)| load.callers).max().unwrap_or(1);
+    if kind.is_realistic() && system == System::Stampede {
+        return ledger::measure(Cluster::start().await, loads).await;
+    }
+    if kind.is_realistic() && system == System::Postgres {
+        return ledger::measure(Postgres::start(kind, callers).await?, loads).await;
+    }
+    let mut results = Vec::new();
+    for &(load, plan) in loads {
+        results.push(match system {
+            System::Stampede => measure(Cluster::start().await, load, plan).await?,
+            System::Postgres => measure(Postgres::start(kind, callers).await?, load, plan).await?,
+            System::Etcd => measure(Etcd::start(&[]).await?, load, plan).await?,
+        });
+    }
+    Ok(results)
 }

@@ -1,24 +1,36 @@
 //! stampede in the comparison: three nodes with the default configuration, loaded at the leader.
 
 use std::ops::Range;
-use std::time::Duration;
 
-use super::failover;
+use stampede_proto::v1::ReadConsistency;
+use tonic::Status;
+
+use super::failover::RaftGroup;
+use super::ledger::{self, Ledger};
 use super::loads::{Kind, Load};
-use super::system::{Ledger, Servers};
-use crate::load::grpc::connections_for;
+use super::system::{Servers, eventually};
+use crate::load::grpc::{Connection, connections_for};
 use crate::load::orders::{self, Ids};
-use crate::load::realistic::{Api, Unpaid};
+use crate::load::realistic::{ACCOUNT_QUOTA_STAMPS, Api, PORTAL_QUOTA_STAMPS, Stamps, Unpaid};
 use crate::load::{Plan, Window};
 use crate::support::cluster::Cluster;
 use crate::support::failed::BenchError;
+use crate::support::{process, scrape, settings};
+
+/// Table files of this size hold orders. The flushes of a new cluster write a few kilobytes.
+const FLUSHED_MIB_MIN: f64 = 8.0;
 
 impl Servers for Cluster {
     fn pids(&self) -> Vec<u32> {
         self.nodes().map(|node| self.pid(node)).collect()
     }
 
-    async fn preload(&self, count: u64) -> Result<Range<u64>, BenchError> {
+    async fn preload(&self, kind: Kind, count: u64) -> Result<Range<u64>, BenchError> {
+        if kind.is_realistic() {
+            let numbers = ledger::fill(self, count).await?;
+            confirm_flush(self).await?;
+            return Ok(numbers);
+        }
         let first = orders::next_number();
         self.buyers(1).await?.batches(1, 100, Ids::Ordered, Plan::Orders(count)).await?;
         Ok(first..orders::next_number())
@@ -40,11 +52,19 @@ impl Servers for Cluster {
 
     async fn read(
         &self,
-        callers: usize,
+        Load { kind, callers, .. }: Load,
         numbers: &Range<u64>,
         plan: Plan,
     ) -> Result<Window, BenchError> {
-        self.buyers(connections_for(callers)).await?.reads(callers, numbers, plan).await
+        let consistency = if kind == Kind::Stale {
+            ReadConsistency::Stale
+        } else {
+            ReadConsistency::Linearizable
+        };
+        self.buyers(connections_for(callers))
+            .await?
+            .reads(callers, numbers, consistency, plan)
+            .await
     }
 
     async fn settle(&self) -> Result<(), BenchError> {
@@ -58,9 +78,8 @@ impl Servers for Cluster {
 }
 
 impl Ledger for Cluster {
-    type Unpaid = Unpaid;
-
-    async fn place_unpaid(&self, _load: Load) -> Result<Unpaid, BenchError> {
+    async fn open_sales(&self) -> Result<Unpaid, BenchError> {
+        set_quotas(self).await?;
         self.buyers(1).await?.place_unpaid().await
     }
 
@@ -74,17 +93,13 @@ impl Ledger for Cluster {
         self.buyers(connections_for(callers)).await?.sales(unpaid, api, callers, size, plan).await
     }
 
-    async fn fill(&self, orders: u64) -> Result<Range<u64>, BenchError> {
-        self.buyers(1).await?.fill(orders).await
-    }
-
     async fn stamp(
         &self,
+        stamps: &Stamps,
         callers: usize,
-        issued: &Range<u64>,
         plan: Plan,
     ) -> Result<Window, BenchError> {
-        self.buyers(connections_for(callers)).await?.stampings(issued, callers, plan).await
+        self.buyers(connections_for(callers)).await?.stampings(stamps, callers, plan).await
     }
 
     async fn count_stampings(&self) -> Result<u64, BenchError> {
@@ -96,14 +111,63 @@ impl Ledger for Cluster {
     }
 }
 
-pub async fn failover_pause() -> Result<Duration, BenchError> {
-    let mut cluster = Cluster::start().await;
-    cluster.caught_up().await;
-    let leader = cluster.leader().await;
-    let mut followers = Vec::new();
-    for node in cluster.nodes().filter(|node| *node != leader) {
-        followers.extend(cluster.connections(node, "portal", 1).await?);
+impl RaftGroup for Cluster {
+    async fn leading_member(&self) -> Result<usize, BenchError> {
+        Ok(self.leader().await as usize - 1)
     }
-    failover::pause(&followers, orders::PLACE_ORDER, orders::new_order, || cluster.kill(leader))
-        .await
+
+    async fn connect(&self, member: usize) -> Result<Connection, BenchError> {
+        Ok(self.connections(member as u64 + 1, "portal", 1).await?.remove(0))
+    }
+
+    async fn write_one(&self, connection: &Connection) -> Result<(), Status> {
+        connection.call(orders::PLACE_ORDER, &orders::new_order()).await
+    }
+}
+
+async fn set_quotas(cluster: &Cluster) -> Result<(), BenchError> {
+    let set = async |flags: &str| {
+        let mut command = settings::stampede();
+        command.args(["portal", "quota", "set"]).args(flags.split(' '));
+        process::run(command).await.map(drop)
+    };
+    if set("--help").await.is_err() {
+        println!("this build of stampede has no quotas");
+        return Ok(());
+    }
+    let admin = cluster.admin_address(cluster.leader().await);
+    let flags = format!(
+        "--portal-limit {PORTAL_QUOTA_STAMPS} --account-limit {ACCOUNT_QUOTA_STAMPS} \
+         --admin {admin}"
+    );
+    // A new cluster may still be raising its feature level.
+    eventually(async || set(&flags).await).await
+}
+
+async fn confirm_flush(cluster: &Cluster) -> Result<(), BenchError> {
+    cluster.caught_up().await;
+    for node in cluster.nodes() {
+        let mib = eventually(async || flushed_mib(cluster, node).await).await?;
+        println!("node {node} has flushed {mib:.0} MiB of its ledger");
+    }
+    Ok(())
+}
+
+/// Returns the size of a ledger's table files. It fails unless they hold orders and are at rest.
+async fn flushed_mib(cluster: &Cluster, node: u64) -> Result<f64, BenchError> {
+    let page = scrape::get(&cluster.metrics_address(node), "/metrics").await.unwrap_or_default();
+    let mib = ledger_gauge(&page, "stampede_storage_tables_bytes")? / (1024.0 * 1024.0);
+    let compactions = ledger_gauge(&page, "stampede_storage_compactions_running")?;
+    if mib < FLUSHED_MIB_MIN || compactions > 0.0 {
+        let cause = format!("node {node} has {mib:.0} MiB of tables and {compactions} compactions");
+        return Err(BenchError::failed("waiting for a flush", cause));
+    }
+    Ok(mib)
+}
+
+fn ledger_gauge(page: &str, name: &str) -> Result<f64, BenchError> {
+    page.lines()
+        .find(|line| line.starts_with(name) && line.contains(r#"store="ledger""#))
+        .and_then(|line| line.rsplit_once(' ')?.1.parse().ok())
+        .ok_or_else(|| BenchError::failed("a scrape", format!("{name} is missing")))
 }

@@ -18,11 +18,19 @@ struct Panel {
     samples: Vec<(System, Vec<f64>)>,
 }
 
+impl Panel {
+    fn longest(&self) -> f64 {
+        self.samples.iter().flat_map(|(_, samples)| samples).copied().fold(1.0, f64::max)
+    }
+}
+
 /// Saves the report with its plot.
 pub fn save(name: &str, report: &Report) -> Result<(), BenchError> {
-    let panels = panels(report);
-    let rows = panels.len().div_ceil(COLUMNS).max(1);
-    let height = PANEL_HEIGHT * u32::try_from(rows).expect("a few panels");
+    let rates = rate_panels(report);
+    let pauses = pause_panels(report);
+    let rows = rates.len().div_ceil(COLUMNS);
+    let rates_height = PANEL_HEIGHT * u32::try_from(rows).expect("a few panels");
+    let height = rates_height + if pauses.is_empty() { 0 } else { PANEL_HEIGHT };
     results::save(name, report, height + FOOTER_HEIGHT, |area| {
         let (grid, footer) = area.split_vertically(height);
         let Machine { cpu, cores, .. } = &report.machine;
@@ -31,14 +39,20 @@ pub fn save(name: &str, report: &Report) -> Result<(), BenchError> {
              ({cpu})."
         );
         footer.draw_text(&note, &LABEL.into(), (16, 6))?;
-        grid.split_evenly((rows, COLUMNS))
-            .iter()
-            .zip(&panels)
-            .try_for_each(|(area, panel)| draw(area, panel))
+        let (upper, lower) = grid.split_vertically(rates_height);
+        for (area, panel) in upper.split_evenly((rows.max(1), COLUMNS)).iter().zip(&rates) {
+            draw(area, panel, panel.longest())?;
+        }
+        // The pauses share one row and one scale.
+        let longest = pauses.iter().map(Panel::longest).fold(1.0, f64::max);
+        for (area, panel) in lower.split_evenly((1, pauses.len().max(1))).iter().zip(&pauses) {
+            draw(area, panel, longest)?;
+        }
+        Ok(())
     })
 }
 
-fn panels(report: &Report) -> Vec<Panel> {
+fn rate_panels(report: &Report) -> Vec<Panel> {
     let rates = GROUPS.iter().map(|group| {
         let of = |system: &System| {
             Some((
@@ -51,19 +65,22 @@ fn panels(report: &Report) -> Vec<Panel> {
             samples: report.versions.keys().filter_map(of).collect(),
         }
     });
-    let samples = report
-        .failover
-        .iter()
-        .map(|(system, pauses)| (*system, pauses.pauses_ms.clone()))
-        .collect();
-    let pauses = Panel { title: "failover pause (ms, shorter is better)".into(), samples };
-    rates.chain([pauses]).filter(|panel| !panel.samples.is_empty()).collect()
+    rates.filter(|panel| !panel.samples.is_empty()).collect()
 }
 
-fn draw(area: &Area, panel: &Panel) -> Drawn {
+fn pause_panels(report: &Report) -> Vec<Panel> {
+    let panels = report.failovers().into_iter().map(|(fault, by_system)| Panel {
+        title: format!("failover: {fault} (ms)"),
+        samples: by_system
+            .iter()
+            .map(|(system, pauses)| (*system, pauses.pauses_ms.clone()))
+            .collect(),
+    });
+    panels.filter(|panel| !panel.samples.is_empty()).collect()
+}
+
+fn draw(area: &Area, panel: &Panel, longest: f64) -> Drawn {
     area.draw_text(&panel.title, &TITLE.into_font().style(FontStyle::Bold).into(), (16, 16))?;
-    let longest =
-        panel.samples.iter().flat_map(|(_, samples)| samples).copied().fold(1.0, f64::max);
     let chart = ChartBuilder::on(&area.margin(40, 10, 105, 75))
         .build_cartesian_2d(0.0..longest, 2.5..-0.5)?;
     let plot = chart.plotting_area();

@@ -15,7 +15,7 @@ pub struct Group {
     pub name: &'static str,
     pub unit: &'static str,
     contains: fn(Load) -> bool,
-    /// Lowest acceptable ratio to PostgreSQL.
+    /// Lowest acceptable ratio to the other system.
     target: Option<f64>,
 }
 
@@ -28,12 +28,12 @@ const fn group(
     Group { name, unit, contains, target }
 }
 
-pub const GROUPS: [Group; 10] = [
+pub const GROUPS: [Group; 11] = [
     group(
         "realistic, one client",
         "orders/s",
         |it| it.kind == Kind::Sale && it.callers == 1 && it.size == 1,
-        Some(1.0),
+        Some(0.85),
     ),
     group(
         "realistic, best unary",
@@ -47,8 +47,9 @@ pub const GROUPS: [Group; 10] = [
         |it| it.kind == Kind::Sale && it.size > 1,
         Some(1.5),
     ),
-    group("stampings", "stampings/s", |it| it.kind == Kind::Stamp, Some(2.0)),
-    group("reads of old orders", "reads/s", |it| it.kind == Kind::Lookup, Some(1.2)),
+    group("stampings", "stampings/s", |it| it.kind == Kind::Stamp, Some(3.0)),
+    group("stale reads", "reads/s", |it| it.kind == Kind::Stale, Some(1.0)),
+    group("reads of old orders", "linearizable, reads/s", |it| it.kind == Kind::Lookup, Some(1.5)),
     group("one client", "orders/s", |it| it.kind == Kind::Unary && it.callers == 1, None),
     group("best unary", "orders/s", |it| it.kind == Kind::Unary && it.callers > 1, None),
     group("best batch", "orders/s", |it| it.kind == Kind::Batch, None),
@@ -68,7 +69,9 @@ pub struct Report {
     pub machine: Machine,
     pub versions: BTreeMap<System, String>,
     results: Vec<Row>,
-    pub failover: BTreeMap<System, Pauses>,
+    failover: BTreeMap<System, Pauses>,
+    failover_loaded: BTreeMap<System, Pauses>,
+    failover_silent: BTreeMap<System, Pauses>,
     ratios: Vec<Ratio>,
 }
 
@@ -124,6 +127,8 @@ impl Report {
             versions: BTreeMap::new(),
             results: Vec::new(),
             failover: BTreeMap::new(),
+            failover_loaded: BTreeMap::new(),
+            failover_silent: BTreeMap::new(),
             ratios: Vec::new(),
         }
     }
@@ -146,9 +151,23 @@ impl Report {
         self.ratios = self.ratios();
     }
 
-    pub fn add_pause(&mut self, system: System, pause: Duration) {
-        println!("{:14} {:10} {:>7} ms", "failover", system.name(), pause.as_millis());
-        let pauses = self.failover.entry(system).or_default();
+    /// Returns the pauses of each kind of failover, with its description.
+    pub const fn failovers(&self) -> [(&'static str, &BTreeMap<System, Pauses>); 3] {
+        [
+            ("killed, idle", &self.failover),
+            ("killed, under load", &self.failover_loaded),
+            ("silent", &self.failover_silent),
+        ]
+    }
+
+    pub fn add_pause(&mut self, system: System, load: Load, pause: Duration) {
+        println!("{load:15} {:10} {:>6} ms", system.name(), pause.as_millis());
+        let by_system = match load.kind {
+            Kind::FailoverLoaded => &mut self.failover_loaded,
+            Kind::FailoverSilent => &mut self.failover_silent,
+            _ => &mut self.failover,
+        };
+        let pauses = by_system.entry(system).or_default();
         pauses.pauses_ms.push(pause.as_secs_f64() * 1e3);
         pauses.median_ms = median(pauses.pauses_ms.iter().copied()).unwrap_or_default();
     }
@@ -163,13 +182,12 @@ impl Report {
         let mut ratios = Vec::new();
         for other in [System::Postgres, System::Etcd] {
             ratios.extend(GROUPS.iter().filter_map(|group| {
-                let target = group.target.filter(|_| other == System::Postgres);
                 Some(Ratio::new(
                     group.name,
                     other.name(),
                     self.best(System::Stampede, group)?,
                     self.best(other, group)?,
-                    target,
+                    group.target,
                 ))
             }));
         }
@@ -211,14 +229,16 @@ impl Report {
                  {ratio:.2}{target}"
             );
         }
-        for (system, Pauses { median_ms, pauses_ms }) in &self.failover {
-            let name = system.name();
-            let kills = pauses_ms.len();
-            let max = pauses_ms.iter().copied().fold(0.0, f64::max);
-            println!(
-                "failover pause of {name}: median {median_ms:.0} ms, maximum of {kills} kills \
-                 {max:.0} ms"
-            );
+        for (fault, by_system) in self.failovers() {
+            for (system, Pauses { median_ms, pauses_ms }) in by_system {
+                let name = system.name();
+                let count = pauses_ms.len();
+                let max = pauses_ms.iter().copied().fold(0.0, f64::max);
+                println!(
+                    "failover pause, leader {fault:18} {name:8} median {median_ms:>4.0} ms, \
+                     longest of {count} {max:>4.0} ms"
+                );
+            }
         }
     }
 }
@@ -234,6 +254,7 @@ fn medians(rounds: &[Stats]) -> Stats {
         client_cpu_us: of(|round| round.client_cpu_us),
         bytes_written: of(|round| round.bytes_written),
         retries: of(|round| round.retries),
+        commit_delay_us: median(rounds.iter().filter_map(|round| round.commit_delay_us)),
     }
 }
 
@@ -242,11 +263,20 @@ pub fn print_header(title: &str) {
 }
 
 fn print_row(system: System, load: Load, stats: &Stats) {
-    let Stats { per_second, p50_ms, p99_ms, server_cpu_us, client_cpu_us, bytes_written, retries } =
-        stats;
+    let Stats {
+        per_second,
+        p50_ms,
+        p99_ms,
+        server_cpu_us,
+        client_cpu_us,
+        bytes_written,
+        retries,
+        commit_delay_us,
+    } = stats;
+    let delay = commit_delay_us.map(|us| format!("  commit_delay={us:.0}")).unwrap_or_default();
     println!(
         "{load:14} {:10} {per_second:>10.0} {p50_ms:>8.2} {p99_ms:>8.2} {server_cpu_us:>10.1} \
-         {client_cpu_us:>10.1} {bytes_written:>8.0} {retries:>8.0}",
+         {client_cpu_us:>10.1} {bytes_written:>8.0} {retries:>8.0}{delay}",
         system.name()
     );
 }

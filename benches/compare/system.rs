@@ -13,11 +13,12 @@ use crate::support::{machine, process};
 
 /// Orders that reads pick from. Every system holds them in memory.
 const READ_ORDERS: u64 = 2_000;
-/// Orders that are issued before stampings and look-ups. The first half has left the write buffer.
-const OLD_ORDERS: u64 = 300_000;
-/// A longer window gets more of them, so that the stamps last.
-const OLD_ORDERS_PER_SECOND: u64 = 20_000;
-const WAIT_MAX: Duration = Duration::from_secs(30);
+/// Orders in a filled ledger. The older half has left the write buffer.
+pub const OLD_ORDERS: u64 = 300_000;
+/// The trial of one commit delay.
+const PROBE: Plan =
+    Plan::Time { warm_up: Duration::from_millis(300), length: Duration::from_secs(1) };
+const WAIT_MAX: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(25);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -40,8 +41,14 @@ impl System {
     pub const fn runs(self, kind: Kind) -> bool {
         match self {
             Self::Stampede => true,
-            Self::Postgres => !matches!(kind, Kind::Stream | Kind::Rest | Kind::Failover),
-            Self::Etcd => !kind.is_batched() && !kind.is_realistic(),
+            // Its reads are not linearizable: a primary does not confirm that it still is one.
+            Self::Postgres => {
+                !kind.is_failover()
+                    && !matches!(kind, Kind::Stream | Kind::Rest | Kind::Read | Kind::Lookup)
+            }
+            Self::Etcd => {
+                kind.is_failover() || matches!(kind, Kind::Unary | Kind::Read | Kind::Lookup)
+            }
         }
     }
 }
@@ -62,12 +69,12 @@ impl FromStr for System {
 /// Three running servers, which stop when this is dropped.
 pub trait Servers {
     fn pids(&self) -> Vec<u32>;
-    /// Issues orders for reads, and returns their numbers.
-    async fn preload(&self, orders: u64) -> Result<Range<u64>, BenchError>;
+    /// Issues the orders that a load of this kind starts with, and returns their numbers.
+    async fn preload(&self, kind: Kind, count: u64) -> Result<Range<u64>, BenchError>;
     async fn write(&self, load: Load, plan: Plan) -> Result<Window, BenchError>;
     async fn read(
         &self,
-        callers: usize,
+        load: Load,
         numbers: &Range<u64>,
         plan: Plan,
     ) -> Result<Window, BenchError>;
@@ -75,29 +82,15 @@ pub trait Servers {
     async fn settle(&self) -> Result<(), BenchError>;
     /// Counts the issued orders in the servers' own data.
     async fn count_issued(&self) -> Result<u64, BenchError>;
-}
 
-/// Servers that also run the realistic loads.
-pub trait Ledger: Servers {
-    /// The orders that await their payment.
-    type Unpaid;
+    /// Returns the values of `commit_delay` to try for a load. Only PostgreSQL has that setting.
+    fn commit_delays_us(&self, _load: Load) -> &'static [u32] {
+        &[]
+    }
 
-    async fn place_unpaid(&self, load: Load) -> Result<Self::Unpaid, BenchError>;
-    async fn sell(
-        &self,
-        unpaid: &Self::Unpaid,
-        load: Load,
-        plan: Plan,
-    ) -> Result<Window, BenchError>;
-    /// Issues orders of many accounts, and returns their numbers.
-    async fn fill(&self, orders: u64) -> Result<Range<u64>, BenchError>;
-    async fn stamp(
-        &self,
-        callers: usize,
-        issued: &Range<u64>,
-        plan: Plan,
-    ) -> Result<Window, BenchError>;
-    async fn count_stampings(&self) -> Result<u64, BenchError>;
+    async fn set_commit_delay(&self, _delay_us: u32) -> Result<(), BenchError> {
+        Ok(())
+    }
 }
 
 /// Costs are per order, stamping or read.
@@ -110,79 +103,75 @@ pub struct Stats {
     pub client_cpu_us: f64,
     pub bytes_written: f64,
     pub retries: f64,
+    pub commit_delay_us: Option<f64>,
 }
 
-/// Runs a simple load on new servers, and checks that they hold every order that was counted.
+pub const fn older_half(numbers: &Range<u64>) -> Range<u64> {
+    numbers.start..u64::midpoint(numbers.start, numbers.end)
+}
+
+/// Runs one load on new servers, and checks that they hold every order that was counted.
 pub async fn measure(servers: impl Servers, load: Load, plan: Plan) -> Result<Stats, BenchError> {
-    let preloaded =
-        if load.kind == Kind::Read { Some(servers.preload(READ_ORDERS).await?) } else { None };
-    let (stats, completed) = match &preloaded {
-        Some(numbers) => {
-            with_costs(&servers, load, servers.read(load.callers, numbers, plan)).await?
-        }
-        None => with_costs(&servers, load, servers.write(load, plan)).await?,
+    let (preloaded, numbers) = match load.kind {
+        Kind::Read => (READ_ORDERS, servers.preload(load.kind, READ_ORDERS).await?),
+        Kind::Lookup => (OLD_ORDERS, older_half(&servers.preload(load.kind, OLD_ORDERS).await?)),
+        _ => (0, 0..0),
     };
-    BenchError::check_issued(
-        preloaded.map_or(completed, |_| READ_ORDERS),
-        servers.count_issued().await?,
-    )?;
+    let run = async |plan: Plan| {
+        if load.kind.is_read() {
+            servers.read(load, &numbers, plan).await
+        } else {
+            servers.write(load, plan).await
+        }
+    };
+    let (stats, completed) = with_costs(&servers, load, plan, run).await?;
+    let issued = if load.kind.is_read() { preloaded } else { completed };
+    BenchError::check_issued(issued, servers.count_issued().await?)?;
     Ok(stats)
 }
 
-/// As [`measure`], for any load.
-pub async fn measure_ledger(
-    servers: impl Ledger,
-    load: Load,
-    plan: Plan,
-) -> Result<Stats, BenchError> {
-    let old_orders = OLD_ORDERS.max(OLD_ORDERS_PER_SECOND * plan.length().as_secs());
-    let (stats, issued, stampings) = match load.kind {
-        Kind::Sale | Kind::Rest => {
-            let unpaid = servers.place_unpaid(load).await?;
-            let (stats, completed) =
-                with_costs(&servers, load, servers.sell(&unpaid, load, plan)).await?;
-            (stats, completed, 0)
-        }
-        Kind::Stamp => {
-            let issued = servers.fill(old_orders).await?;
-            let (stats, completed) =
-                with_costs(&servers, load, servers.stamp(load.callers, &issued, plan)).await?;
-            (stats, old_orders, completed)
-        }
-        Kind::Lookup => {
-            let first = servers.fill(OLD_ORDERS).await?.start;
-            let oldest = first..first + OLD_ORDERS / 2;
-            (
-                with_costs(&servers, load, servers.read(load.callers, &oldest, plan)).await?.0,
-                OLD_ORDERS,
-                0,
-            )
-        }
-        _ => return measure(servers, load, plan).await,
-    };
-    BenchError::check_issued(issued, servers.count_issued().await?)?;
-    match servers.count_stampings().await? {
-        stored if stored == stampings => Ok(stats),
-        stored => Err(BenchError::failed(
-            "stamping",
-            format!("{stampings} were acknowledged, but the servers hold {stored}"),
-        )),
-    }
-}
-
-/// Also returns the number of orders, stampings or reads that `run` completed.
-async fn with_costs(
+/// Sets the commit delay with the fastest probe. Returns it, and what the probes completed.
+async fn tune(
     servers: &impl Servers,
     load: Load,
-    run: impl Future<Output = Result<Window, BenchError>>,
+    run: &impl AsyncFn(Plan) -> Result<Window, BenchError>,
+) -> Result<(Option<u32>, u64), BenchError> {
+    let delays_us = servers.commit_delays_us(load);
+    if delays_us.is_empty() {
+        return Ok((None, 0));
+    }
+    // Every connection prepares its statements here, which would slow the first probe.
+    let mut completed = run(Plan::Orders((load.callers * load.size) as u64)).await?.completed;
+    let mut best_us = 0;
+    let mut best_rate = 0.0;
+    for &delay_us in delays_us {
+        servers.set_commit_delay(delay_us).await?;
+        let window = run(PROBE).await?;
+        completed += window.completed;
+        if window.per_second() > best_rate {
+            best_rate = window.per_second();
+            best_us = delay_us;
+        }
+    }
+    servers.set_commit_delay(best_us).await?;
+    Ok((Some(best_us), completed))
+}
+
+/// Also returns the number of orders, stampings or reads that `run` completed, probes included.
+pub async fn with_costs(
+    servers: &impl Servers,
+    load: Load,
+    plan: Plan,
+    run: impl AsyncFn(Plan) -> Result<Window, BenchError>,
 ) -> Result<(Stats, u64), BenchError> {
+    let (commit_delay_us, probed) = tune(servers, load, &run).await?;
     servers.settle().await?;
     let server_cpu = || process::cpu_time_with_children(&servers.pids());
     let client_cpu = || process::cpu_time(std::process::id());
     let bytes_before = machine::bytes_written();
     let server_before = server_cpu();
     let client_before = client_cpu();
-    let window = run.await?;
+    let window = run(plan).await?;
     let client = client_cpu() - client_before;
     // A server that has fallen behind still owes its share of the cost.
     servers.settle().await?;
@@ -203,8 +192,9 @@ async fn with_costs(
         client_cpu_us: each(client.as_secs_f64() * 1e6),
         bytes_written: each(bytes as f64),
         retries: window.retries as f64,
+        commit_delay_us: commit_delay_us.map(f64::from),
     };
-    Ok((stats, window.completed))
+    Ok((stats, probed + window.completed))
 }
 
 /// Repeats an attempt until it succeeds, and otherwise returns its last error.

@@ -1,10 +1,12 @@
 //! Growth benchmark: one cluster is filled by realistic batches, and measured as its ledger grows.
+//! PostgreSQL then gets the same fill.
 //!
 //! A run can be long, so results are saved as they come, and a failed measurement does not prevent
 //! the later ones. It still fails the run.
 
 mod operations;
 mod plot;
+mod postgres;
 mod report;
 
 use std::num::NonZeroU64;
@@ -14,7 +16,10 @@ use std::time::Duration;
 use futures_util::FutureExt;
 
 use self::report::{Mark, Report, Sample};
-use crate::load::realistic::{Api, Unpaid};
+use crate::compare::ledger::Ledger;
+use crate::compare::system::System;
+use crate::compare::{self, loads};
+use crate::load::realistic::Unpaid;
 use crate::load::{Plan, Window};
 use crate::support::cluster::{self, Cluster};
 use crate::support::failed::BenchError;
@@ -25,8 +30,6 @@ const ORDERS: u64 = 4_000_000;
 const MARKS: &str = "400000 4000000";
 /// This sets the orders between two samples.
 const SAMPLES_TO_FIRST_MARK: u64 = 4;
-const CALLERS: usize = 4;
-const BATCH_ORDERS: usize = 1_000;
 
 struct Growth {
     cluster: Cluster,
@@ -44,26 +47,51 @@ pub async fn run() -> Result<(), BenchError> {
         marks.iter().copied().filter(|mark| *mark < total).chain([total]).collect();
     stops.sort_unstable();
     stops.dedup();
-    let report = Report::new(cluster::version().await?);
+    let step = stops[0].div_ceil(SAMPLES_TO_FIRST_MARK);
+    let systems: Vec<System> = settings::list("BENCH_SYSTEMS", "stampede postgres")?;
+    if systems.iter().all(|system| *system == System::Etcd) {
+        let cause = "growth needs stampede or postgres".into();
+        return Err(BenchError::Setting { name: "BENCH_SYSTEMS", cause });
+    }
+    let has_postgres = systems.contains(&System::Postgres);
+    let mut report = Report::new(cluster::version().await?);
+    if has_postgres {
+        report.postgres.version = Some(compare::postgres::version().await?);
+    }
+    if systems.contains(&System::Stampede) {
+        report = grow_stampede(report, &stops, &marks, step).await?;
+    }
+    if has_postgres && let Err(error) = postgres::grow(&mut report, &stops, step).await {
+        report.failures.push(format!("PostgreSQL: {error}"));
+    }
+    plot::save(&report)?;
+    report.print();
+    results::print_paths("growth")?;
+    match report.failures.as_slice() {
+        [] => Ok(()),
+        failures => Err(BenchError::failed("growth", failures.join("; "))),
+    }
+}
+
+async fn grow_stampede(
+    report: Report,
+    stops: &[u64],
+    marks: &[u64],
+    step: u64,
+) -> Result<Report, BenchError> {
     // The profile of the deployment samples. Three nodes compact on one disk, which can stall.
     let cluster = Cluster::start_with("[raft]\nprofile = \"zone\"\n").await;
-    let unpaid = cluster.buyers(1).await?.place_unpaid().await?;
-    let mut growth =
-        Growth { cluster, unpaid, report, step: stops[0].div_ceil(SAMPLES_TO_FIRST_MARK) };
+    let unpaid = cluster.open_sales().await?;
+    let mut growth = Growth { cluster, unpaid, report, step };
     operations::open_small_account(&growth.cluster).await?;
-    for stop in stops {
+    for &stop in stops {
         if !growth.attempt("filling", async |growth| growth.fill(stop).await).await? {
             break;
         }
         growth.measure_mark(marks.contains(&stop)).await?;
     }
     growth.measure_operations().await?;
-    growth.report.print();
-    results::print_paths("growth")?;
-    match growth.report.failures.as_slice() {
-        [] => Ok(()),
-        failures => Err(BenchError::failed("growth", failures.join("; "))),
-    }
+    Ok(growth.report)
 }
 
 impl Growth {
@@ -102,20 +130,15 @@ impl Growth {
             let window = self.sell(self.step.min(until - before)).await?;
             let memory: Vec<_> =
                 cluster.nodes().map(|node| process::memory(cluster.pid(node))).collect();
+            let memory_mib = memory.iter().map(|node| node.resident_mib).max().unwrap_or(0);
+            let folders = cluster.nodes().map(|node| cluster.data_dir(node));
+            let disk_mib = operations::disk_mib(folders).await?;
             let sample = Sample {
-                orders: before + window.completed,
-                added: window.completed,
-                per_second: window.per_second(),
-                p99_ms: window.latency_ms(99),
-                retries: window.retries,
-                memory_mib: memory.iter().map(|node| node.resident_mib).max().unwrap_or(0),
-                memory_peak_mib: memory.iter().map(|node| node.resident_mib_max).max().unwrap_or(0),
-                disk_mib: operations::disk_mib(cluster).await?,
+                memory_mib: Some(memory_mib),
+                memory_peak_mib: memory.iter().map(|node| node.resident_mib_max).max(),
+                ..Sample::new(before + window.completed, &window, disk_mib)
             };
-            println!(
-                "{:>10} {window} {:>11} {:>9}",
-                sample.orders, sample.memory_mib, sample.disk_mib
-            );
+            println!("{:>10} {window} {memory_mib:>11} {disk_mib:>9}", sample.orders);
             self.report.samples.push(sample);
             plot::save(&self.report)?;
         }
@@ -182,10 +205,6 @@ impl Growth {
     }
 
     async fn sell(&self, orders: u64) -> Result<Window, BenchError> {
-        self.cluster
-            .buyers(1)
-            .await?
-            .sales(&self.unpaid, Api::Grpc, CALLERS, BATCH_ORDERS, Plan::Orders(orders))
-            .await
+        self.cluster.sell(&self.unpaid, loads::FILL, Plan::Orders(orders)).await
     }
 }

@@ -1,6 +1,7 @@
 //! Operator tasks whose cost may depend on the size of the ledger.
 
 use std::cell::Cell;
+use std::ffi::OsStr;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -34,8 +35,7 @@ fn command(cluster: &Cluster, arguments: &[&str]) -> Command {
 }
 
 /// Returns the size of the largest data directory. `du` counts hard links once.
-pub async fn disk_mib(cluster: &Cluster) -> Result<u64, BenchError> {
-    let folders = cluster.nodes().map(|node| cluster.data_dir(node));
+pub async fn disk_mib(folders: impl IntoIterator<Item: AsRef<OsStr>>) -> Result<u64, BenchError> {
     // Its exit code is ignored, because files vanish while it runs.
     let output = tokio::process::Command::new("du").arg("-sm").args(folders).output().await?;
     let sizes = String::from_utf8_lossy(&output.stdout);

@@ -3,27 +3,33 @@
 use plotters::prelude::*;
 
 use super::report::{Report, Sample};
+use crate::compare::system::System;
 use crate::support::failed::BenchError;
 use crate::support::results::{self, Area, COLOURS, Drawn, LABEL, TITLE, grouped};
 
 const HEIGHT: u32 = 660;
+/// The left edge of each system's name, beside a panel's title.
+const LEGEND_X: [i32; 2] = [720, 820];
 
 /// Saves the report with its plot.
 pub fn save(report: &Report) -> Result<(), BenchError> {
     results::save("growth", report, HEIGHT, |area| {
         let panels = area.split_evenly((3, 1));
-        draw(&panels[0], "batch throughput (orders/s)", report, |sample| sample.per_second)?;
+        draw(&panels[0], "batch throughput (orders/s)", report, |sample| Some(sample.per_second))?;
         draw(&panels[1], "resident memory of a node (MiB)", report, |sample| {
-            sample.memory_mib as f64
+            sample.memory_mib.map(|mib| mib as f64)
         })?;
-        draw(&panels[2], "data directory of a node (MiB)", report, |sample| sample.disk_mib as f64)
+        draw(&panels[2], "data directory of a node (MiB)", report, |sample| {
+            Some(sample.disk_mib as f64)
+        })
     })
 }
 
-fn draw(area: &Area, title: &str, report: &Report, value: fn(&Sample) -> f64) -> Drawn {
+fn draw(area: &Area, title: &str, report: &Report, value: fn(&Sample) -> Option<f64>) -> Drawn {
     area.draw_text(title, &TITLE.into_font().style(FontStyle::Bold).into(), (16, 14))?;
-    let orders = report.orders().max(1) as f64;
-    let highest = report.samples.iter().map(value).fold(1.0, f64::max);
+    let samples = || report.samples.iter().chain(&report.postgres.samples);
+    let orders = samples().map(|sample| sample.orders as f64).fold(1.0, f64::max);
+    let highest = samples().filter_map(value).fold(1.0, f64::max);
     let mut chart = ChartBuilder::on(&area.margin(40, 4, 10, 50))
         .x_label_area_size(42)
         .y_label_area_size(70)
@@ -39,6 +45,15 @@ fn draw(area: &Area, title: &str, report: &Report, value: fn(&Sample) -> f64) ->
         .x_label_formatter(&|orders| grouped(*orders))
         .y_label_formatter(&|value| grouped(*value))
         .draw()?;
-    let points = report.samples.iter().map(|sample| (sample.orders as f64, value(sample)));
-    chart.draw_series(LineSeries::new(points, COLOURS[0].stroke_width(2))).map(drop)
+    let lines = [(System::Stampede, &report.samples), (System::Postgres, &report.postgres.samples)];
+    for ((system, samples), x) in lines.into_iter().zip(LEGEND_X) {
+        let point = |sample: &Sample| Some((sample.orders as f64, value(sample)?));
+        let points: Vec<(f64, f64)> = samples.iter().filter_map(point).collect();
+        if !points.is_empty() {
+            let colour = COLOURS[system as usize];
+            area.draw_text(system.name(), &LABEL.into_font().color(&colour), (x, 16))?;
+            chart.draw_series(LineSeries::new(points, colour.stroke_width(2)))?;
+        }
+    }
+    Ok(())
 }

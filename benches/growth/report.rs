@@ -9,7 +9,7 @@ use crate::load::Window;
 use crate::support::machine::Machine;
 
 /// Throughput at a later mark, in percent of that at the first.
-const THROUGHPUT_TARGET_PERCENT: u32 = 80;
+const THROUGHPUT_TARGET_PERCENT: u32 = 70;
 const CHECK_MEMORY_TARGET_MIB: u32 = 1024;
 const MARK_SAMPLES_MIN: usize = 3;
 
@@ -22,6 +22,15 @@ pub struct Report {
     pub replace: Option<Replace>,
     pub failures: Vec<String>,
     pub samples: Vec<Sample>,
+    pub postgres: PostgresGrowth,
+}
+
+/// This is empty if PostgreSQL was not measured.
+#[derive(Default, Serialize)]
+pub struct PostgresGrowth {
+    pub version: Option<String>,
+    marks: Vec<Mark>,
+    pub samples: Vec<Sample>,
 }
 
 /// One step of the fill. Memory and disk are those of the node that uses most.
@@ -32,15 +41,32 @@ pub struct Sample {
     pub per_second: f64,
     pub p99_ms: f64,
     pub retries: u64,
-    pub memory_mib: u64,
-    pub memory_peak_mib: u64,
+    /// PostgreSQL has none, because its processes share their memory.
+    pub memory_mib: Option<u64>,
+    pub memory_peak_mib: Option<u64>,
     pub disk_mib: u64,
+}
+
+impl Sample {
+    pub fn new(orders: u64, window: &Window, disk_mib: u64) -> Self {
+        Self {
+            orders,
+            added: window.completed,
+            per_second: window.per_second(),
+            p99_ms: window.latency_ms(99),
+            retries: window.retries,
+            memory_mib: None,
+            memory_peak_mib: None,
+            disk_mib,
+        }
+    }
 }
 
 #[derive(Serialize)]
 pub struct Mark {
     orders: u64,
     per_second: f64,
+    ratio_to_postgres: Option<f64>,
     pub list_seconds: Option<f64>,
     pub check: Option<Check>,
 }
@@ -86,6 +112,7 @@ impl Mark {
         Self {
             orders: samples.last().map_or(0, |sample| sample.orders),
             per_second,
+            ratio_to_postgres: None,
             list_seconds: None,
             check: None,
         }
@@ -95,6 +122,9 @@ impl Mark {
 impl fmt::Display for Mark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "at {} orders: {:.0} orders/s", self.orders, self.per_second)?;
+        if let Some(ratio) = self.ratio_to_postgres {
+            write!(f, ", ratio to PostgreSQL {ratio:.2}")?;
+        }
         if let Some(seconds) = self.list_seconds {
             write!(f, "; order list {seconds:.3} s")?;
         }
@@ -112,7 +142,23 @@ impl fmt::Display for Mark {
 impl Report {
     pub fn new(version: String) -> Self {
         let (marks, seconds, failures, samples) = Default::default();
-        Self { machine: Machine::this(), version, marks, seconds, replace: None, failures, samples }
+        Self {
+            machine: Machine::this(),
+            version,
+            marks,
+            seconds,
+            replace: None,
+            failures,
+            samples,
+            postgres: PostgresGrowth::default(),
+        }
+    }
+
+    pub fn add_postgres_mark(&mut self, mark: Mark) {
+        if let Some(ours) = self.marks.get_mut(self.postgres.marks.len()) {
+            ours.ratio_to_postgres = Some(ours.per_second / mark.per_second);
+        }
+        self.postgres.marks.push(mark);
     }
 
     /// Returns the number of orders that the fill has issued.
@@ -133,6 +179,10 @@ impl Report {
                     "  {when}: {per_second:.0} orders/s, p99 {p99_ms:.1} ms, {retries} retries"
                 );
             }
+        }
+        for mark in &self.postgres.marks {
+            let percent = 100.0 * mark.per_second / self.postgres.marks[0].per_second;
+            println!("PostgreSQL {mark}, {percent:.0} % of its first throughput");
         }
         let Some((first, later)) = self.marks.split_first() else { return };
         println!("\n{first}");

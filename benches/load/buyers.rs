@@ -110,20 +110,19 @@ impl Buyers {
         Ok(self.with_retries(load.await?))
     }
 
-    /// Linearizable reads of issued orders, picked at random from `numbers`.
+    /// Reads of issued orders, picked at random from `numbers`.
     pub async fn reads(
         &self,
         callers: usize,
         numbers: &Range<u64>,
+        consistency: v1::ReadConsistency,
         plan: Plan,
     ) -> Result<Window, BenchError> {
         let load = closed_loop(callers, 1, plan, |caller| {
             let portal = self.connections(caller).0;
             let mut random = SmallRng::seed_from_u64(caller as u64);
-            let mut read = v1::GetOrderRequest {
-                order_id: String::new(),
-                consistency: v1::ReadConsistency::Linearizable.into(),
-            };
+            let mut read =
+                v1::GetOrderRequest { order_id: String::new(), consistency: consistency.into() };
             async move || {
                 orders::write_id(
                     &mut read.order_id,

@@ -77,7 +77,11 @@ impl Ids {
 }
 
 pub fn write_id(text: &mut String, id: Uuid) {
-    text.clear();
+    write_prefixed_id(text, "", id);
+}
+
+pub fn write_prefixed_id(text: &mut String, prefix: &str, id: Uuid) {
+    prefix.clone_into(text);
     text.push_str(id.hyphenated().encode_lower(&mut Uuid::encode_buffer()));
 }
 

@@ -1,7 +1,7 @@
-//! The realistic load: many accounts, the gateways' random payment ids, payments that come
+//! The realistic load: many accounts, the payment ids of two gateways, payments that come
 //! thousands of orders later, and two stampings for each order.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::ops::Range;
@@ -14,14 +14,19 @@ use tonic::Status;
 
 use super::buyers::Buyers;
 use super::grpc::Connection;
-use super::orders::{self, BatchResponse, Batches, Ids, PaymentResponse, write_id};
+use super::orders::{
+    self, BatchResponse, Batches, Ids, PaymentResponse, write_id, write_prefixed_id,
+};
 use super::{Plan, Window, closed_loop, rest};
 use crate::support::failed::BenchError;
 
-pub const ACCOUNTS: u64 = 1_000_000;
+const ACCOUNTS: u64 = 1_000_000;
 /// The orders that are placed between an order and its payment.
 pub const PAYMENT_LAG_ORDERS: u64 = 15_000;
 pub const STAMPS_PER_ORDER: u64 = 2;
+/// Limits on unpaid stamps. Every order is checked against them, and none reaches them.
+pub const ACCOUNT_QUOTA_STAMPS: u64 = 100;
+pub const PORTAL_QUOTA_STAMPS: u64 = 10_000_000;
 const STAMP_FROM_ACCOUNT: &str = "http://localhost/stampede.v1.IssuanceService/StampFromAccount";
 const FILL_BATCH_ORDERS: usize = 1_000;
 
@@ -34,6 +39,67 @@ pub enum Api {
 /// The numbers of the orders that await their payment, oldest first.
 #[derive(Default)]
 pub struct Unpaid(RefCell<VecDeque<u64>>);
+
+impl Unpaid {
+    pub fn add(&self, numbers: Range<u64>) {
+        self.0.borrow_mut().extend(numbers);
+    }
+
+    /// Makes a batch pay the oldest orders, and forgets them.
+    pub fn assign_oldest(&self, payments: &mut v1::SubmitBatchRequest) {
+        let size = payments.commands.len();
+        assign(payments, self.0.borrow_mut().drain(..size));
+    }
+}
+
+/// The numbers of the unused stamps of some issued orders.
+pub struct Stamps(RefCell<Range<u64>>);
+
+impl Stamps {
+    pub const fn new(issued: &Range<u64>) -> Self {
+        Self(RefCell::new(issued.start * STAMPS_PER_ORDER..issued.end * STAMPS_PER_ORDER))
+    }
+
+    pub fn remaining(&self) -> u64 {
+        let numbers = self.0.borrow();
+        numbers.end - numbers.start
+    }
+
+    /// Makes a request stamp a new document, from the account that has the next stamp.
+    pub fn assign_next(&self, stamp: &mut v1::StampFromAccountRequest) -> Result<(), BenchError> {
+        let next = self.0.borrow_mut().next();
+        let number = next.ok_or_else(|| BenchError::failed("stamping", "no stamp is left"))?;
+        write_account(&mut stamp.account_id, number / STAMPS_PER_ORDER);
+        stamp.document_sha256.resize(32, 0);
+        SmallRng::seed_from_u64(number).fill(&mut stamp.document_sha256[..]);
+        Ok(())
+    }
+}
+
+/// Fills a batch with new orders, and returns their numbers.
+pub fn renew_orders(batch: &mut v1::SubmitBatchRequest) -> Range<u64> {
+    let numbers = orders::reserve(batch.commands.len() as u64);
+    assign(batch, numbers.clone());
+    numbers
+}
+
+/// The gateways alternate, each with the ids that a node records from its notification.
+fn write_payment(payment: &mut v1::RecordPaymentRequest, number: u64) {
+    write_id(&mut payment.order_id, Ids::Ordered.of_order(number));
+    payment.other_ids.resize(1, String::new());
+    let alias = Ids::Random.of_order(!number);
+    if number.is_multiple_of(2) {
+        // The signed `order_id` names the payment, and the `transaction_id` is its alias.
+        "midtrans".clone_into(&mut payment.gateway);
+        payment.payment_id.clone_from(&payment.order_id);
+        write_id(&mut payment.other_ids[0], alias);
+    } else {
+        // The id of the payment request is the alias.
+        "xendit".clone_into(&mut payment.gateway);
+        write_prefixed_id(&mut payment.payment_id, "py-", Ids::Random.of_order(number));
+        write_prefixed_id(&mut payment.other_ids[0], "pr-", alias);
+    }
+}
 
 fn write_account(text: &mut String, number: u64) {
     text.clear();
@@ -49,10 +115,7 @@ fn assign(batch: &mut v1::SubmitBatchRequest, numbers: impl Iterator<Item = u64>
                 write_id(&mut order.order_id, Ids::Ordered.of_order(number));
                 write_account(&mut order.account_id, number);
             }
-            Some(Command::RecordPayment(payment)) => {
-                write_id(&mut payment.order_id, Ids::Ordered.of_order(number));
-                write_id(&mut payment.payment_id, Ids::Random.of_order(number));
-            }
+            Some(Command::RecordPayment(payment)) => write_payment(payment, number),
             _ => unreachable!("a batch has orders or payments"),
         }
     }
@@ -90,14 +153,6 @@ impl Buyers {
         Ok(unpaid)
     }
 
-    /// Issues `count` orders, and returns their numbers.
-    pub async fn fill(&self, count: u64) -> Result<Range<u64>, BenchError> {
-        let first = orders::next_number();
-        self.sales(&Unpaid::default(), Api::Grpc, 2, FILL_BATCH_ORDERS, Plan::Orders(count))
-            .await?;
-        Ok(first..orders::next_number())
-    }
-
     /// Places `size` new orders, and then pays as many of the oldest unpaid ones.
     pub async fn sales(
         &self,
@@ -112,7 +167,7 @@ impl Buyers {
             let mut batches = Batches::new(caller, size, "");
             async move || {
                 self.place(portal, api, &mut batches.orders, unpaid).await?;
-                assign(&mut batches.payments, unpaid.0.borrow_mut().drain(..size));
+                unpaid.assign_oldest(&mut batches.payments);
                 self.retry("a payment", async || send(clerk, api, &batches.payments).await).await
             }
         });
@@ -126,29 +181,24 @@ impl Buyers {
         batch: &mut v1::SubmitBatchRequest,
         unpaid: &Unpaid,
     ) -> Result<(), BenchError> {
-        let numbers = orders::reserve(batch.commands.len() as u64);
-        assign(batch, numbers.clone());
+        let numbers = renew_orders(batch);
         self.retry("an order", async || send(portal, api, batch).await).await?;
-        unpaid.0.borrow_mut().extend(numbers);
+        unpaid.add(numbers);
         Ok(())
     }
 
-    /// Stamps new documents from the accounts of the `issued` orders, one stamp of each in turn.
+    /// Stamps new documents with each of `stamps` in turn.
     pub async fn stampings(
         &self,
-        issued: &Range<u64>,
+        stamps: &Stamps,
         callers: usize,
         plan: Plan,
     ) -> Result<Window, BenchError> {
-        let next = &Cell::new(0);
         let load = closed_loop(callers, 1, plan, |caller| {
             let portal = self.connections(caller).0;
             let mut stamp = v1::StampFromAccountRequest::default();
             async move || {
-                let number = next.replace(next.get() + 1);
-                write_account(&mut stamp.account_id, issued.start + number / STAMPS_PER_ORDER);
-                stamp.document_sha256.resize(32, 0);
-                SmallRng::seed_from_u64(number).fill(&mut stamp.document_sha256[..]);
+                stamps.assign_next(&mut stamp)?;
                 self.retry("a stamping", async || portal.call(STAMP_FROM_ACCOUNT, &stamp).await)
                     .await
             }

@@ -17,9 +17,9 @@ fn write_body(json: &mut String, command: &Command) {
             json,
             r#"{{"order_id":"{order_id}","account_id":"{account_id}","series_code":"{series_code}","quantity":{quantity}}}"#
         ),
-        Command::RecordPayment(v1::RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, .. }) => write!(
+        Command::RecordPayment(v1::RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, other_ids, .. }) => write!(
             json,
-            r#"{{"gateway":"{gateway}","payment_id":"{payment_id}","order_id":"{order_id}","amount_idr":{amount_idr}}}"#
+            r#"{{"gateway":"{gateway}","payment_id":"{payment_id}","order_id":"{order_id}","amount_idr":{amount_idr},"other_ids":{other_ids:?}}}"#
         ),
         _ => unreachable!("a batch has orders or payments"),
     }
@@ -34,7 +34,7 @@ pub async fn submit(connection: &Connection, commands: &[v1::Command]) -> Result
         }
         _ => ("record_payment", "http://localhost/v1/payments", r#""outcome":"applied""#),
     };
-    let mut json = String::with_capacity(200 * commands.len());
+    let mut json = String::with_capacity(256 * commands.len());
     let is_batch = commands.len() > 1;
     for (at, command) in commands.iter().filter_map(|it| it.command.as_ref()).enumerate() {
         if is_batch {

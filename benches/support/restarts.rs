@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use futures_util::future::join;
 use stampede_proto::admin::TransferLeaderRequest;
+use stampede_proto::v1::ReadConsistency;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, sleep_until};
@@ -208,7 +209,9 @@ pub async fn restart_leader(cluster: &mut Cluster, stop: Stop) -> Result<Duratio
     cluster.restart(node).await;
     cluster.until_ready(node).await;
     let at_node = cluster.connections(node, "portal", 1).await?;
-    Buyers::new(at_node.clone(), at_node).reads(1, &(missed..missed + 1), Plan::Orders(1)).await?;
+    Buyers::new(at_node.clone(), at_node)
+        .reads(1, &(missed..missed + 1), ReadConsistency::Linearizable, Plan::Orders(1))
+        .await?;
     Ok(begun.elapsed())
 }
 

@@ -1,19 +1,21 @@
-//! PostgreSQL in the comparison: a primary and two standbys with quorum commit, loaded by pgbench.
+//! PostgreSQL in the comparison: a primary and two standbys with quorum commit.
+
+mod client;
+mod work;
 
 use std::fs::{self, File};
-use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
+use stampede_storage::limits::STORAGE_MEMORY_BYTES;
 use tempfile::TempDir;
+use tokio::sync::Mutex;
 
-use super::loads::{Kind, Load};
-use super::sql;
-use super::system::{Ledger, Servers, eventually};
-use crate::load::{Plan, Window};
+use self::client::Client;
+use super::loads::{self, Kind};
+use super::system::eventually;
 use crate::support::failed::BenchError;
 use crate::support::{machine, process, settings};
 
@@ -21,35 +23,32 @@ use crate::support::{machine, process, settings};
 const NOBODY: u32 = 65_534;
 /// A standby refuses to start with fewer connections than `initdb` had.
 const SPARE_CONNECTIONS: usize = 100;
-/// pgbench's time limit includes connecting, so it is extended at this rate.
-const CONNECTS_PER_SECOND: u64 = 64;
 const SERVERS: [&str; 3] = ["primary", "standby1", "standby2"];
-const SETTINGS: [&str; 14] = [
+const SETTINGS: [&str; 12] = [
     "listen_addresses=127.0.0.1",
     "unix_socket_directories=",
     // A commit is on two of three disks, as with Raft.
     "fsync=on",
     "synchronous_commit=on",
     "synchronous_standby_names=ANY 1 (standby1, standby2)",
-    // No eviction, checkpoint or vacuum during a window.
-    "shared_buffers=1GB",
-    "max_wal_size=16GB",
-    "checkpoint_timeout=1h",
-    "autovacuum=off",
-    // Statements are planned once, while the tables are empty, and must still use the indexes.
+    // Checkpoints and autovacuum run. The default of 1 GB would cause far more full-page writes.
+    "max_wal_size=4GB",
+    // A checkpoint must not remove what the slower standby still needs.
+    "wal_keep_size=1GB",
+    // A plan is reused, and must use the indexes even if it was made for empty tables.
     "plan_cache_mode=force_generic_plan",
     "enable_seqscan=off",
     "enable_hashjoin=off",
     "enable_mergejoin=off",
     "jit=off",
 ];
-/// True when both standbys count towards the quorum, and no other client is connected.
-const IS_IDLE: &str = "SELECT count(*) = 2 AND (SELECT count(*) FROM pg_stat_activity WHERE \
-                       backend_type = 'client backend') = 1
-    FROM pg_stat_replication WHERE sync_state = 'quorum'";
+const HAS_BOTH_STANDBYS: &str =
+    "SELECT count(*) = 2 FROM pg_stat_replication WHERE sync_state = 'quorum'";
 
 pub struct Postgres {
     servers: Vec<Child>,
+    /// A connection for each caller. They stay open, so that no window pays for connecting.
+    clients: Vec<Mutex<Client>>,
     ports: Vec<u16>,
     is_root: bool,
     folder: TempDir,
@@ -90,14 +89,20 @@ pub async fn version() -> Result<String, BenchError> {
 }
 
 impl Postgres {
-    pub async fn start(Load { kind, callers, .. }: Load) -> Result<Self, BenchError> {
+    pub async fn start(kind: Kind, callers: usize) -> Result<Self, BenchError> {
+        let callers = callers.max(loads::FILL.callers);
         let folder = TempDir::new()?;
         let is_root = folder.path().metadata()?.uid() == 0;
         if is_root {
             std::os::unix::fs::chown(folder.path(), Some(NOBODY), Some(NOBODY))?;
         }
-        let mut postgres =
-            Self { servers: Vec::new(), ports: machine::free_ports(3), is_root, folder };
+        let mut postgres = Self {
+            servers: Vec::new(),
+            clients: Vec::new(),
+            ports: machine::free_ports(3),
+            is_root,
+            folder,
+        };
         postgres.create_data().await?;
         let log_path = postgres.folder.path().join("log");
         let log = File::create(&log_path)?;
@@ -115,6 +120,7 @@ impl Postgres {
             command
                 .arg(format!("--primary_conninfo={} application_name={name}", postgres.address(0)));
             command.args(SETTINGS.map(|setting| format!("--{setting}")));
+            command.arg(format!("--shared_buffers={STORAGE_MEMORY_BYTES}B"));
             postgres.servers.push(
                 command
                     .stdin(Stdio::null())
@@ -124,11 +130,17 @@ impl Postgres {
             );
             postgres.until(server, "SELECT true").await.map_err(with_log)?;
         }
-        postgres.settle().await.map_err(with_log)?;
-        postgres
-            .query(0, if kind.is_realistic() { sql::realistic::SCHEMA } else { sql::SCHEMA })
-            .await?;
+        postgres.until_replicated().await.map_err(with_log)?;
+        postgres.query(0, &work::schema(kind)).await?;
+        for slot in 0..callers {
+            let client = Client::connect(postgres.ports[0], slot).await?;
+            postgres.clients.push(Mutex::new(client));
+        }
         Ok(postgres)
+    }
+
+    pub fn data_dirs(&self) -> [PathBuf; 3] {
+        SERVERS.map(|name| self.folder.path().join(name))
     }
 
     /// A copy of a stopped primary is a valid standby.
@@ -186,137 +198,13 @@ impl Postgres {
         .await
     }
 
-    async fn pgbench(
-        &self,
-        script: &str,
-        callers: usize,
-        size: usize,
-        plan: Plan,
-    ) -> Result<Window, BenchError> {
-        let script_path = self.folder.path().join("script.sql");
-        let logs = TempDir::new()?;
-        fs::write(&script_path, script)?;
-        let limit = match plan {
-            Plan::Time { .. } => {
-                format!("--time={}", plan.length().as_secs() + callers as u64 / CONNECTS_PER_SECOND)
-            }
-            Plan::Orders(orders) => {
-                format!("--transactions={}", orders.div_ceil((callers * size) as u64))
-            }
-        };
-        let mut pgbench = program("pgbench");
-        pgbench.args([
-            "--no-vacuum",
-            "--protocol=prepared",
-            "--define=pass=0",
-            &limit,
-            "--client",
-            &callers.to_string(),
-        ]);
-        pgbench
-            .args(["--log", "--log-prefix"])
-            .arg(logs.path().join("log"))
-            .arg("--file")
-            .arg(script_path)
-            .arg(self.address(0));
-        process::run(pgbench).await?;
-        let log = fs::read_dir(logs.path())?
-            .map(|file| fs::read_to_string(file?.path()))
-            .collect::<Result<String, _>>()?;
-        let passes = passes(&log).ok_or_else(|| {
-            BenchError::failed("pgbench", "its log is empty or has a failed transaction")
-        })?;
-        Ok(Window::of(&passes, size, plan.warm_up()))
-    }
-}
-
-/// Reads pgbench's log, whose columns are client, pass, latency in microseconds, script, and the
-/// end in seconds and microseconds. Time starts at the first pass, which excludes connecting.
-fn passes(log: &str) -> Option<Vec<Range<Duration>>> {
-    let pass = |line: &str| {
-        let mut columns = line.split(' ').map(|column| column.parse::<u64>().ok());
-        let latency = Duration::from_micros(columns.nth(2)??);
-        let end = Duration::from_secs(columns.nth(1)??) + Duration::from_micros(columns.next()??);
-        Some(end.checked_sub(latency)?..end)
-    };
-    let passes: Vec<_> = log.lines().map(pass).collect::<Option<_>>()?;
-    let start = passes.iter().map(|pass| pass.start).min()?;
-    Some(passes.into_iter().map(|pass| pass.start - start..pass.end - start).collect())
-}
-
-impl Servers for Postgres {
-    fn pids(&self) -> Vec<u32> {
-        self.servers.iter().map(Child::id).collect()
-    }
-
-    async fn preload(&self, count: u64) -> Result<Range<u64>, BenchError> {
-        Ok(0..self
-            .write(Load { kind: Kind::Batch, callers: 1, size: 100 }, Plan::Orders(count))
-            .await?
-            .completed)
-    }
-
-    async fn write(&self, load: Load, plan: Plan) -> Result<Window, BenchError> {
-        self.pgbench(&sql::write_script(load), load.callers, load.size, plan).await
-    }
-
-    async fn read(
-        &self,
-        callers: usize,
-        numbers: &Range<u64>,
-        plan: Plan,
-    ) -> Result<Window, BenchError> {
-        self.pgbench(&sql::read_script(numbers.start, numbers.end - 1), callers, 1, plan).await
-    }
-
-    async fn settle(&self) -> Result<(), BenchError> {
-        self.until(0, IS_IDLE).await?;
+    async fn until_replicated(&self) -> Result<(), BenchError> {
+        self.until(0, HAS_BOTH_STANDBYS).await?;
         let end = self.query(0, "SELECT pg_current_wal_flush_lsn()").await?;
         for standby in 1..SERVERS.len() {
             self.until(standby, &format!("SELECT pg_last_wal_replay_lsn() >= '{end}'")).await?;
         }
         Ok(())
-    }
-
-    async fn count_issued(&self) -> Result<u64, BenchError> {
-        self.count(sql::COUNT_ISSUED).await
-    }
-}
-
-impl Ledger for Postgres {
-    type Unpaid = ();
-
-    async fn place_unpaid(&self, load: Load) -> Result<(), BenchError> {
-        self.query(0, &sql::realistic::place_first(sql::realistic::unpaid_orders(load)))
-            .await
-            .map(drop)
-    }
-
-    async fn sell(&self, (): &(), load: Load, plan: Plan) -> Result<Window, BenchError> {
-        self.pgbench(&sql::realistic::sales_script(load), load.callers, load.size, plan).await
-    }
-
-    async fn fill(&self, orders: u64) -> Result<Range<u64>, BenchError> {
-        // The vacuum removes the rows and index entries that paying left dead.
-        for statement in
-            [&sql::realistic::place_first(orders), &sql::realistic::pay_first(orders), "VACUUM"]
-        {
-            self.query(0, statement).await?;
-        }
-        Ok(0..orders)
-    }
-
-    async fn stamp(
-        &self,
-        callers: usize,
-        _issued: &Range<u64>,
-        plan: Plan,
-    ) -> Result<Window, BenchError> {
-        self.pgbench(&sql::realistic::stamp_script(callers), callers, 1, plan).await
-    }
-
-    async fn count_stampings(&self) -> Result<u64, BenchError> {
-        self.count(sql::realistic::COUNT_STAMPINGS).await
     }
 }
 
