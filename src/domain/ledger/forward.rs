@@ -12,6 +12,7 @@ use crate::order::Order;
 use crate::payment::{Correction, Payment};
 use crate::policy::Policy;
 use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use crate::recovery::RecoveryTerms;
 use crate::refund::Refund;
 use crate::refund::approval::Approval;
 use crate::series::Series;
@@ -32,6 +33,7 @@ macro_rules! forward_look_ups {
             stamping(order: OrderId, document: DocumentDigest) -> Option<Stamping>;
             policy(version: u32) -> Option<Policy>;
             totals() -> Totals;
+            recovery_terms() -> RecoveryTerms;
             expiring(until: LedgerTime, limit: usize) -> Vec<Order>;
             holder(series: SeriesCode, number: StampNumber) -> Option<OrderId>;
             document(series: SeriesCode, number: StampNumber) -> Option<DocumentDigest>;

@@ -7,6 +7,7 @@
 
 #[macro_use]
 mod forward;
+mod fingerprint_map;
 mod memory;
 mod overlay;
 mod overlay_table;
@@ -24,6 +25,7 @@ use super::order::Order;
 use super::payment::{Correction, Payment};
 use super::policy::Policy;
 use super::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use super::recovery::RecoveryTerms;
 use super::refund::Refund;
 use super::series::Series;
 use super::stamping::{Seals, Stamping};
@@ -139,6 +141,12 @@ pub trait LedgerView {
     #[doc(hidden)]
     fn endpoint(&self, _portal: PortalName) -> Result<Option<Endpoint>, Self::Error> {
         Ok(None)
+    }
+
+    /// Nearly every command reads these, so an overlay returns them without copying the totals.
+    #[doc(hidden)]
+    fn recovery_terms(&self) -> Result<RecoveryTerms, Self::Error> {
+        Ok(self.totals()?.recovery.terms)
     }
 
     /// The stamping that has this serial.

@@ -8,6 +8,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use super::fingerprint_map::FingerprintMap;
 use super::overlay_table::Table;
 use super::{DrillView, LedgerView};
 use crate::decision::Change;
@@ -20,6 +21,7 @@ use crate::order::Order;
 use crate::payment::{Correction, Payment};
 use crate::policy::Policy;
 use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use crate::recovery::RecoveryTerms;
 use crate::refund::Refund;
 use crate::refund::approval::Approval;
 use crate::series::Series;
@@ -49,12 +51,12 @@ struct Tables {
     quotas: RefCell<Table<QuotaHolder, Quota>>,
     endpoints: RefCell<Table<PortalName, Endpoint>>,
     /// The aliases that were given or freed here.
-    aliases: BTreeMap<PaymentName, Option<PaymentId>>,
+    aliases: FingerprintMap<PaymentName, Option<PaymentId>>,
     /// The earliest stamping here of each account's documents and references.
-    first_stampings: BTreeMap<(AccountId, DocumentDigest), Stamping>,
+    first_stampings: FingerprintMap<(AccountId, DocumentDigest), Stamping>,
     /// For each account, an order of the base before which none has an unused stamp left. Without
     /// it, every command of a batch would search the base from the start.
-    search_from: RefCell<BTreeMap<AccountId, OrderId>>,
+    search_from: RefCell<FingerprintMap<AccountId, OrderId>>,
 }
 
 /// The old and the new value of one record.
@@ -152,24 +154,22 @@ impl Tables {
                 self.orders.get_mut().put(order.id, order, |id| base.order(*id))
             }
             Change::Payment(payment) => {
-                self.aliases.extend(
-                    payment
-                        .alias_names()
-                        .map(|alias| (alias, Some(payment.name.payment_id.clone()))),
-                );
+                for alias in payment.alias_names() {
+                    self.aliases.insert(alias, Some(payment.name.payment_id.clone()));
+                }
                 self.payments
                     .get_mut()
                     .put(payment.name.clone(), payment, |name| base.payment(name))
             }
             Change::PaymentRemoved(name) => {
                 let removed = self.payments.get_mut().get(&name, |name| base.payment(name))?;
-                self.aliases.extend(
-                    removed.iter().flat_map(Payment::alias_names).map(|alias| (alias, None)),
-                );
-                self.payments.get_mut().set(name, None, |name| base.payment(name))
+                for alias in removed.iter().flat_map(Payment::alias_names) {
+                    self.aliases.insert(alias, None);
+                }
+                self.payments.get_mut().remove(&name, |name| base.payment(name))
             }
             Change::RefundRemoved(name) => {
-                self.refunds.get_mut().set(name, None, |name| base.refund(name))
+                self.refunds.get_mut().remove(&name, |name| base.refund(name))
             }
             Change::Correction(correction) => {
                 self.corrections
@@ -193,19 +193,20 @@ impl Tables {
                 self.endpoints.get_mut().put(it.portal, *it, |portal| base.endpoint(*portal))
             }
             Change::QuotaRemoved(holder) => {
-                self.quotas.get_mut().set(holder, None, |holder| base.quota(holder))
+                self.quotas.get_mut().remove(&holder, |holder| base.quota(holder))
             }
             Change::Refund(refund) => {
                 self.refunds.get_mut().put(refund.payment.clone(), refund, |name| base.refund(name))
             }
             Change::Stamping(stamping) => {
                 if let Some(order) =
-                    self.orders.get_mut().get(&stamping.order, |id| base.order(*id))?
+                    self.orders.get_mut().get_ref(&stamping.order, |id| base.order(*id))?
                 {
                     for key in stamping.account_keys() {
-                        self.first_stampings
-                            .entry((order.account.clone(), key))
-                            .or_insert(stamping);
+                        let key = (order.account.clone(), key);
+                        if self.first_stampings.get(&key).is_none() {
+                            self.first_stampings.push(key, stamping);
+                        }
                     }
                 }
                 let key = (stamping.order, stamping.key());
@@ -277,6 +278,14 @@ struct Layer<'a, V> {
     base: V,
 }
 
+impl<V: LedgerView> Layer<'_, V> {
+    fn read_totals<T>(&self, read: impl FnOnce(&Totals) -> T) -> Result<T, V::Error> {
+        let mut table = self.tables.totals.borrow_mut();
+        let totals = table.get_ref(&(), |()| self.base.totals().map(Some))?;
+        Ok(read(totals.expect("the totals are never removed")))
+    }
+}
+
 impl<V: LedgerView> LedgerView for Layer<'_, V> {
     type Error = V::Error;
 
@@ -325,8 +334,11 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     }
 
     fn totals(&self) -> Result<Totals, V::Error> {
-        let totals = self.tables.totals.borrow_mut().get(&(), |()| self.base.totals().map(Some))?;
-        Ok(totals.unwrap_or_default())
+        self.read_totals(Totals::clone)
+    }
+
+    fn recovery_terms(&self) -> Result<RecoveryTerms, V::Error> {
+        self.read_totals(|totals| totals.recovery.terms)
     }
 
     /// Scans every order in the batch. Only `ExpireOrders` calls this, twice a second.

@@ -1,86 +1,55 @@
 //! The records of one kind in an overlay, with their values before the latest edits.
 
-use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::hash::Hash;
 
 use super::Edit;
+use super::fingerprint_map::FingerprintMap;
 use crate::decision::Change;
 
 /// The records of one kind that were looked at.
 #[derive(Debug)]
 pub(super) struct Table<K, R> {
-    /// The slot of each key that was higher than all before it, as time-ordered ids are.
-    ascending: Vec<(K, usize)>,
-    /// The slots of the other keys.
-    places: BTreeMap<K, usize>,
-    /// The newest of those. A command reads a record, and then writes it.
-    last_added: Option<(K, usize)>,
-    /// The keys are small and move about as the tree grows; the records stay where they are.
-    slots: Vec<Slot<R>>,
-    /// Since edits were last taken.
-    edited: Vec<(K, usize)>,
+    slots: FingerprintMap<K, Slot<R>>,
+    /// The positions of the slots that were edited since edits were last taken.
+    edited: Vec<usize>,
 }
 
+/// Its records are boxed, because they are large and many keys have none.
 #[derive(Debug)]
 struct Slot<R> {
-    now: Option<R>,
+    now: Option<Box<R>>,
     /// If it was edited since edits were last taken: what it was then.
-    before: Option<Option<R>>,
+    before: Option<Option<Box<R>>>,
     /// Not what the base has.
     differs: bool,
 }
 
 impl<K, R> Default for Table<K, R> {
     fn default() -> Self {
-        Self {
-            ascending: Vec::new(),
-            places: BTreeMap::new(),
-            last_added: None,
-            slots: Vec::new(),
-            edited: Vec::new(),
-        }
+        Self { slots: FingerprintMap::default(), edited: Vec::new() }
     }
 }
 
-impl<K: Ord + Clone, R: Clone> Table<K, R> {
-    fn find(&self, key: &K) -> Option<usize> {
-        if let Some((_, place)) = self.last_added.as_ref().filter(|(last, _)| last == key) {
-            return Some(*place);
-        }
-        let (highest, place) = self.ascending.last()?;
-        match key.cmp(highest) {
-            Ordering::Greater => None,
-            Ordering::Equal => Some(*place),
-            Ordering::Less => match self.ascending.binary_search_by(|(other, _)| other.cmp(key)) {
-                Ok(at) => Some(self.ascending[at].1),
-                Err(_) => self.places.get(key).copied(),
-            },
-        }
-    }
-
-    fn place<E>(
+impl<K: Ord + Hash + Clone, R: Clone> Table<K, R> {
+    fn position<E>(
         &mut self,
         key: &K,
         read: impl FnOnce(&K) -> Result<Option<R>, E>,
     ) -> Result<usize, E> {
-        if let Some(place) = self.find(key) {
-            return Ok(place);
+        if let Some(position) = self.slots.position(key) {
+            return Ok(position);
         }
-        Ok(self.add(key, read(key)?))
+        let now = read(key)?.map(Box::new);
+        Ok(self.slots.push(key.clone(), Slot { now, before: None, differs: false }))
     }
 
-    /// Kept out of [`Self::place`], which is compiled again for each closure that it is given.
-    #[inline(never)]
-    fn add(&mut self, key: &K, record: Option<R>) -> usize {
-        let place = self.slots.len();
-        self.slots.push(Slot { now: record, before: None, differs: false });
-        if self.ascending.last().is_none_or(|(highest, _)| key > highest) {
-            self.ascending.push((key.clone(), place));
-        } else {
-            self.places.insert(key.clone(), place);
-            self.last_added = Some((key.clone(), place));
-        }
-        place
+    pub(super) fn get_ref<E>(
+        &mut self,
+        key: &K,
+        read: impl FnOnce(&K) -> Result<Option<R>, E>,
+    ) -> Result<Option<&R>, E> {
+        let position = self.position(key, read)?;
+        Ok(self.slots.entries()[position].1.now.as_deref())
     }
 
     pub(super) fn get<E>(
@@ -88,8 +57,7 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
         key: &K,
         read: impl FnOnce(&K) -> Result<Option<R>, E>,
     ) -> Result<Option<R>, E> {
-        let place = self.place(key, read)?;
-        Ok(self.slots[place].now.clone())
+        Ok(self.get_ref(key, read)?.cloned())
     }
 
     pub(super) fn put<E>(
@@ -98,24 +66,34 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
         record: R,
         read: impl FnOnce(&K) -> Result<Option<R>, E>,
     ) -> Result<(), E> {
-        self.set(key, Some(record), read)
+        let position = self.position(&key, read)?;
+        let slot = self.edited_slot(position);
+        match slot.now.as_deref_mut() {
+            Some(now) => *now = record,
+            None => slot.now = Some(Box::new(record)),
+        }
+        Ok(())
     }
 
-    pub(super) fn set<E>(
+    pub(super) fn remove<E>(
         &mut self,
-        key: K,
-        record: Option<R>,
+        key: &K,
         read: impl FnOnce(&K) -> Result<Option<R>, E>,
     ) -> Result<(), E> {
-        let place = self.place(&key, read)?;
-        let slot = &mut self.slots[place];
+        let position = self.position(key, read)?;
+        self.edited_slot(position).now = None;
+        Ok(())
+    }
+
+    /// Marks a slot as edited. The caller must give it its new value.
+    fn edited_slot(&mut self, position: usize) -> &mut Slot<R> {
+        let slot = self.slots.value_mut(position);
         if slot.before.is_none() {
             slot.before = Some(slot.now.take());
-            self.edited.push((key, place));
+            self.edited.push(position);
         }
-        slot.now = record;
         slot.differs = true;
-        Ok(())
+        slot
     }
 
     /// For a table whose records are never removed.
@@ -140,16 +118,20 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
         removal: impl Fn(K) -> Change,
     ) {
         if !is_last_use {
-            self.edited.sort_unstable();
+            let entries = self.slots.entries();
+            self.edited.sort_unstable_by_key(|position| &entries[*position].0);
         }
-        for (key, place) in self.edited.drain(..) {
-            let slot = &mut self.slots[place];
+        for position in self.edited.drain(..) {
+            let slot = self.slots.value_mut(position);
             let before = slot.before.take().expect("what was edited has a value before");
             let now = if is_last_use { slot.now.take() } else { slot.now.clone() };
             if before.is_some() || now.is_some() {
                 visit(Edit {
-                    before: before.map(&change),
-                    after: now.map_or_else(|| removal(key), &change),
+                    before: before.map(|record| change(*record)),
+                    after: match now {
+                        Some(record) => change(*record),
+                        None => removal(self.slots.entries()[position].0.clone()),
+                    },
                 });
             }
         }
@@ -161,16 +143,17 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
 
     /// The number of records that were looked at.
     pub(super) fn len(&self) -> usize {
-        self.slots.len()
+        self.slots.entries().len()
     }
 
     /// The record is not as the base has it.
     pub(super) fn differs(&self, key: &K) -> bool {
-        self.find(key).is_some_and(|place| self.slots[place].differs)
+        self.slots.get(key).is_some_and(|slot| slot.differs)
     }
 
     /// Records that are not as the base has them, in no order that means anything.
     pub(super) fn differing(&self) -> impl Iterator<Item = &R> {
-        self.slots.iter().filter(|slot| slot.differs).filter_map(|slot| slot.now.as_ref())
+        let slots = self.slots.entries().iter().map(|(_, slot)| slot);
+        slots.filter(|slot| slot.differs).filter_map(|slot| slot.now.as_deref())
     }
 }

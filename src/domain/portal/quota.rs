@@ -11,7 +11,7 @@ use crate::limits;
 use crate::names::{AccountId, InvalidValue, LedgerTime, Place, checked_range};
 
 /// The key of a [`Quota`].
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum QuotaHolder {
     Account(AccountId),
     /// Has the limits of portals without their own, and counts nothing.

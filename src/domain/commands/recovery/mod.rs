@@ -100,7 +100,7 @@ pub(super) fn refusal<V: LedgerView>(
         | Command::Attributed(_)
         | Command::Drill(_) => return Ok(None),
     };
-    let terms = view.totals()?.recovery.terms;
+    let terms = view.recovery_terms()?;
     let held = (is_traffic && terms.holds_traffic).then_some(Refusal::TrafficHeld);
     Ok(terms.is_rehearsal.then_some(Refusal::Rehearsal).or(held))
 }
