@@ -26,7 +26,7 @@ pub(super) fn checked_text(
     text: &str,
     chars_max: usize,
     allowed: &'static str,
-    is_allowed: fn(u8) -> bool,
+    is_allowed: impl Fn(u8) -> bool,
 ) -> Result<Arc<str>, InvalidValue> {
     if !text.bytes().all(is_allowed) {
         return Err(InvalidValue::Characters { allowed });

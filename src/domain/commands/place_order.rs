@@ -64,12 +64,14 @@ pub(super) fn decide<V: LedgerView>(
     assert!(series.reserved <= series.remaining(), "a new reservation is covered by stock");
     totals.count_order(None, &order);
     let outcome = placed_outcome(&order);
-    let changes = [Change::Series(series), Change::Order(order), Change::Totals(totals)];
-    Ok(Decision::done(
-        step.place,
-        outcome,
-        changes.into_iter().chain(charges.into_iter().flatten()).collect(),
-    ))
+    let mut changes = Vec::with_capacity(5);
+    changes.push(Change::Series(series));
+    changes.push(Change::Order(order));
+    changes.push(Change::Totals(totals));
+    if let Some(quotas) = charges {
+        changes.extend(quotas.into_iter().map(Change::Quota));
+    }
+    Ok(Decision::done(step.place, outcome, changes))
 }
 
 fn placed_outcome(order: &Order) -> Outcome {

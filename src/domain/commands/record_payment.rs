@@ -82,7 +82,8 @@ pub(super) fn record_new<V: LedgerView>(
             let issued = OrderState::Issued { issue, stamped: 0 };
             let before = std::mem::replace(&mut order.state, issued);
             totals.count_order(Some(&before), &order);
-            changes.extend([Change::Series(series), Change::Order(order)]);
+            changes.push(Change::Series(series));
+            changes.push(Change::Order(order));
             PaymentOutcome::Applied(serials)
         }
     };
@@ -108,7 +109,8 @@ pub(super) fn record_new<V: LedgerView>(
         totals.count_refund(&refund);
         changes.push(Change::Refund(refund));
     }
-    changes.extend([Change::Payment(payment), Change::Totals(totals)]);
+    changes.push(Change::Payment(payment));
+    changes.push(Change::Totals(totals));
     Ok(Decision::done(step.place, Outcome::PaymentRecorded(outcome), changes))
 }
 

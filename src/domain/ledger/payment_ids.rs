@@ -18,7 +18,7 @@ const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr
 const UUID_CHARS: usize = 36;
 
 /// Splits one of Xendit's ids into its prefix, which may be empty, and its UUID.
-fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, PaymentId)> {
+fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, &'a str)> {
     let id = Some(id.as_str()).filter(|_| of.gateway.as_str() == "xendit")?;
     let (prefix, uuid) = id.split_at(id.len().checked_sub(UUID_CHARS)?);
     let letters = prefix.strip_suffix(['_', '-']);
@@ -26,7 +26,11 @@ fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, PaymentId)
         (1..=5).contains(&letters.len()) && letters.bytes().all(|b| b.is_ascii_lowercase())
     });
     OrderId::parse(uuid).ok().filter(|_| is_prefix || prefix.is_empty())?;
-    Some((prefix, PaymentId::new(uuid).ok()?))
+    Some((prefix, uuid))
+}
+
+fn valid_id(spelling: &str) -> PaymentId {
+    PaymentId::new(spelling).expect("a UUID is valid, with or without a short prefix")
 }
 
 /// Returns the UUID of an id of `name` that a look-up of that UUID would not find.
@@ -34,7 +38,7 @@ fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, PaymentId)
 pub fn implied_alias(name: &PaymentName, id: &PaymentId) -> Option<PaymentId> {
     split(name, id)
         .filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix))
-        .map(|(_, uuid)| uuid)
+        .map(|(_, uuid)| valid_id(uuid))
 }
 
 impl Payment {
@@ -56,13 +60,10 @@ impl Payment {
 
 /// Returns the other ways in which the gateway writes the id of `name`.
 pub fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
-    let prefixed = |prefix| {
-        PaymentId::new(&format!("{prefix}{}", name.payment_id))
-            .expect("a UUID with a short prefix is valid")
-    };
+    let spelled = |spelling: &str| name.with_id(valid_id(spelling));
     match split(name, &name.payment_id) {
-        Some(("", _)) => XENDIT_PREFIXES.map(|prefix| name.with_id(prefixed(prefix))).into(),
-        Some((_, uuid)) => vec![name.with_id(uuid)],
+        Some(("", uuid)) => XENDIT_PREFIXES.map(|prefix| spelled(&[prefix, uuid].concat())).into(),
+        Some((_, uuid)) => vec![spelled(uuid)],
         None => Vec::new(),
     }
 }
@@ -83,10 +84,7 @@ pub fn recorded_as<V: LedgerView>(
     view: &V,
     name: &PaymentName,
 ) -> Result<Option<Payment>, V::Error> {
-    once(name)
-        .chain(&other_spellings(name))
-        .find_map(|name| view.payment(name).transpose())
-        .transpose()
+    first_found(name, &other_spellings(name), |name| view.payment(name))
 }
 
 /// Returns the payment that has `name` as its name or as an alias, in any spelling.
@@ -94,14 +92,20 @@ pub fn recorded_as<V: LedgerView>(
 /// # Errors
 /// The view could not be read.
 pub fn find<V: LedgerView>(view: &V, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
-    if let Some(payment) = recorded_as(view, name)? {
+    let others = other_spellings(name);
+    if let Some(payment) = first_found(name, &others, |name| view.payment(name))? {
         return Ok(Some(payment));
     }
-    let aliased = once(name)
-        .chain(&other_spellings(name))
-        .find_map(|name| view.alias(name).transpose())
-        .transpose()?;
+    let aliased = first_found(name, &others, |name| view.alias(name))?;
     aliased
         .filter(|_| !RepeatBug::IgnoreSecondId.is_active())
         .map_or(Ok(None), |id| view.payment(&name.with_id(id)))
+}
+
+fn first_found<T, E>(
+    name: &PaymentName,
+    others: &[PaymentName],
+    look_up: impl Fn(&PaymentName) -> Result<Option<T>, E>,
+) -> Result<Option<T>, E> {
+    once(name).chain(others).find_map(|name| look_up(name).transpose()).transpose()
 }

@@ -35,7 +35,7 @@ pub(in crate::commands) fn charge<V: LedgerView>(
     view: &V,
     portal: PortalName,
     order: &Order,
-) -> Result<Result<[Change; 2], Refusal>, V::Error> {
+) -> Result<Result<[Quota; 2], Refusal>, V::Error> {
     let charged = |holder| {
         let quota = view.quota_or_unused(holder)?;
         let unpaid = quota.unpaid + u64::from(order.quantity.get());
@@ -53,7 +53,7 @@ pub(in crate::commands) fn charge<V: LedgerView>(
     } else if own.portal.or(default.portal).is_some_and(|limit| of_portal.unpaid > limit) {
         Err(Refusal::PortalQuotaExceeded)
     } else {
-        Ok([Change::Quota(of_portal), Change::Quota(of_account)])
+        Ok([of_portal, of_account])
     })
 }
 

@@ -61,7 +61,9 @@ pub(super) fn use_next_stamp<V: LedgerView>(
         *stamped += 1;
     }
     totals.stampings += 1;
-    changes.extend([Change::Order(order), Change::Stamping(stamping), Change::Totals(totals)]);
+    changes.push(Change::Order(order));
+    changes.push(Change::Stamping(stamping));
+    changes.push(Change::Totals(totals));
     Ok(Ok((stamping, changes)))
 }
 
