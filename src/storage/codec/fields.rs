@@ -6,7 +6,7 @@
 use prost::Message;
 use stampede_domain::Place;
 
-/// Appends the fields of one message. Their numbers are below 16, so a key is one byte.
+/// Appends the fields of one message.
 pub(super) struct Fields<'a>(pub(super) &'a mut Vec<u8>);
 
 const VARINT: u8 = 0;
@@ -15,8 +15,7 @@ const LENGTH_DELIMITED: u8 = 2;
 impl Fields<'_> {
     #[inline]
     fn key(&mut self, field: u8, wire_type: u8) {
-        assert!(field < 16);
-        self.0.push(field << 3 | wire_type);
+        self.varint((u64::from(field) << 3) | u64::from(wire_type));
     }
 
     #[inline]

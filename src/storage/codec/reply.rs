@@ -8,6 +8,7 @@ use stampede_domain::{
 use super::correction::{correction_from_proto, correction_to_proto};
 use super::fields::Fields;
 use super::payment::{reversed_from_proto, reversed_to_proto};
+use super::stamping::write_serial;
 use super::{
     checked, corrupt, order_id, order_id_bytes, place, place_to_proto, required, serial_range,
 };
@@ -96,10 +97,20 @@ pub(super) fn write_reply(parent: &mut Fields<'_>, field: u8, reply: &Reply) {
             head(fields);
             fields.nested(5, |recorded| write_payment_outcome(recorded, 1, outcome));
         }),
+        Outcome::DocumentStamped { series, number } => parent.nested(field, |fields| {
+            head(fields);
+            fields.nested(10, |stamped| write_serial(stamped, 1, *series, *number));
+        }),
+        Outcome::StampedFromAccount { order, series, number } => parent.nested(field, |fields| {
+            head(fields);
+            fields.nested(17, |stamped| {
+                stamped.bytes(1, order.as_bytes());
+                write_serial(stamped, 2, *series, *number);
+            });
+        }),
         Outcome::SeriesOpened
         | Outcome::OrderCancelled
         | Outcome::OrderVoided { .. }
-        | Outcome::DocumentStamped { .. }
         | Outcome::RefundSettled
         | Outcome::PolicySet
         | Outcome::OrdersExpired { .. }
@@ -109,7 +120,6 @@ pub(super) fn write_reply(parent: &mut Fields<'_>, field: u8, reply: &Reply) {
         | Outcome::Refused(_)
         | Outcome::PaymentReversed(_)
         | Outcome::EntryCorrected(_)
-        | Outcome::StampedFromAccount { .. }
         | Outcome::Recovery(_)
         | Outcome::Refund(_)
         | Outcome::SealRecorded { .. }
@@ -374,6 +384,11 @@ mod tests {
         for (outcome, offset) in outcomes.chain(refusals).zip(0..) {
             let reply =
                 Reply { place: Place { log_index: 9, offset }, replayed: offset % 2 == 1, outcome };
+            let mut written = Vec::new();
+            write_reply(&mut Fields(&mut written), 2, &reply);
+            let mut generated = Vec::new();
+            Fields(&mut generated).message(2, &reply_to_proto(&reply));
+            assert_eq!(written, generated);
             assert_eq!(reply_from_proto(&reply_to_proto(&reply)), Ok(reply));
         }
     }

@@ -7,38 +7,54 @@ use stampede_domain::stamping::{
 };
 use stampede_domain::{AccountId, LedgerTime, SeriesCode, StampNumber, Stamping};
 
+use super::fields::Fields;
 use super::{
     checked, corrupt, document, document_bytes, message, order_id, order_id_bytes, place,
     place_to_proto, required,
 };
 use crate::proto::command::Command as Kind;
 use crate::proto::stamp_with_reference::Source;
-use crate::{StorageError, proto};
+use crate::{StorageError, limits, proto};
 
 #[must_use]
 pub fn encode_stamping(stamping: &Stamping) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
+    write_stamping(&mut bytes, stamping);
+    bytes
+}
+
+/// Appends a `StampingRecord`.
+pub(crate) fn write_stamping(bytes: &mut Vec<u8>, stamping: &Stamping) {
     let origin = match stamping.recovery.origin {
         Origin::Own => proto::StampingOrigin::Unspecified,
         Origin::Replacement => proto::StampingOrigin::Replacement,
         Origin::Restored => proto::StampingOrigin::Restored,
         Origin::Surplus => proto::StampingOrigin::Surplus,
     };
-    let serial = |(series, number): (SeriesCode, StampNumber)| proto::DocumentStamped {
-        series_code: series.to_string(),
-        number: number.get(),
-    };
-    let record = proto::StampingRecord {
-        order_id: order_id_bytes(stamping.order),
-        document_sha256: document_bytes(stamping.document),
-        series_code: stamping.series.as_str().to_owned(),
-        number: stamping.number.get(),
-        place: Some(place_to_proto(stamping.place)),
-        at_ms: stamping.at.0,
-        origin: origin.into(),
-        other_serials: stamping.serials().skip(1).map(serial).collect(),
-        document_ref: DocumentRef::text_of(stamping.reference),
-    };
-    record.encode_to_vec()
+    let mut record = Fields(bytes);
+    record.bytes(1, stamping.order.as_bytes());
+    record.bytes(2, stamping.document.as_bytes());
+    write_serial(&mut record, 3, stamping.series, stamping.number);
+    record.place(5, stamping.place);
+    record.number(6, stamping.at.0);
+    record.number(7, i32::from(origin).unsigned_abs());
+    for (series, number) in stamping.serials().skip(1) {
+        record.nested(8, |other| write_serial(other, 1, series, number));
+    }
+    if let Some(reference) = &stamping.reference {
+        record.bytes(9, reference.as_str());
+    }
+}
+
+/// Appends the two fields of a serial, numbered from `first`.
+pub(super) fn write_serial(
+    fields: &mut Fields<'_>,
+    first: u8,
+    series: SeriesCode,
+    number: StampNumber,
+) {
+    fields.bytes(first, series.as_bytes());
+    fields.number(first + 1, number.get());
 }
 
 /// # Errors
@@ -153,4 +169,32 @@ pub(super) fn sealed_from_proto(sealed: &proto::SealedFile) -> Result<SealedFile
         document: document(what, &sealed.document_sha256)?,
         file: document(what, &sealed.sealed_sha256)?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+
+    use super::*;
+
+    #[test]
+    fn stamping_has_the_bytes_of_its_message() {
+        for (origin, number, reference) in [(0, 0, ""), (1, 7, ""), (2, 0, "a"), (3, 300, "INV/7")]
+        {
+            let other = proto::DocumentStamped { series_code: "B24".to_owned(), number };
+            let record = proto::StampingRecord {
+                order_id: Bytes::from_static(&[1; 16]),
+                document_sha256: Bytes::from_static(&[2; 32]),
+                series_code: "A24".to_owned(),
+                number,
+                place: Some(proto::Place { log_index: number, offset: 0 }),
+                at_ms: 2 * number,
+                origin,
+                other_serials: if reference.is_empty() { Vec::new() } else { vec![other] },
+                document_ref: reference.to_owned(),
+            };
+            let bytes = record.encode_to_vec();
+            assert_eq!(encode_stamping(&decode_stamping(&bytes).unwrap()), bytes);
+        }
+    }
 }

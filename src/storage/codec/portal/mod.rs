@@ -2,18 +2,18 @@
 
 mod endpoint;
 
-use prost::Message;
 use stampede_domain::portal::{
     Limit, PortalCommand, PortalName, Quota, QuotaHolder, QuotaSetting, QuotaTerms,
 };
 use stampede_domain::{AccountId, LedgerTime};
 
 pub(crate) use self::endpoint::{decode_endpoint, encode_endpoint};
-use super::{checked, corrupt, message, place, place_to_proto, required};
+use super::fields::Fields;
+use super::{checked, corrupt, message, place, required};
 use crate::proto::portal_command::Command as Kind;
 use crate::proto::quota_limit::Limit as LimitKind;
 use crate::proto::quota_record::Holder;
-use crate::{StorageError, proto};
+use crate::{StorageError, limits, proto};
 
 pub(super) fn command_to_proto(command: &PortalCommand) -> proto::PortalCommand {
     let (portal, kind) = match command {
@@ -57,19 +57,25 @@ pub(super) fn optional_name(what: &str, portal: &str) -> Result<Option<PortalNam
 }
 
 pub(crate) fn encode_quota(quota: &Quota) -> Vec<u8> {
-    let holder = match &quota.holder {
-        QuotaHolder::Account(account) => Holder::AccountId(account.to_string()),
-        QuotaHolder::Default => Holder::Default(proto::Done {}),
-        QuotaHolder::Portal(portal) => Holder::Portal(portal.to_string()),
-    };
-    let record = proto::QuotaRecord {
-        holder: Some(holder),
-        unpaid: quota.unpaid,
-        expires_by_ms: quota.expires_by.0,
-        terms: quota.setting.map(|setting| terms_to_proto(setting.terms)),
-        set: quota.setting.map(|setting| place_to_proto(setting.place)),
-    };
-    record.encode_to_vec()
+    let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
+    write_quota(&mut bytes, quota);
+    bytes
+}
+
+/// Appends a `QuotaRecord`.
+pub(crate) fn write_quota(bytes: &mut Vec<u8>, quota: &Quota) {
+    let mut record = Fields(bytes);
+    match &quota.holder {
+        QuotaHolder::Account(account) => record.bytes(1, account.as_str()),
+        QuotaHolder::Default => record.message(2, &proto::Done {}),
+        QuotaHolder::Portal(portal) => record.bytes(3, portal.as_str()),
+    }
+    record.number(4, quota.unpaid);
+    record.number(5, quota.expires_by.0);
+    if let Some(setting) = quota.setting {
+        record.message(6, &terms_to_proto(setting.terms));
+        record.place(7, setting.place);
+    }
 }
 
 pub(crate) fn decode_quota(bytes: &[u8]) -> Result<Quota, StorageError> {
@@ -131,4 +137,31 @@ fn terms_from_proto(what: &str, terms: &proto::QuotaTerms) -> Result<QuotaTerms,
         portal: limit("portal", terms.portal)?,
         account: limit("account", terms.account)?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use prost::Message as _;
+
+    use super::*;
+
+    #[test]
+    fn quota_has_the_bytes_of_its_message() {
+        let terms = QuotaTerms { version: 1, portal: Limit::Unlimited, account: Limit::Stamps(0) };
+        for (holder, unpaid, terms) in [
+            (Holder::AccountId("shop.a".to_owned()), 2, None),
+            (Holder::Default(proto::Done {}), 0, Some(terms)),
+            (Holder::Portal("shop".to_owned()), 300, Some(terms)),
+        ] {
+            let record = proto::QuotaRecord {
+                holder: Some(holder),
+                unpaid,
+                expires_by_ms: 1_000 * unpaid,
+                terms: terms.map(terms_to_proto),
+                set: terms.map(|_| proto::Place { log_index: 9, offset: 0 }),
+            };
+            let bytes = record.encode_to_vec();
+            assert_eq!(encode_quota(&decode_quota(&bytes).unwrap()), bytes);
+        }
+    }
 }
