@@ -1,21 +1,19 @@
-//! Client for PostgreSQL's extended query protocol, with prepared statements and binary values.
+//! One caller's connection to PostgreSQL, with its prepared statements.
 //!
 //! pgbench cannot build arrays, so it cannot send a batch. Like the gRPC client, this one makes one
 //! round trip for a call, and decodes only what it checks.
 
-use bytes::BufMut;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
+use std::error::Error;
+
+use bytes::BytesMut;
 use tokio::net::TcpStream;
+use tokio_postgres::types::{IsNull, ToSql, Type, to_sql_checked};
+use tokio_postgres::{Config, NoTls, Statement};
 use uuid::Uuid;
 
 use crate::support::failed::BenchError;
 
-const PROTOCOL_VERSION: u32 = 3 << 16;
-/// A list of format codes that makes every value binary.
-const ALL_BINARY: [u8; 4] = [0, 1, 0, 1];
-const LENGTH_BYTES: usize = 4;
-
-#[derive(Clone, Copy)]
+#[derive(Debug, Clone, Copy)]
 pub enum Value<'a> {
     Bytes(&'a [u8]),
     Integer(i64),
@@ -24,32 +22,44 @@ pub enum Value<'a> {
 }
 
 impl Value<'_> {
-    /// Returns the OIDs of its type, and of an array of that type.
-    const fn oids(self) -> (u32, u32) {
-        match self {
-            Self::Bytes(_) => (17, 1001),
-            Self::Integer(_) => (20, 1016),
-            Self::Text(_) => (25, 1009),
-            Self::Id(_) => (2950, 2951),
-        }
-    }
-
-    fn write(self, out: &mut Vec<u8>) {
-        write_sized(out, 0, |out| match self {
-            Self::Bytes(bytes) => out.put_slice(bytes),
-            Self::Integer(number) => out.put_i64(number),
-            Self::Text(text) => out.put_slice(text.as_bytes()),
-            Self::Id(id) => out.put_slice(id.as_bytes()),
-        });
+    fn parameter_type(self, is_batch: bool) -> Type {
+        let (single, array) = match self {
+            Self::Bytes(_) => (Type::BYTEA, Type::BYTEA_ARRAY),
+            Self::Integer(_) => (Type::INT8, Type::INT8_ARRAY),
+            Self::Text(_) => (Type::TEXT, Type::TEXT_ARRAY),
+            Self::Id(_) => (Type::UUID, Type::UUID_ARRAY),
+        };
+        if is_batch { array } else { single }
     }
 }
 
+impl ToSql for Value<'_> {
+    fn to_sql(
+        &self,
+        ty: &Type,
+        out: &mut BytesMut,
+    ) -> Result<IsNull, Box<dyn Error + Sync + Send>> {
+        match self {
+            Self::Bytes(bytes) => bytes.to_sql(ty, out),
+            Self::Integer(number) => number.to_sql(ty, out),
+            Self::Text(text) => text.to_sql(ty, out),
+            Self::Id(id) => id.as_bytes().as_slice().to_sql(ty, out),
+        }
+    }
+
+    /// A statement is prepared with the types of its values.
+    fn accepts(_: &Type) -> bool {
+        true
+    }
+
+    to_sql_checked!();
+}
+
 pub struct Client {
-    stream: BufReader<TcpStream>,
+    session: tokio_postgres::Client,
     slot: usize,
-    /// Each statement's text, and whether it takes arrays. Its position is its name.
-    prepared: Vec<(&'static str, bool)>,
-    buffer: Vec<u8>,
+    /// Statements by their text, and by whether they take arrays.
+    prepared: Vec<((&'static str, bool), Statement)>,
 }
 
 impl Client {
@@ -57,15 +67,11 @@ impl Client {
     pub async fn connect(port: u16, slot: usize) -> Result<Self, BenchError> {
         let stream = TcpStream::connect(("127.0.0.1", port)).await?;
         stream.set_nodelay(true)?;
-        let mut buffer = Vec::new();
-        write_sized(&mut buffer, LENGTH_BYTES, |out| {
-            out.put_u32(PROTOCOL_VERSION);
-            out.put_slice(b"user\0bench\0database\0postgres\0\0");
-        });
-        let mut client =
-            Self { stream: BufReader::new(stream), slot, prepared: Vec::new(), buffer };
-        client.exchange().await?;
-        Ok(client)
+        let mut config = Config::new();
+        config.user("bench").dbname("postgres");
+        let (session, driver) = config.connect_raw(stream, NoTls).await?;
+        tokio::spawn(driver);
+        Ok(Self { session, slot, prepared: Vec::new() })
     }
 
     /// Runs a statement as one transaction, which must return a row for each of `rows`. One row is
@@ -75,96 +81,49 @@ impl Client {
         sql: &'static str,
         rows: &[[Value<'_>; N]],
     ) -> Result<(), BenchError> {
-        self.buffer.clear();
-        let name = self.prepare(sql, &rows[0], rows.len() > 1);
-        // Bind and Execute use the unnamed portal, and Sync commits.
-        write_message(&mut self.buffer, b'B', |out| {
-            out.put_slice(format!("\0{name}\0").as_bytes());
-            out.put_slice(&ALL_BINARY);
-            out.put_u16(N as u16);
-            (0..N).for_each(|column| write_column(out, rows, column));
-            out.put_slice(&ALL_BINARY);
-        });
-        write_message(&mut self.buffer, b'E', |out| out.put_slice(&[0; 5]));
-        write_message(&mut self.buffer, b'S', |_| {});
-        let returned = self.exchange().await?;
-        if returned != rows.len() {
+        let is_batch = rows.len() > 1;
+        let statement = self.prepare(sql, &rows[0], is_batch).await?;
+        let returned = if is_batch {
+            let columns: [Vec<Value<'_>>; N] =
+                std::array::from_fn(|column| rows.iter().map(|row| row[column]).collect());
+            self.session.execute_raw(&statement, columns).await?
+        } else {
+            self.session.execute_raw(&statement, rows[0]).await?
+        };
+        if returned != rows.len() as u64 {
             let cause = format!("{} requests got {returned} rows from\n{sql}", rows.len());
             return Err(BenchError::failed("a call to PostgreSQL", cause));
         }
         Ok(())
     }
 
-    /// Returns the statement's name, and queues a Parse message at its first use.
-    fn prepare(&mut self, sql: &'static str, row: &[Value<'_>], is_batch: bool) -> usize {
-        if let Some(name) = self.prepared.iter().position(|known| *known == (sql, is_batch)) {
-            return name;
+    /// Asks the server only at a statement's first use.
+    async fn prepare(
+        &mut self,
+        sql: &'static str,
+        row: &[Value<'_>],
+        is_batch: bool,
+    ) -> Result<Statement, BenchError> {
+        let key = (sql, is_batch);
+        if let Some((_, statement)) = self.prepared.iter().find(|(known, _)| *known == key) {
+            return Ok(statement.clone());
         }
-        let name = self.prepared.len();
-        self.prepared.push((sql, is_batch));
         let function = if is_batch { "unnest" } else { "" };
         let columns: Vec<_> = (1..=row.len()).map(|nth| format!("{function}(${nth})")).collect();
         let text = sql
             .replace(":rows", &format!("SELECT {}", columns.join(", ")))
             .replace(":slot", &self.slot.to_string());
-        write_message(&mut self.buffer, b'P', |out| {
-            out.put_slice(format!("{name}\0{text}\0").as_bytes());
-            out.put_u16(row.len() as u16);
-            for value in row {
-                let (single, array) = value.oids();
-                out.put_u32(if is_batch { array } else { single });
-            }
-        });
-        name
-    }
-
-    /// Sends the buffer, and returns the number of rows that come before ReadyForQuery.
-    async fn exchange(&mut self) -> Result<usize, BenchError> {
-        self.stream.write_all(&self.buffer).await?;
-        let mut rows = 0;
-        loop {
-            let tag = self.stream.read_u8().await?;
-            let length = self.stream.read_u32().await? as usize;
-            self.buffer.resize(length - LENGTH_BYTES, 0);
-            self.stream.read_exact(&mut self.buffer).await?;
-            match tag {
-                b'D' => rows += 1,
-                b'Z' => return Ok(rows),
-                b'E' => {
-                    let fields = String::from_utf8_lossy(&self.buffer).replace('\0', " ");
-                    return Err(BenchError::failed("a call to PostgreSQL", fields));
-                }
-                _ => {}
-            }
-        }
+        let types: Vec<_> = row.iter().map(|value| value.parameter_type(is_batch)).collect();
+        let statement = self.session.prepare_typed(&text, &types).await?;
+        self.prepared.push((key, statement.clone()));
+        Ok(statement)
     }
 }
 
-fn write_column<const N: usize>(out: &mut Vec<u8>, rows: &[[Value<'_>; N]], column: usize) {
-    let first = rows[0][column];
-    if rows.len() == 1 {
-        first.write(out);
-        return;
+impl From<tokio_postgres::Error> for BenchError {
+    fn from(error: tokio_postgres::Error) -> Self {
+        // The server's message is only in the source.
+        let source = error.source().map(|source| format!(": {source}")).unwrap_or_default();
+        Self::failed("a call to PostgreSQL", format!("{error}{source}"))
     }
-    write_sized(out, 0, |out| {
-        // The header has the dimensions, a null flag, the type, the size and the first index.
-        for field in [1, 0, first.oids().0, rows.len() as u32, 1] {
-            out.put_u32(field);
-        }
-        rows.iter().for_each(|row| row[column].write(out));
-    });
-}
-
-fn write_message(out: &mut Vec<u8>, tag: u8, body: impl FnOnce(&mut Vec<u8>)) {
-    out.push(tag);
-    write_sized(out, LENGTH_BYTES, body);
-}
-
-/// Writes a body after its length plus `extra`. A message's length counts itself, unlike a value's.
-fn write_sized(out: &mut Vec<u8>, extra: usize, body: impl FnOnce(&mut Vec<u8>)) {
-    out.put_u32(0);
-    let start = out.len();
-    body(out);
-    let length = (out.len() - start + extra) as u32;
-    out[start - LENGTH_BYTES..start].copy_from_slice(&length.to_be_bytes());
 }
