@@ -243,7 +243,8 @@ fix: setup ## Format the code and apply clippy's automatic fixes
 # The release profile, but with the RocksDB of the tests, which may be a shared library. Hence a
 # folder of its own: nothing that is shipped comes from there.
 CARGO_BENCH := $(CARGO_DRILL) bench --locked --workspace --profile release --target-dir $(CARGO_TARGET_DIR)/bench
-BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare,$(or $(BENCH),compare)),postgres etcd) $(if $(filter realistic,$(BENCH)),postgres))
+BENCH_PARTS := $(or $(BENCH),compare)
+BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare realistic growth,$(BENCH_PARTS)),postgres) $(if $(filter compare realistic failover,$(BENCH_PARTS)),etcd))
 BENCH_PYTHON := $(if $(filter documents,$(or $(BENCH),documents)),$(PYTHON_INSTALLED))
 bench: setup $(findstring postgres,$(BENCH_PEERS)) $(findstring etcd,$(BENCH_PEERS)) $(BENCH_PYTHON) ## Benchmark throughput against PostgreSQL, etcd and pyHanko, restarts and overload (BENCH="compare growth" selects parts)
 	PATH="$(ETCD)/bin:$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO_BENCH) --bench cluster -- $(BENCH)
@@ -451,7 +452,7 @@ etcd:
 # Debian keeps these programs outside the PATH, and also starts a server that nothing here needs.
 postgres:
 	@[ -n "$(BENCH_POSTGRES_BIN)$(wildcard /usr/lib/postgresql/*/bin/initdb)" ] || \
-	  { .ci/need initdb postgresql postgresql-server && .ci/need pgbench postgresql postgresql-contrib; } || true
+	  .ci/need initdb postgresql postgresql-server || true
 
 kubernetes: kubectl etcd
 	@.ci/prebuilt-tool kubernetes-helm $(HELM_VERSION) $(HELM) helm version || true
