@@ -44,7 +44,11 @@ pub async fn run(name: &str, systems: &str, loads: &str) -> Result<(), BenchErro
     let rounds = settings::value("BENCH_ROUNDS")?.map_or(ROUNDS, NonZeroUsize::get);
     let length = settings::value::<NonZeroU32>("BENCH_SECONDS")?
         .map(|seconds| Duration::from_secs(seconds.get().into()));
-    if !loads.iter().any(|load| systems.iter().any(|system| system.runs(load.kind))) {
+    let are_loads_named = settings::value::<String>("BENCH_LOADS")?.is_some();
+    let runs = |system: System, load: Load| {
+        if are_loads_named { system.runs(load.kind) } else { system.is_comparable(load.kind) }
+    };
+    if !loads.iter().any(|load| systems.iter().any(|system| runs(*system, *load))) {
         return Err(BenchError::Setting {
             name: "BENCH_LOADS",
             cause: "none of the systems runs any of these loads".into(),
@@ -62,10 +66,12 @@ pub async fn run(name: &str, systems: &str, loads: &str) -> Result<(), BenchErro
     for round in 0..rounds {
         report::print_header(&format!("round {} of {rounds}", round + 1));
         for turn in turns(&loads) {
-            let runs_any = |system: &System| turn.iter().any(|load| system.runs(load.kind));
+            let runs_any = |system: &System| turn.iter().any(|load| runs(*system, *load));
             let runners: Vec<System> = systems.iter().copied().filter(runs_any).collect();
             for system in runners.iter().cycle().skip(round).take(runners.len()) {
-                take_turn(&mut report, *system, &turn, length).await?;
+                let own: Vec<Load> =
+                    turn.iter().copied().filter(|load| runs(*system, *load)).collect();
+                take_turn(&mut report, *system, &own, length).await?;
                 plot::save(name, &report)?;
             }
         }
@@ -97,7 +103,6 @@ async fn take_turn(
     let length = |load: Load| length.unwrap_or(load.default_length());
     let planned: Vec<_> = turn
         .iter()
-        .filter(|load| system.runs(load.kind))
         .map(|load| (*load, Plan::Time { warm_up: WARM_UP, length: length(*load) }))
         .collect();
     let results = measure_rates(system, &planned).await?;

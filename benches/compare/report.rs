@@ -182,13 +182,9 @@ impl Report {
         let mut ratios = Vec::new();
         for other in [System::Postgres, System::Etcd] {
             ratios.extend(GROUPS.iter().filter_map(|group| {
-                Some(Ratio::new(
-                    group.name,
-                    other.name(),
-                    self.best(System::Stampede, group)?,
-                    self.best(other, group)?,
-                    group.target,
-                ))
+                let ours = self.best(System::Stampede, group)?;
+                let target = group.target.filter(|_| other.is_comparable(ours.load.kind));
+                Some(Ratio::new(group.name, other.name(), ours, self.best(other, group)?, target))
             }));
         }
         let ours = || self.results.iter().filter(|row| row.system == System::Stampede);

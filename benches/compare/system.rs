@@ -41,15 +41,17 @@ impl System {
     pub const fn runs(self, kind: Kind) -> bool {
         match self {
             Self::Stampede => true,
-            // Its reads are not linearizable: a primary does not confirm that it still is one.
-            Self::Postgres => {
-                !kind.is_failover()
-                    && !matches!(kind, Kind::Stream | Kind::Rest | Kind::Read | Kind::Lookup)
-            }
+            Self::Postgres => !kind.is_failover() && !matches!(kind, Kind::Stream | Kind::Rest),
             Self::Etcd => {
                 kind.is_failover() || matches!(kind, Kind::Unary | Kind::Read | Kind::Lookup)
             }
         }
+    }
+
+    /// Returns whether it runs the load with stampede's guarantees. PostgreSQL's reads are not
+    /// linearizable, because a primary does not confirm that it still is one.
+    pub const fn is_comparable(self, kind: Kind) -> bool {
+        self.runs(kind) && !matches!((self, kind), (Self::Postgres, Kind::Read | Kind::Lookup))
     }
 }
 

@@ -52,23 +52,33 @@ impl Unpaid {
     }
 }
 
-/// The numbers of the unused stamps of some issued orders.
+/// The numbers of some issued orders whose stamps are unused.
 pub struct Stamps(RefCell<Range<u64>>);
 
 impl Stamps {
-    pub const fn new(issued: &Range<u64>) -> Self {
-        Self(RefCell::new(issued.start * STAMPS_PER_ORDER..issued.end * STAMPS_PER_ORDER))
+    pub fn new(issued: &Range<u64>) -> Self {
+        Self(RefCell::new(issued.clone()))
     }
 
     pub fn remaining(&self) -> u64 {
         let numbers = self.0.borrow();
-        numbers.end - numbers.start
+        (numbers.end - numbers.start) * STAMPS_PER_ORDER
     }
 
-    /// Makes a request stamp a new document, from the account that has the next stamp.
-    pub fn assign_next(&self, stamp: &mut v1::StampFromAccountRequest) -> Result<(), BenchError> {
-        let next = self.0.borrow_mut().next();
-        let number = next.ok_or_else(|| BenchError::failed("stamping", "no stamp is left"))?;
+    /// Makes a request stamp a new document with the next of the stamps that its caller holds.
+    /// A caller takes a whole order: two that shared one would wait for its row in PostgreSQL.
+    pub fn assign_next(
+        &self,
+        held: &mut Range<u64>,
+        stamp: &mut v1::StampFromAccountRequest,
+    ) -> Result<(), BenchError> {
+        if Range::is_empty(held)
+            && let Some(order) = self.0.borrow_mut().next()
+        {
+            *held = order * STAMPS_PER_ORDER..(order + 1) * STAMPS_PER_ORDER;
+        }
+        let number =
+            held.next().ok_or_else(|| BenchError::failed("stamping", "no stamp is left"))?;
         write_account(&mut stamp.account_id, number / STAMPS_PER_ORDER);
         stamp.document_sha256.resize(32, 0);
         SmallRng::seed_from_u64(number).fill(&mut stamp.document_sha256[..]);
@@ -197,8 +207,9 @@ impl Buyers {
         let load = closed_loop(callers, 1, plan, |caller| {
             let portal = self.connections(caller).0;
             let mut stamp = v1::StampFromAccountRequest::default();
+            let mut held = 0..0;
             async move || {
-                stamps.assign_next(&mut stamp)?;
+                stamps.assign_next(&mut held, &mut stamp)?;
                 self.retry("a stamping", async || portal.call(STAMP_FROM_ACCOUNT, &stamp).await)
                     .await
             }

@@ -24,6 +24,7 @@ use crate::support::failed::BenchError;
 
 const SIMPLE_PLACE: &str = include_str!("../sql/simple/place.sql");
 const SIMPLE_PAY: &str = include_str!("../sql/simple/pay.sql");
+const SIMPLE_READ: &str = include_str!("../sql/simple/read.sql");
 const PLACE: &str = include_str!("../sql/realistic/place.sql");
 const PAY: &str = include_str!("../sql/realistic/pay.sql");
 const STAMP: &str = include_str!("../sql/realistic/stamp.sql");
@@ -110,7 +111,13 @@ impl Servers for Postgres {
         self.servers.iter().map(Child::id).collect()
     }
 
-    async fn preload(&self, _kind: Kind, count: u64) -> Result<Range<u64>, BenchError> {
+    async fn preload(&self, kind: Kind, count: u64) -> Result<Range<u64>, BenchError> {
+        if !kind.is_realistic() {
+            let first = orders::next_number();
+            self.write(Load { kind: Kind::Batch, callers: 1, size: 100 }, Plan::Orders(count))
+                .await?;
+            return Ok(first..orders::next_number());
+        }
         let numbers = ledger::fill(self, count).await?;
         // Otherwise a window would pay for the dead rows of the fill. Stampings are left out,
         // because statistics of an empty table would mislead the planner.
@@ -137,11 +144,12 @@ impl Servers for Postgres {
         numbers: &Range<u64>,
         plan: Plan,
     ) -> Result<Window, BenchError> {
+        let sql = if load.kind.is_realistic() { READ } else { SIMPLE_READ };
         closed_loop(load.callers, 1, plan, |caller| {
             let mut random = SmallRng::seed_from_u64(caller as u64);
             async move || {
                 let id = Ids::Ordered.of_order(random.random_range(numbers.clone()));
-                self.execute(caller, READ, &[[Value::Id(id)]]).await
+                self.execute(caller, sql, &[[Value::Id(id)]]).await
             }
         })
         .await
@@ -198,8 +206,9 @@ impl Ledger for Postgres {
     ) -> Result<Window, BenchError> {
         closed_loop(callers, 1, plan, |caller| {
             let mut stamp = v1::StampFromAccountRequest::default();
+            let mut held = 0..0;
             async move || {
-                stamps.assign_next(&mut stamp)?;
+                stamps.assign_next(&mut held, &mut stamp)?;
                 let row = [Value::Text(&stamp.account_id), Value::Bytes(&stamp.document_sha256)];
                 self.execute(caller, STAMP, &[row]).await
             }
