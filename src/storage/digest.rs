@@ -27,6 +27,7 @@ use super::codec::{
     encode_policy, encode_quota, encode_refund, encode_seals, encode_series, encode_stamping,
     encode_totals, write_order, write_payment,
 };
+use super::keys::Key;
 use super::{AuditHash, StateDigest, keys};
 
 /// A record in its stored form.
@@ -69,12 +70,14 @@ impl EncodedRecord {
                 Self { key: keys::seals(seals.series, seals.number), value: encode_seals(seals) }
             }
             Change::Quota(quota) => {
-                Self { key: keys::quota(&quota.holder), value: encode_quota(quota) }
+                Self { key: Key::quota(&quota.holder).to_vec(), value: encode_quota(quota) }
             }
             Change::Endpoint(endpoint) => {
                 Self { key: keys::endpoint(endpoint.portal), value: encode_endpoint(endpoint) }
             }
-            Change::QuotaRemoved(holder) => Self { key: keys::quota(holder), value: Vec::new() },
+            Change::QuotaRemoved(holder) => {
+                Self { key: Key::quota(holder).to_vec(), value: Vec::new() }
+            }
             Change::Approval(approval) => {
                 Self { key: keys::approval(&approval.payment), value: encode_approval(approval) }
             }
@@ -87,18 +90,28 @@ impl EncodedRecord {
         }
     }
 
-    /// Replaces this record. Orders and payments reuse the memory of its value.
+    /// Replaces this record. Those of sales and stampings reuse its memory.
     pub(super) fn encode(&mut self, change: &Change) {
+        self.key.clear();
         self.value.clear();
         match change {
             Change::Order(order) => {
-                self.key = keys::order(order.id);
+                self.key.extend_from_slice(&Key::order(order.id));
                 write_order(&mut self.value, order);
             }
             Change::Payment(payment) => {
-                self.key = keys::payment(&payment.name);
+                self.key.extend_from_slice(&Key::payment(&payment.name));
                 write_payment(&mut self.value, payment);
             }
+            Change::Stamping(stamping) => {
+                self.key.extend_from_slice(&Key::stamping(stamping.order, stamping.key()));
+                self.value = encode_stamping(stamping);
+            }
+            Change::Quota(quota) => {
+                self.key.extend_from_slice(&Key::quota(&quota.holder));
+                self.value = encode_quota(quota);
+            }
+            Change::QuotaRemoved(holder) => self.key.extend_from_slice(&Key::quota(holder)),
             other => *self = Self::of(other),
         }
     }

@@ -52,13 +52,16 @@
 //! document, and under its own key if a receipt put it back. The values of all its entries there
 //! end with its own key. `domain::stamping::reference` derives these keys.
 
+mod stack;
+
 use stampede_domain::books::{Holder, Line, MovementKind};
-use stampede_domain::portal::{PortalName, QuotaHolder};
+use stampede_domain::portal::PortalName;
 use stampede_domain::{
     AccountId, DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
     Place, SeriesCode, StampNumber, Stamping,
 };
 
+pub(crate) use self::stack::Key;
 use super::StorageError;
 use super::codec::corrupt;
 
@@ -214,10 +217,6 @@ pub(super) fn unapplied_payment(order: OrderId, recorded: Option<Place>) -> Vec<
     tagged(Table::UnappliedPayments, &[order.as_bytes(), in_group(&recorded.map(place))])
 }
 
-pub(super) fn account_row(account: &AccountId) -> Vec<u8> {
-    tagged(Table::AccountRows, &[account.as_str().as_bytes(), b"/"])
-}
-
 pub(super) fn unused_order(account: &AccountId, issued: Place) -> Vec<u8> {
     tagged(Table::AccountRows, &[account.as_str().as_bytes(), b"/", &place(issued)])
 }
@@ -233,17 +232,6 @@ pub(super) fn decode_account(key: &[u8]) -> Result<(AccountId, &[u8]), StorageEr
         Some((AccountId::new(id).ok()?, &key[end + 1..]))
     });
     decoded.ok_or_else(|| corrupt("account index", "a key names no account"))
-}
-
-pub(super) fn account_stamping(
-    account: &AccountId,
-    document: DocumentDigest,
-    stamped: Option<Place>,
-) -> Vec<u8> {
-    tagged(
-        Table::AccountDocuments,
-        &[account.as_str().as_bytes(), b"/", document.as_bytes(), in_group(&stamped.map(place))],
-    )
 }
 
 pub(super) fn account_stamping_value(stamping: &Stamping) -> Vec<u8> {
@@ -276,7 +264,7 @@ pub const DRILL_PREFIX_BYTES: usize = 9;
 #[must_use]
 pub fn in_ledger(drill: Option<DrillId>, key: Vec<u8>) -> Vec<u8> {
     match drill {
-        Some(drill) => tagged(Table::Drills, &[&drill.get().to_be_bytes(), &key]),
+        Some(drill) => Key::in_drill(drill, &key).to_vec(),
         None => key,
     }
 }
@@ -305,7 +293,7 @@ pub fn series(code: SeriesCode) -> Vec<u8> {
 
 #[must_use]
 pub fn order(id: OrderId) -> Vec<u8> {
-    tagged(Table::Orders, &[id.as_bytes()])
+    Key::order(id).to_vec()
 }
 
 /// # Errors
@@ -319,7 +307,7 @@ pub fn decode_order(key: &[u8]) -> Result<OrderId, StorageError> {
 
 #[must_use]
 pub fn payment(name: &PaymentName) -> Vec<u8> {
-    payment_key_in(Table::Payments, name)
+    Key::payment(name).to_vec()
 }
 
 /// Returns the half-open key range of one gateway's payments.
@@ -332,12 +320,12 @@ pub fn payments_of(gateway: &Gateway) -> (Vec<u8>, Vec<u8>) {
 
 #[must_use]
 pub fn refund(payment: &PaymentName) -> Vec<u8> {
-    payment_key_in(Table::Refunds, payment)
+    Key::payment_in(Table::Refunds, payment).to_vec()
 }
 
 #[must_use]
 pub fn alias(alias: &PaymentName) -> Vec<u8> {
-    payment_key_in(Table::Aliases, alias)
+    Key::alias(alias).to_vec()
 }
 
 /// # Errors
@@ -353,22 +341,11 @@ pub fn correction(entry: Place) -> Vec<u8> {
 }
 
 pub(super) fn approval(payment: &PaymentName) -> Vec<u8> {
-    payment_key_in(Table::Approvals, payment)
+    Key::payment_in(Table::Approvals, payment).to_vec()
 }
 
 pub(super) fn seals(series: SeriesCode, number: StampNumber) -> Vec<u8> {
     tagged(Table::Seals, &[series.as_bytes(), &number.get().to_be_bytes()])
-}
-
-/// The keys sort like their holders.
-pub(super) fn quota(holder: &QuotaHolder) -> Vec<u8> {
-    match holder {
-        QuotaHolder::Account(account) => {
-            tagged(Table::Quotas, &[b"a", account.as_str().as_bytes()])
-        }
-        QuotaHolder::Default => tagged(Table::Quotas, &[b"d"]),
-        QuotaHolder::Portal(portal) => tagged(Table::Quotas, &[b"p", portal.as_str().as_bytes()]),
-    }
 }
 
 pub(super) fn endpoint(portal: PortalName) -> Vec<u8> {
@@ -405,14 +382,9 @@ pub(super) fn movement(at: Place) -> Vec<u8> {
     tagged(Table::Movements, &[&place(at)])
 }
 
-fn payment_key_in(table: Table, name: &PaymentName) -> Vec<u8> {
-    // A gateway's name contains no slash, so distinct names have distinct keys.
-    tagged(table, &[name.gateway.as_str().as_bytes(), b"/", name.payment_id.as_str().as_bytes()])
-}
-
 #[must_use]
 pub fn stamping(order: OrderId, document: DocumentDigest) -> Vec<u8> {
-    tagged(Table::Stampings, &[order.as_bytes(), document.as_bytes()])
+    Key::stamping(order, document).to_vec()
 }
 
 #[must_use]
@@ -422,7 +394,7 @@ pub fn policy(version: u32) -> Vec<u8> {
 
 #[must_use]
 pub fn expiry(at: LedgerTime, id: OrderId) -> Vec<u8> {
-    tagged(Table::Expiry, &[&at.0.to_be_bytes(), id.as_bytes()])
+    Key::expiry(at, id).to_vec()
 }
 
 /// # Errors
@@ -441,7 +413,7 @@ pub fn decode_expiry(key: &[u8]) -> Result<(LedgerTime, OrderId), StorageError> 
 
 #[must_use]
 pub fn holder(series: SeriesCode, first: StampNumber) -> Vec<u8> {
-    tagged(Table::Holders, &[series.as_bytes(), &first.get().to_be_bytes()])
+    Key::holder(series, first).to_vec()
 }
 
 #[must_use]
@@ -451,7 +423,7 @@ pub fn refund_due(due: Place) -> Vec<u8> {
 
 #[must_use]
 pub fn document(series: SeriesCode, number: StampNumber) -> Vec<u8> {
-    tagged(Table::Documents, &[series.as_bytes(), &number.get().to_be_bytes()])
+    Key::document(series, number).to_vec()
 }
 
 #[must_use]

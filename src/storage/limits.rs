@@ -122,6 +122,8 @@ pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration =
 pub const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// Commands in one apply from which their records are read from the database together.
 pub(crate) const PREFETCH_COMMANDS_MIN: usize = 4;
+/// The longest key that needs no allocation. It has room for a document and a usual account id.
+pub(crate) const STACK_KEY_BYTES: usize = 96;
 /// Empty key ranges remembered for each table: one for each source of time-ordered ids.
 pub const EMPTY_RANGES_MAX: usize = 8;
 /// Look-ups of new keys for each further range that is sought. A seek costs about ten look-ups, and

@@ -68,6 +68,17 @@ fn widen(hash: u32) -> u64 {
     u64::from(hash) << 32 | u64::from(hash)
 }
 
+/// Returns eight bytes of `key`, padded with zeros, as a number that sorts like them.
+fn word_at(key: &[u8], offset: usize) -> u64 {
+    let rest = key.get(offset..).unwrap_or_default();
+    if let Some(word) = rest.first_chunk() {
+        return u64::from_be_bytes(*word);
+    }
+    let mut word = [0; 8];
+    word[..rest.len()].copy_from_slice(rest);
+    u64::from_be_bytes(word)
+}
+
 impl Write {
     fn key<'a>(&self, bytes: &'a [u8]) -> &'a [u8] {
         &bytes[self.key_start as usize..self.value_start as usize]
@@ -89,14 +100,31 @@ impl Writes {
         (self.key(number).to_vec(), self.value(number).map(<[u8]>::to_vec))
     }
 
+    /// Orders writes whose keys agree before `offset` by key, and then by age. Each has room for
+    /// the next bytes of its key, because a comparison of the keys themselves misses the CPU cache.
+    fn sort_from(&self, offset: usize, writes: &mut [(u64, u32)]) {
+        if writes.len() <= 2 || writes.iter().all(|(_, number)| self.key(*number).len() <= offset) {
+            writes.sort_unstable_by_key(|(_, number)| (self.key(*number), *number));
+            return;
+        }
+        for (word, number) in writes.iter_mut() {
+            *word = word_at(self.key(*number), offset);
+        }
+        writes.sort_unstable();
+        for ties in writes.chunk_by_mut(|one, next| one.0 == next.0) {
+            self.sort_from(offset + size_of::<u64>(), ties);
+        }
+    }
+
     /// Merges the table's first `count` writes into `sorted`, from the back, so that keys which
     /// arrive in order move nothing.
     fn sort(&self, table: usize, count: usize, sorted: &mut Vec<u32>) {
         let mut unmoved = sorted.len();
-        let mut new = self.of_table[table][unmoved..count].to_vec();
-        new.sort_by_key(|number| self.key(*number));
+        let mut new: Vec<_> =
+            self.of_table[table][unmoved..count].iter().map(|number| (0, *number)).collect();
+        self.sort_from(1, &mut new);
         sorted.resize(unmoved + new.len(), 0);
-        for (rank, number) in new.into_iter().enumerate().rev() {
+        for (rank, (_, number)) in new.into_iter().enumerate().rev() {
             let old = &sorted[..unmoved];
             let is_lower = |old: &u32| self.key(*old) <= self.key(number);
             let at = if old.last().is_none_or(is_lower) {
@@ -339,6 +367,28 @@ mod tests {
                 assert_eq!(view.last_in(&start[..]..&end[..]), expected().next_back());
             }
         }
+    }
+
+    #[test]
+    fn keys_with_shared_prefixes_and_trailing_zeros_are_flushed_in_order() {
+        let mut rng = ChaCha8Rng::seed_from_u64(2);
+        let buffer = WriteBuffer::default();
+        let mut model = BTreeMap::new();
+        for step in 0..3_000_u32 {
+            let mut key = vec![4];
+            for _ in 0..rng.random_range(0..30_u32) {
+                key.push(if rng.random_bool(0.1) { u8::MAX } else { 0 });
+            }
+            buffer.put(&key, &step.to_be_bytes());
+            model.insert(key, step.to_be_bytes().to_vec());
+        }
+        let mut changes = Vec::new();
+        let visit = |key: &[u8], value: Option<&[u8]>| {
+            changes.push((key.to_vec(), value.unwrap().to_vec()));
+            Ok::<_, ()>(())
+        };
+        buffer.for_each_change(4, visit).unwrap();
+        assert_eq!(changes, Vec::from_iter(model));
     }
 
     #[test]

@@ -37,11 +37,17 @@ impl EmptyRanges {
         db: &impl ReadSource,
         key: &[u8],
     ) -> Result<(), StorageError> {
-        let OfTable { ranges, misses } = &mut self.0[usize::from(key[0])];
-        *misses += 1;
-        if *misses <= limits::EMPTY_RANGES_MAX
-            || misses.is_multiple_of(limits::MISSES_PER_EMPTY_RANGE)
-        {
+        let table = usize::from(key[0]);
+        let misses = self.0[table].misses + 1;
+        let is_due = misses <= limits::EMPTY_RANGES_MAX
+            || misses.is_multiple_of(limits::MISSES_PER_EMPTY_RANGE);
+        // Another key of the same prefetch may have found the range.
+        if is_due && self.contains(key) {
+            return Ok(());
+        }
+        self.0[table].misses = misses;
+        if is_due {
+            let ranges = &mut self.0[table].ranges;
             ranges.truncate(limits::EMPTY_RANGES_MAX - 1);
             ranges.push(range_around(db, key).map_err(rocks("read the ledger"))?);
         }

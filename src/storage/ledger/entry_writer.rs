@@ -10,6 +10,7 @@ use super::indexes::IndexWriter;
 use super::source::ReadSource;
 use super::write_behind::WriteBehind;
 use crate::digest::EncodedRecord;
+use crate::keys::Key;
 use crate::{StateDigest, StorageError, crash_point, keys};
 
 /// Moves the overlay's edits to the write buffer, and updates the sums over them. After an error
@@ -57,6 +58,10 @@ pub(super) fn write_entry(
         if let Some(expiries) = store.expiries.borrow_mut().as_mut() {
             expiries.edit(&edit);
         }
+        if let (drill, Change::Order(order)) = edit.after.in_ledger() {
+            // The rules may have found the order through an index, and left its old state there.
+            store.take_decoded_order(drill, order.id);
+        }
         update_indexes(buffer, &edit, &mut last);
         secondary.edit(buffer, &edit);
     });
@@ -69,13 +74,13 @@ pub(super) fn write_entry(
 fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecord>) {
     let before = edit.before.as_ref().map(|change| change.in_ledger().1);
     let (drill, after) = edit.after.in_ledger();
-    let here = |key| keys::in_ledger(drill, key);
+    let here = |key: Key| key.in_ledger(drill);
     match before {
         Some(Change::Refund(refund)) if refund.settled.is_none() => {
-            buffer.delete(&here(keys::refund_due(refund.due)))
+            buffer.delete(&keys::in_ledger(drill, keys::refund_due(refund.due)))
         }
         Some(Change::Payment(payment)) => {
-            payment.alias_names().for_each(|alias| buffer.delete(&here(keys::alias(&alias))))
+            payment.alias_names().for_each(|alias| buffer.delete(&here(Key::alias(&alias))))
         }
         _ => {}
     }
@@ -84,39 +89,35 @@ fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecor
             let waited =
                 matches!(before, Some(Change::Order(before)) if before.is_awaiting_payment());
             match (waited, order.is_awaiting_payment()) {
-                (false, true) => {
-                    buffer.insert(&here(keys::expiry(order.expires_at, order.id)), &[])
-                }
-                (true, false) => buffer.delete(&here(keys::expiry(order.expires_at, order.id))),
+                (false, true) => buffer.insert(&here(Key::expiry(order.expires_at, order.id)), &[]),
+                (true, false) => buffer.delete(&here(Key::expiry(order.expires_at, order.id))),
                 _ => {}
             }
             let had_stamps =
                 matches!(before, Some(Change::Order(before)) if before.issue().is_some());
             if let Some(issue) = order.issue().filter(|_| !had_stamps) {
                 buffer.put(
-                    &here(keys::holder(order.series, issue.first)),
+                    &here(Key::holder(order.series, issue.first)),
                     &keys::holder_value(order.id, order.quantity.get()),
                 );
             }
         }
         Change::Refund(refund) if refund.settled.is_none() => {
             last.push(EncodedRecord {
-                key: here(keys::refund_due(refund.due)),
+                key: keys::in_ledger(drill, keys::refund_due(refund.due)),
                 value: keys::refund(&refund.payment),
             });
         }
         Change::Payment(payment) => {
             let id = payment.name.payment_id.as_str();
-            last.extend(
-                payment.alias_names().map(|alias| EncodedRecord {
-                    key: here(keys::alias(&alias)),
-                    value: id.into(),
-                }),
-            );
+            last.extend(payment.alias_names().map(|alias| EncodedRecord {
+                key: here(Key::alias(&alias)).to_vec(),
+                value: id.into(),
+            }));
         }
         Change::Stamping(stamping) => {
             for (series, number) in stamping.serials() {
-                buffer.put(&here(keys::document(series, number)), stamping.key().as_bytes());
+                buffer.put(&here(Key::document(series, number)), stamping.key().as_bytes());
             }
         }
         Change::Totals(totals) => {

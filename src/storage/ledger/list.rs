@@ -16,7 +16,7 @@ use crate::codec::{
     decode_refund,
 };
 use crate::files::rocks;
-use crate::keys::{self, Table};
+use crate::keys::{self, Key, Table};
 use crate::{StorageError, limits};
 
 /// One page of a list.
@@ -166,7 +166,7 @@ impl RocksView {
     /// Returns the first `limit` portals that have unpaid stamps or limits of their own, by name.
     pub fn portal_quotas(&self, limit: usize) -> Result<Vec<Quota>, StorageError> {
         let portals =
-            (keys::successor(&keys::quota(&QuotaHolder::Default)), Table::Quotas.end().to_vec());
+            (keys::successor(&Key::quota(&QuotaHolder::Default)), Table::Quotas.end().to_vec());
         Ok(self.page(portals, &[], limit, |_, value| decode_quota(value).map(Some))?.records)
     }
 

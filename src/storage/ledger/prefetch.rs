@@ -5,7 +5,6 @@
 //! later.
 
 use stampede_domain::ledger::payment_ids::other_spellings;
-use stampede_domain::portal::QuotaHolder;
 use stampede_domain::stamping::{DocumentRef, StampSource};
 use stampede_domain::{AccountId, Command, DocumentDigest, DrillId, OrderId, PaymentName};
 
@@ -13,16 +12,28 @@ use super::indexes::AccountIndex;
 use super::source::Records;
 use super::view;
 use super::write_behind::WriteBehind;
-use crate::{CommittedEntry, EntryBody, StorageError, keys, limits};
+use crate::keys::Key;
+use crate::{CommittedEntry, EntryBody, StorageError, limits};
 
-fn quota_of(account: AccountId) -> Vec<u8> {
-    keys::quota(&QuotaHolder::Account(account))
+/// The keys for the next read of the database.
+struct Wanted<'a> {
+    store: &'a WriteBehind,
+    keys: Vec<Key>,
 }
 
-fn want_payment(name: &PaymentName, want: &mut impl FnMut(Vec<u8>)) {
+impl Wanted<'_> {
+    fn add(&mut self, drill: Option<DrillId>, key: Key) {
+        let key = key.in_ledger(drill);
+        if self.store.needs_database(&key) {
+            self.keys.push(key);
+        }
+    }
+}
+
+fn want_payment(name: &PaymentName, want: &mut impl FnMut(Key)) {
     for spelling in std::iter::once(name).chain(&other_spellings(name)) {
-        want(keys::payment(spelling));
-        want(keys::alias(spelling));
+        want(Key::payment(spelling));
+        want(Key::alias(spelling));
     }
 }
 
@@ -34,7 +45,7 @@ struct Stamp {
 }
 
 impl Stamp {
-    fn want_source(&self, want: impl FnMut(Vec<u8>)) {
+    fn want_source(&self, want: impl FnMut(Key)) {
         match &self.source {
             StampSource::Account(account) => self.want_account(account, want),
             StampSource::Order(order) => self.want_order(*order, want),
@@ -44,7 +55,7 @@ impl Stamp {
     fn want_rest(
         &self,
         records: &Records<'_, WriteBehind>,
-        want: impl FnMut(Vec<u8>),
+        want: impl FnMut(Key),
     ) -> Result<(), StorageError> {
         match &self.source {
             StampSource::Account(account) => {
@@ -57,30 +68,31 @@ impl Stamp {
             StampSource::Order(id) => {
                 if let Some(order) = view::order(records, *id)? {
                     self.want_account(&order.account, want);
+                    records.source.keep_decoded_order(records.drill, order);
                 }
             }
         }
         Ok(())
     }
 
-    fn want_account(&self, account: &AccountId, mut want: impl FnMut(Vec<u8>)) {
-        want(keys::account_row(account));
-        want(keys::account_stamping(account, self.document, None));
+    fn want_account(&self, account: &AccountId, mut want: impl FnMut(Key)) {
+        want(Key::account_row(account));
+        want(Key::account_stamping(account, self.document, None));
         if let Some(reference) = self.reference {
-            want(keys::account_stamping(account, reference.index_key(), None));
+            want(Key::account_stamping(account, reference.index_key(), None));
         }
     }
 
-    fn want_order(&self, order: OrderId, mut want: impl FnMut(Vec<u8>)) {
-        want(keys::order(order));
+    fn want_order(&self, order: OrderId, mut want: impl FnMut(Key)) {
+        want(Key::order(order));
         // The key of a stamping with a reference would cost a hash.
         if self.reference.is_none() {
-            want(keys::stamping(order, self.document));
+            want(Key::stamping(order, self.document));
         }
     }
 }
 
-/// Starts the store's read cache, with the keys of the entries' commands.
+/// Fills the store's read cache with the keys of the entries' commands.
 pub(super) fn prefetch(
     store: &WriteBehind,
     entries: &[CommittedEntry],
@@ -90,24 +102,23 @@ pub(super) fn prefetch(
     });
     let commands: Vec<(Option<DrillId>, &Command)> =
         batches.flat_map(|batch| &batch.commands).map(Command::in_ledger).collect();
-    store.start_cache();
     if commands.len() < limits::PREFETCH_COMMANDS_MIN {
         return Ok(());
     }
-    let mut wanted = Vec::with_capacity(3 * commands.len());
+    let mut wanted = Wanted { store, keys: Vec::with_capacity(3 * commands.len()) };
     let mut paid = Vec::new();
     let mut stamps = Vec::new();
     for (drill, command) in commands {
-        let mut want = |key| wanted.push(keys::in_ledger(drill, key));
+        let mut want = |key| wanted.add(drill, key);
         match command.action() {
             Command::PlaceOrder { order, account, .. } => {
-                want(keys::order(*order));
-                want(quota_of(account.clone()));
-                want(keys::account_row(account));
+                want(Key::order(*order));
+                want(Key::account_quota(account));
+                want(Key::account_row(account));
             }
             Command::RecordPayment { payment, order, .. }
             | Command::RecordDetailedPayment { payment, order, .. } => {
-                want(keys::order(*order));
+                want(Key::order(*order));
                 want_payment(payment, &mut want);
                 if let Command::RecordDetailedPayment { details, .. } = command.action() {
                     for id in details.exclusive_id.iter().chain(&details.other_ids) {
@@ -144,19 +155,18 @@ pub(super) fn prefetch(
             | Command::Portal(_) => {}
         }
     }
-    store.read_into_cache(std::mem::take(&mut wanted))?;
+    store.read_into_cache(&mut wanted.keys)?;
     // Only its order names a payment's account.
     for (drill, order) in paid {
         if let Some(order) = view::order(&Records { source: store, drill }, order)? {
-            wanted.extend(
-                [keys::account_row(&order.account), quota_of(order.account)]
-                    .map(|key| keys::in_ledger(drill, key)),
-            );
+            wanted.add(drill, Key::account_row(&order.account));
+            wanted.add(drill, Key::account_quota(&order.account));
+            store.keep_decoded_order(drill, order);
         }
     }
     for (drill, stamp) in stamps {
         let records = Records { source: store, drill };
-        stamp.want_rest(&records, |key| wanted.push(keys::in_ledger(drill, key)))?;
+        stamp.want_rest(&records, |key| wanted.add(drill, key))?;
     }
-    store.read_into_cache(wanted)
+    store.read_into_cache(&mut wanted.keys)
 }

@@ -9,6 +9,7 @@ use stampede_domain::DrillId;
 use super::buffer::{BufferView, Item};
 use super::generation::Generation;
 use crate::files::rocks;
+use crate::keys::Key;
 use crate::{StorageError, keys};
 
 pub(super) trait ReadSource {
@@ -131,7 +132,7 @@ impl Layers {
     /// Returns the value of each key in the database alone.
     pub(super) fn find_all_flushed(
         &self,
-        keys: &[Vec<u8>],
+        keys: &[Key],
     ) -> Result<Vec<Option<Vec<u8>>>, StorageError> {
         let values = self.flushed.borrow_dependent().snapshot.multi_get_opt(keys, read_options());
         values.into_iter().collect::<Result<_, _>>().map_err(rocks("read the ledger"))
@@ -171,10 +172,14 @@ impl<'a, S: ReadSource> Records<'a, S> {
 
     pub(super) fn read<R>(
         &self,
-        key: Vec<u8>,
+        key: impl AsRef<[u8]>,
         decode: impl Fn(&[u8]) -> Result<R, StorageError>,
     ) -> Result<Option<R>, StorageError> {
-        self.source.find(&keys::in_ledger(self.drill, key), decode)?.transpose()
+        let found = match self.drill {
+            Some(drill) => self.source.find(&Key::in_drill(drill, key.as_ref()), decode),
+            None => self.source.find(key.as_ref(), decode),
+        };
+        found?.transpose()
     }
 
     /// Returns a cursor over a half-open range, which has no position yet.

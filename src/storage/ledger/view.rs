@@ -25,7 +25,7 @@ use crate::codec::{
     decode_stamping, decode_totals,
 };
 use crate::files::rocks;
-use crate::keys::{self, Table};
+use crate::keys::{self, Key, Table};
 use crate::{LedgerMeta, LedgerState, StorageError};
 
 /// The state after an apply. New readers see it until the next apply is published.
@@ -334,7 +334,7 @@ impl LedgerView for RocksView {
 
 /// The metadata as of the last flush.
 pub(super) fn stored_meta(db: &DB) -> Result<LedgerMeta, StorageError> {
-    Ok(Records::real(db).read(keys::META.to_vec(), decode_meta)?.unwrap_or_default())
+    Ok(Records::real(db).read(keys::META, decode_meta)?.unwrap_or_default())
 }
 
 pub(super) fn series(
@@ -348,14 +348,14 @@ pub(super) fn order(
     source: &Records<'_, impl ReadSource>,
     id: OrderId,
 ) -> Result<Option<Order>, StorageError> {
-    source.read(keys::order(id), decode_order)
+    source.read(Key::order(id), decode_order)
 }
 
 pub(super) fn payment(
     source: &Records<'_, impl ReadSource>,
     name: &PaymentName,
 ) -> Result<Option<Payment>, StorageError> {
-    source.read(keys::payment(name), decode_payment)
+    source.read(Key::payment(name), decode_payment)
 }
 
 pub(super) fn refund(
@@ -369,7 +369,7 @@ pub(super) fn alias(
     source: &Records<'_, impl ReadSource>,
     alias: &PaymentName,
 ) -> Result<Option<PaymentId>, StorageError> {
-    source.read(keys::alias(alias), keys::decode_alias_value)
+    source.read(Key::alias(alias), keys::decode_alias_value)
 }
 
 pub(super) fn correction(
@@ -397,7 +397,7 @@ pub(super) fn quota(
     source: &Records<'_, impl ReadSource>,
     holder: &QuotaHolder,
 ) -> Result<Option<Quota>, StorageError> {
-    source.read(keys::quota(holder), decode_quota)
+    source.read(Key::quota(holder), decode_quota)
 }
 
 pub(super) fn seals(
@@ -413,7 +413,7 @@ pub(super) fn stamping(
     order: OrderId,
     document: DocumentDigest,
 ) -> Result<Option<Stamping>, StorageError> {
-    source.read(keys::stamping(order, document), decode_stamping)
+    source.read(Key::stamping(order, document), decode_stamping)
 }
 
 pub(super) fn policy(
@@ -428,7 +428,7 @@ pub(super) fn document(
     series: SeriesCode,
     number: StampNumber,
 ) -> Result<Option<DocumentDigest>, StorageError> {
-    source.read(keys::document(series, number), keys::decode_document_value)
+    source.read(Key::document(series, number), keys::decode_document_value)
 }
 
 pub(super) fn refunds_due(
@@ -447,7 +447,7 @@ pub(super) fn refunds_due(
     while found.len() < limit
         && let Some(key) = cursor.value()
     {
-        let record = source.read(key.to_vec(), decode_refund)?;
+        let record = source.read(key, decode_refund)?;
         // Planted bug 3 makes a forgotten payment fall due twice. The node must not detect that
         // before the drill does.
         let due = record
@@ -468,7 +468,7 @@ pub(super) fn refunds_due(
 }
 
 pub(super) fn totals(source: &Records<'_, impl ReadSource>) -> Result<Totals, StorageError> {
-    Ok(source.read(keys::TOTALS.to_vec(), decode_totals)?.unwrap_or_default())
+    Ok(source.read(keys::TOTALS, decode_totals)?.unwrap_or_default())
 }
 
 pub(super) fn all_series(

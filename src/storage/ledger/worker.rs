@@ -148,7 +148,7 @@ fn load(generation: &Arc<Generation>) -> Result<Loaded, StorageError> {
     let store = WriteBehind::new(generation);
     let books = BookKeeper::load(&store)?;
     let passed = Watermarks::default();
-    let refunds_due = RefundsDue::count(&Records::real(&store), &passed)?;
+    let refunds_due = RefundsDue::count(&Records::real(&store.pinned()), &passed)?;
     let state = PublishedState::new(store.pinned(), meta, refunds_due, passed)?;
     Ok(Loaded { store, books, state })
 }

@@ -11,6 +11,7 @@ use std::time::Instant;
 
 use hashbrown::HashMap;
 use rocksdb::{DBRawIterator, ReadOptions};
+use stampede_domain::{DrillId, Order, OrderId};
 
 use super::buffer::{BufferView, WriteBuffer};
 use super::empty_ranges::EmptyRanges;
@@ -22,10 +23,11 @@ use super::indexes::{cross_check, rebuild};
 use super::source::{Layers, ReadSource, Records};
 use crate::codec::encode_meta;
 use crate::files::io;
+use crate::keys::Key;
 use crate::{LedgerMeta, RocksView, StorageError, keys, limits};
 
 /// Keys with their values in the database, if they have any.
-type Cache = HashMap<Vec<u8>, Option<Vec<u8>>>;
+type Cache = HashMap<Key, Option<Vec<u8>>>;
 
 pub(super) struct WriteBehind {
     layers: Layers,
@@ -34,7 +36,9 @@ pub(super) struct WriteBehind {
     buffer_created_at: Instant,
     empty: RefCell<EmptyRanges>,
     /// What the current apply has read from the database, which does not change meanwhile.
-    cache: RefCell<Option<Cache>>,
+    cache: RefCell<Cache>,
+    /// The orders that the prefetch has decoded, until they are read or written.
+    decoded_orders: RefCell<HashMap<(Option<DrillId>, OrderId), Order>>,
     /// While set, a look-up that needs the database fails instead.
     pub(super) is_memory_only: Cell<bool>,
     /// Unset until [`Self::count_expiries`], and again after a rollback.
@@ -65,6 +69,7 @@ impl WriteBehind {
             buffer_created_at: Instant::now(),
             empty: RefCell::default(),
             cache: RefCell::default(),
+            decoded_orders: RefCell::default(),
             is_memory_only: Cell::new(false),
             expiries: RefCell::default(),
             flushing: None,
@@ -98,29 +103,41 @@ impl WriteBehind {
         Ok(())
     }
 
-    /// Call it at the start of an apply.
-    pub(super) fn start_cache(&self) {
-        self.cache.replace(Some(Cache::default()));
-    }
-
     /// Call it at the end of an apply.
     pub(super) fn drop_cache(&self) {
         self.cache.take();
+        self.decoded_orders.take();
     }
 
-    /// Reads those of `keys` that need the database, in one call.
-    pub(super) fn read_into_cache(&self, mut keys: Vec<Vec<u8>>) -> Result<(), StorageError> {
+    pub(super) fn keep_decoded_order(&self, drill: Option<DrillId>, order: Order) {
+        self.decoded_orders.borrow_mut().insert((drill, order.id), order);
+    }
+
+    pub(super) fn take_decoded_order(&self, drill: Option<DrillId>, id: OrderId) -> Option<Order> {
+        self.decoded_orders.borrow_mut().remove(&(drill, id))
+    }
+
+    pub(super) fn is_buffered(&self, key: &[u8]) -> bool {
+        self.buffers().iter().any(|buffer| buffer.find(key, |_| ()).is_some())
+    }
+
+    pub(super) fn needs_database(&self, key: &[u8]) -> bool {
+        !self.empty.borrow_mut().contains(key)
+            && !self.is_buffered(key)
+            && !self.cache.borrow().contains_key(key)
+    }
+
+    /// Reads `keys` from the database in one call, and leaves the list empty.
+    pub(super) fn read_into_cache(&self, keys: &mut Vec<Key>) -> Result<(), StorageError> {
+        if keys.is_empty() {
+            return Ok(());
+        }
         let mut empty = self.empty.borrow_mut();
         let mut cache = self.cache.borrow_mut();
-        keys.retain(|key| {
-            !empty.contains(key)
-                && self.buffers().iter().all(|buffer| buffer.find(key, |_| ()).is_none())
-        });
-        let values = self.layers.find_all_flushed(&keys)?;
-        let cache = cache.as_mut().expect("an apply has started the cache");
+        let values = self.layers.find_all_flushed(keys)?;
         cache.reserve(keys.len());
-        for (key, value) in keys.into_iter().zip(values) {
-            if value.is_none() && !empty.contains(&key) {
+        for (key, value) in keys.drain(..).zip(values) {
+            if value.is_none() {
                 empty.note_absent(&self.layers, &key)?;
             }
             cache.insert(key, value);
@@ -246,7 +263,7 @@ impl ReadSource for WriteBehind {
     ) -> Result<Option<T>, StorageError> {
         let mut empty = self.empty.borrow_mut();
         let mut cache = self.cache.borrow_mut();
-        if let Some(cached) = cache.as_ref().and_then(|cache| cache.get(key)) {
+        if let Some(cached) = cache.get(key) {
             return Ok(cached.as_deref().map(read));
         }
         if empty.contains(key) {
@@ -261,9 +278,7 @@ impl ReadSource for WriteBehind {
         }
         let found = value.as_deref().map(read);
         // The digest and the indexes read a changed record again.
-        if let Some(cache) = cache.as_mut() {
-            cache.insert(key.to_vec(), value);
-        }
+        cache.insert(Key::from_slice(key), value);
         Ok(found)
     }
 

@@ -48,7 +48,10 @@ impl LedgerView for WriterView<'_> {
     }
 
     fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
-        view::order(&self.records, id)
+        match self.records.source.take_decoded_order(self.records.drill, id) {
+            Some(order) => Ok(Some(order)),
+            None => view::order(&self.records, id),
+        }
     }
 
     fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {

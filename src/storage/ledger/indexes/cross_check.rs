@@ -10,9 +10,10 @@ use stampede_domain::{
 
 use super::accounts::{self, AccountIndex};
 use crate::codec::corrupt;
+use crate::keys::Key;
 use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view;
-use crate::{StorageError, keys, limits};
+use crate::{StorageError, limits};
 
 /// A drill must be the one to detect a planted bug.
 pub(in crate::ledger) fn is_enabled() -> bool {
@@ -66,7 +67,7 @@ pub(super) fn replaced_stamping(
     before: &Stamping,
 ) -> Result<(), StorageError> {
     let order = view::order(records, before.order)?.ok_or_else(super::stamping_without_order)?;
-    let head = keys::account_stamping(&order.account, before.document, None);
+    let head = Key::account_stamping(&order.account, before.document, None);
     let row = records.read(head, |_| Ok(()))?;
     require(row.is_some(), "index of stampings by account")
 }

@@ -8,7 +8,7 @@ use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::StorageError;
 use crate::codec::{decode_order, decode_payment, decode_refund, decode_stamping};
 use crate::files::rocks;
-use crate::keys::{self, Table};
+use crate::keys::{self, Key, Table};
 use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view;
 
@@ -73,8 +73,8 @@ pub(super) fn for_each_entry(
         holder_keys(order, &stamping)
             .try_for_each(|key| add(key, &keys::holder_value(order.id, 1)))?;
         let value = keys::account_stamping_value(&stamping);
-        let plain = |key| keys::account_stamping(&order.account, key, Some(stamping.place));
-        stamping.account_keys().try_for_each(|key| add(plain(key), &value))?;
+        let plain = |key| Key::account_stamping(&order.account, key, Some(stamping.place));
+        stamping.account_keys().try_for_each(|key| add(plain(key).to_vec(), &value))?;
         stamping.serials().try_for_each(|(series, number)| {
             add(keys::document(series, number), stamping.key().as_bytes())
         })

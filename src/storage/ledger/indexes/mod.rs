@@ -18,6 +18,7 @@ pub(super) mod repair;
 mod stamps;
 
 pub(super) use accounts::AccountIndex;
+use hashbrown::HashMap;
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, next_unused};
 use stampede_domain::ledger::Edit;
@@ -32,6 +33,7 @@ use super::source::Records;
 use super::view;
 use super::write_behind::WriteBehind;
 use crate::codec::corrupt;
+use crate::keys::Key;
 use crate::{StorageError, keys};
 
 /// Updates the indexes with the edits of one entry.
@@ -39,6 +41,8 @@ use crate::{StorageError, keys};
 pub(super) struct IndexWriter {
     /// Each with whether it is new.
     stampings: Vec<(Option<DrillId>, Stamping, bool)>,
+    /// The orders whose stamps were used, so that their stampings need not decode them again.
+    stamped: HashMap<(Option<DrillId>, OrderId), Order>,
     accounts: AccountWriter,
     /// The stampings that were changed, as they were before.
     replaced: Vec<(Option<DrillId>, Stamping)>,
@@ -65,7 +69,10 @@ impl IndexWriter {
         }
         match (before, after) {
             (Some(Change::Order(before)), Change::Order(order)) => {
-                self.accounts.edit(drill, Some(before), order)
+                if order.stamped() > before.stamped() {
+                    self.stamped.insert((drill, order.id), order.clone());
+                }
+                self.accounts.edit(drill, Some(before), order);
             }
             (None, Change::Order(order)) => self.accounts.edit(drill, None, order),
             (_, Change::Payment(payment)) => add_payment(buffer, drill, payment),
@@ -88,12 +95,16 @@ impl IndexWriter {
         self.stampings.sort_unstable_by_key(|(_, stamping, _)| stamping.place);
         for (drill, stamping, is_new) in self.stampings {
             let records = Records { source: store, drill };
-            let order =
-                view::order(&records, stamping.order)?.ok_or_else(stamping_without_order)?;
+            let order = match self.stamped.get(&(drill, stamping.order)) {
+                Some(order) => order,
+                None => {
+                    &view::order(&records, stamping.order)?.ok_or_else(stamping_without_order)?
+                }
+            };
             if is_new {
                 add_stamping(&records, &order.account, &stamping)?;
             }
-            for key in holder_keys(&order, &stamping) {
+            for key in holder_keys(order, &stamping) {
                 buffer.put(&keys::in_ledger(drill, key), &keys::holder_value(order.id, 1));
             }
         }
@@ -106,7 +117,7 @@ pub(super) fn read_for_sale(
     records: &Records<'_, WriteBehind>,
     order: &Order,
 ) -> Result<(), StorageError> {
-    records.read(keys::account_row(&order.account), |_| Ok(())).map(drop)
+    records.read(Key::account_row(&order.account), |_| Ok(())).map(drop)
 }
 
 /// After a restore, a stamping may have serials outside its order's range. Each is a range of its
@@ -143,10 +154,10 @@ fn add_stamping(
     let value = keys::account_stamping_value(stamping);
     for key in stamping.account_keys() {
         let has_earlier = records
-            .read(keys::account_stamping(account, key, None), |first| Ok(first != value))?
+            .read(Key::account_stamping(account, key, None), |first| Ok(first != value))?
             == Some(true);
-        let key = keys::account_stamping(account, key, has_earlier.then_some(stamping.place));
-        records.source.buffer().put(&keys::in_ledger(records.drill, key), &value);
+        let key = Key::account_stamping(account, key, has_earlier.then_some(stamping.place));
+        records.source.buffer().put(&key.in_ledger(records.drill), &value);
     }
     Ok(())
 }

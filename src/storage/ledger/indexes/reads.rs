@@ -11,6 +11,7 @@ use stampede_domain::{
 use super::accounts::{self, AccountIndex};
 use crate::codec::{corrupt, decode_payment, decode_stamping};
 use crate::files::rocks;
+use crate::keys::Key;
 use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view::{self, RocksView};
 use crate::{StorageError, keys, limits};
@@ -100,8 +101,7 @@ impl RocksView {
         while found.len() < limit
             && let Some(key) = cursor.value()
         {
-            match records.read(key.to_vec(), decode_payment)?.filter(|payment| payment.order == id)
-            {
+            match records.read(key, decode_payment)?.filter(|payment| payment.order == id) {
                 Some(payment) => found.push(payment),
                 // Planted bug 3 forgets payments, which the drill must be the one to detect.
                 None if Bug::ForgetPaymentsOnRestart.is_active() => {}
@@ -211,7 +211,7 @@ pub(in crate::ledger) fn account_stamping(
     document: DocumentDigest,
 ) -> Result<Option<Stamping>, StorageError> {
     let first = records.read(
-        keys::account_stamping(account, document, None),
+        Key::account_stamping(account, document, None),
         keys::decode_account_stamping_value,
     )?;
     let Some((order, key)) = first else { return Ok(None) };

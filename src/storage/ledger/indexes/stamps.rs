@@ -13,6 +13,7 @@ use stampede_domain::{
 use super::accounts::AccountIndex;
 use crate::codec::corrupt;
 use crate::files::rocks;
+use crate::keys::Key;
 use crate::ledger::view::RocksView;
 use crate::{StorageError, keys, limits};
 
@@ -109,13 +110,13 @@ impl RocksView {
         query: &StampQuery,
     ) -> Result<StampPage, StorageError> {
         // A page that starts within the first stamping starts at the head.
-        let head = keys::account_stamping(&query.account, key, None);
+        let head = Key::account_stamping(&query.account, key, None);
         let first = self.records().read(head, |value| {
             keys::decode_place(value.get(..keys::PLACE_BYTES).unwrap_or_default())
         })?;
         let from = query.from.map(|from| from.stamping).filter(|from| Some(*from) > first);
         let [start, end] = [from, Some(keys::LAST_PLACE)]
-            .map(|place| keys::account_stamping(&query.account, key, place));
+            .map(|place| Key::account_stamping(&query.account, key, place).to_vec());
         let mut cursor = self.records().range(start, end);
         let mut page = StampPage::default();
         cursor.seek_to_first();

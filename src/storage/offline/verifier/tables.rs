@@ -15,7 +15,7 @@ use crate::codec::{
     corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_quota,
     decode_refund, decode_seals, decode_series, decode_stamping, encode_quota, encode_stamping,
 };
-use crate::keys::{self, Table};
+use crate::keys::{self, Key, Table};
 use crate::limits::VERIFY_VIOLATIONS_MAX;
 use crate::sort::{Insert, sorted};
 use crate::{LedgerScan, StorageError};
@@ -199,7 +199,7 @@ impl Tables for DiskTables<'_> {
                 order.quota_holders().filter(|_| order.is_awaiting_payment()).try_for_each(
                     |holder| {
                         // No name has a space, so it keeps a key from being the prefix of another.
-                        let key = [&keys::quota(&holder)[..], b" "].concat();
+                        let key = [&Key::quota(&holder)[..], b" "].concat();
                         insert(
                             key,
                             &encode_quota(&Quota {

@@ -6,7 +6,7 @@
 use stampede_domain::{AccountId, Order, Place};
 
 use super::{Link, Page, Placed, Row, Unused};
-use crate::keys::{self, Table};
+use crate::keys::{self, Key, Table};
 use crate::ledger::indexes::derive::for_each_row;
 use crate::ledger::source::{ReadSource, Records};
 use crate::{StateDigest, StorageError};
@@ -73,7 +73,7 @@ pub(in crate::ledger::indexes) fn form(
         }
         if !matches!(sorted.peek(), Some(Ok((next, _))) if *next == account) {
             row.encode_into(&mut value);
-            store(keys::account_row(&account), &value)?;
+            store(Key::account_row(&account).to_vec(), &value)?;
             row.clear();
         }
     }

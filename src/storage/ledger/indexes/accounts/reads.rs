@@ -7,7 +7,7 @@ use stampede_domain::{AccountId, Place};
 use super::{Link, NAME, Page, Placed, Row, Unused, broken};
 use crate::StorageError;
 use crate::files::rocks;
-use crate::keys::{self, Table};
+use crate::keys::{self, Key, Table};
 use crate::ledger::indexes::cross_check::require;
 use crate::ledger::source::{Cursor, ReadSource, Records};
 
@@ -22,7 +22,7 @@ impl<'a, S: ReadSource> AccountIndex<'a, S> {
     }
 
     fn row(&self) -> Result<Row, StorageError> {
-        Ok(self.records.read(keys::account_row(self.account), Row::decode)?.unwrap_or_default())
+        Ok(self.records.read(Key::account_row(self.account), Row::decode)?.unwrap_or_default())
     }
 
     fn find_link(&self, issued: Place) -> Result<Option<Link>, StorageError> {

@@ -3,6 +3,7 @@
 use stampede_domain::{AccountId, DrillId, Order, Place};
 
 use super::{AccountIndex, Ends, Link, NAME, Placed, Row, Unused, broken};
+use crate::keys::Key;
 use crate::ledger::buffer::WriteBuffer;
 use crate::ledger::indexes::cross_check::require;
 use crate::ledger::source::{ReadSource, Records};
@@ -75,7 +76,7 @@ impl AccountWriter {
         let mut value = Vec::new();
         for events in self.events.chunk_by(|(owner, _), (next, _)| owner == next) {
             let ((drill, account), _) = &events[0];
-            let key = keys::in_ledger(*drill, keys::account_row(account));
+            let key = Key::account_row(account).in_ledger(*drill);
             row.clear();
             source.find(&key, |stored| row.fill(stored))?.transpose()?;
             let index = AccountIndex::new(&Records { source, drill: *drill }, account);
