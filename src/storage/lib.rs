@@ -314,8 +314,9 @@ pub trait LedgerState: LedgerView<Error = StorageError> {
         None
     }
 
-    /// The same state, in which a read of a record fails if it needs the disk, or `None` if the
-    /// store cannot tell. The compatibility promise does not cover this method.
+    /// The same state, in which a look-up fails if it could wait for the disk, or `None` if the
+    /// store cannot tell. It is not for range reads. The compatibility promise does not cover this
+    /// method.
     #[doc(hidden)]
     fn memory_only(&self) -> Option<Self>
     where

@@ -79,6 +79,12 @@ pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
 /// Commands that consensus applies on its own thread. They take a fraction of a millisecond, so
 /// heartbeats do not wait for them.
 pub const INLINE_APPLY_COMMANDS_MAX: usize = 64;
+/// The same if they need the block cache. More commands gain from a prefetch, and one miss would
+/// waste the work of all.
+pub(crate) const INLINE_CACHED_COMMANDS_MAX: usize = 8;
+/// How long async threads may read a database that was found idle. It outlasts two of
+/// [`LEDGER_POLL_INTERVAL`], the longest pause between checks.
+pub(crate) const IDLE_LEASE: Duration = Duration::from_millis(250);
 /// Largest size of each of the ledger's two write buffers, twice the default. It bounds the replay
 /// after a crash, and the memory that an open list keeps.
 pub const LEDGER_WRITE_BUFFER_BYTES: usize = 192 * 1024 * 1024;

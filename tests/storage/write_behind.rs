@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use prost::Message;
 use stampede_domain::{Change, LedgerView, MemoryLedger, Overlay};
@@ -57,6 +58,38 @@ async fn views_keep_their_state_across_background_flushes() {
     }
 }
 
+async fn first_success<T, E>(read: impl Fn() -> Result<T, E>) -> T {
+    for _ in 0..2_000 {
+        if let Ok(found) = read() {
+            return found;
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    panic!("the block cache never answered");
+}
+
+/// Waits until the block cache may be read. No file spans this key, so it needs no block.
+async fn wait_until_idle(ledger: &RocksLedger) {
+    let memory = ledger.view().memory_only().unwrap();
+    first_success(|| memory.policy(u32::MAX)).await;
+}
+
+#[tokio::test]
+async fn single_commands_agree_with_the_model_over_flushed_records() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = open_ledger(dir.path()).unwrap();
+    let mut twin = Twin::default();
+    for part in single_commands(24).chunks(150) {
+        ledger.flush().await.unwrap();
+        wait_until_idle(&ledger).await;
+        for entry in part.chunks(1) {
+            assert_eq!(ledger.apply(entry.to_vec()).await.unwrap(), twin.apply(entry));
+        }
+    }
+    assert_eq!((ledger.recent_digests(), contents(&ledger)), (twin.digests, twin.ledger));
+    assert_sound(&ledger);
+}
+
 #[tokio::test]
 async fn memory_only_view_gives_the_right_record_or_fails() {
     let dir = tempfile::tempdir().unwrap();
@@ -67,6 +100,7 @@ async fn memory_only_view_gives_the_right_record_or_fails() {
     let ledger = open_ledger(dir.path()).unwrap();
     let view = ledger.view();
     let memory = view.memory_only().unwrap();
+    wait_until_idle(&ledger).await;
     let mut misses = 0;
     for payment in twin.ledger.all_payments() {
         match memory.payment(&payment.name) {
@@ -79,7 +113,8 @@ async fn memory_only_view_gives_the_right_record_or_fails() {
         for (payment, refund) in &expected.payments {
             assert_eq!(refund.as_ref(), twin.ledger.peek_refund(&payment.name));
         }
-        assert_eq!(memory.payment(&payment.name).unwrap().as_ref(), Some(payment));
+        view.payment(&payment.name).unwrap();
+        assert_eq!(first_success(|| memory.payment(&payment.name)).await.as_ref(), Some(payment));
     }
     assert!(misses > 0, "the first look-up needs the disk");
 }

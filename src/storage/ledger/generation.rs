@@ -11,6 +11,7 @@ use rocksdb::{
 };
 use stampede_domain::FeatureLevel;
 
+use super::idle_lease::IdleLease;
 use super::{recovery, view};
 use crate::codec::corrupt;
 use crate::files::{
@@ -35,6 +36,7 @@ const FIRST: u64 = 1;
 pub(crate) struct Generation {
     pub(super) number: u64,
     pub(super) memory: MemoryBudget,
+    pub(super) idle: IdleLease,
     dir: PathBuf,
     /// `None` only during drop.
     db: Option<DB>,
@@ -147,6 +149,7 @@ impl Generation {
         let generation = Self {
             number,
             memory,
+            idle: IdleLease::default(),
             dir,
             db: Some(db),
             retired: AtomicBool::new(false),
@@ -200,6 +203,20 @@ impl Generation {
             Err(stalled) if stalled.kind() == ErrorKind::Incomplete => Ok(()),
             written => written.map_err(rocks("compact the ledger")),
         }
+    }
+
+    /// Returns whether a compaction is running or due.
+    pub(super) fn is_compacting(&self) -> Result<bool, StorageError> {
+        let running = properties::NUM_RUNNING_COMPACTIONS;
+        // A compaction may start between two questions, and is then no longer pending.
+        for property in [running, properties::COMPACTION_PENDING, running] {
+            let count =
+                self.property_int_value(property).map_err(rocks("read storage statistics"))?;
+            if count != Some(0) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     pub(super) fn retire(&self) {

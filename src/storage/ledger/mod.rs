@@ -29,6 +29,7 @@ mod entry_writer;
 mod flush;
 mod generation;
 mod history;
+mod idle_lease;
 mod index_scrub;
 mod indexes;
 mod list;

@@ -8,9 +8,14 @@ use stampede_domain::DrillId;
 
 use super::buffer::{BufferView, Item};
 use super::generation::Generation;
-use crate::files::rocks;
+use crate::files::{io, rocks};
 use crate::keys::Key;
 use crate::{StorageError, keys};
+
+/// The error of a read that may not block, and that another thread must repeat.
+pub(super) fn would_block() -> StorageError {
+    io("read the ledger")("the read could wait for the disk")
+}
 
 pub(super) trait ReadSource {
     /// The writes that the database lacks, newest first.
@@ -116,16 +121,26 @@ impl Layers {
         self.flushed.borrow_owner()
     }
 
-    /// Like [`ReadSource::find_flushed`], but fails if it needs a block that is not cached.
+    /// Returns whether a reader has the same state of the database.
+    pub(super) fn is_shared(&self) -> bool {
+        Arc::strong_count(&self.flushed) > 1
+    }
+
+    /// Like [`ReadSource::find_flushed`], but fails if it needs a block that is not cached, or if
+    /// the database is not idle.
     ///
-    /// There is no such form of `MultiGet`, which may report an uncached key as an empty value.
+    /// An uncached filter counts as a match. An uncached index or data block, or a file that is not
+    /// open, ends the search with an error, so no older value shows through. There is no such form
+    /// of `MultiGet`, which may report an uncached key as an empty value.
     pub(super) fn find_cached<T>(
         &self,
         key: &[u8],
         read: impl FnOnce(&[u8]) -> T,
     ) -> Result<Option<T>, StorageError> {
         let options = &self.flushed.borrow_dependent().from_cache;
-        let found = self.generation().get_pinned_opt(key, options);
+        let generation = self.generation();
+        let found = generation.idle.try_read(|| generation.get_pinned_opt(key, options));
+        let found = found.ok_or_else(would_block)?;
         Ok(found.map_err(rocks("read the ledger"))?.as_deref().map(read))
     }
 

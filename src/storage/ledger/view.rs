@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use rocksdb::{DB, DBRawIterator, ReadOptions, ReadTier};
+use rocksdb::{DB, DBRawIterator, ReadOptions};
 use stampede_base::planted::Bug;
 use stampede_domain::ledger::DrillView;
 use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
@@ -17,7 +17,7 @@ use stampede_domain::{
 };
 
 use super::buffer::BufferView;
-use super::source::{Layers, ReadSource, Records};
+use super::source::{Layers, ReadSource, Records, would_block};
 use super::{RefundsDue, indexes};
 use crate::codec::{
     corrupt, decode_approval, decode_correction, decode_endpoint, decode_meta, decode_order,
@@ -156,6 +156,11 @@ impl RocksView {
         &self.published.refunds_due
     }
 
+    /// Fails in a memory-only view, because opening or closing a cursor may block.
+    pub(super) fn check_range_reads(&self) -> Result<(), StorageError> {
+        if self.is_memory_only { Err(would_block()) } else { Ok(()) }
+    }
+
     pub(super) fn state(&self) -> &Layers {
         &self.published.layers
     }
@@ -178,12 +183,8 @@ impl ReadSource for RocksView {
         }
     }
 
-    fn cursor(&self, mut options: ReadOptions) -> DBRawIterator<'_> {
-        if self.is_memory_only {
-            options.set_read_tier(ReadTier::BlockCache);
-            // Otherwise the last cursor over a compacted file deletes that file.
-            options.set_background_purge_on_iterator_cleanup(true);
-        }
+    fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
+        assert!(!self.is_memory_only, "a memory-only view reads no ranges");
         self.state().cursor(options)
     }
 }

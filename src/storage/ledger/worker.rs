@@ -17,7 +17,7 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use rocksdb::checkpoint::Checkpoint;
 use stampede_base::planted::Bug;
-use stampede_domain::{Command, DrillId, LedgerTime, LedgerView, Overlay, Reply};
+use stampede_domain::{Command, DrillId, LedgerTime, LedgerView, Outcome, Overlay, Reply};
 use tokio::sync::oneshot;
 
 use self::rebuild::{Faults, Upkeep, load_or_rebuild};
@@ -30,7 +30,7 @@ use super::planted_losses;
 use super::prefetch::prefetch;
 use super::source::Records;
 use super::view::{self, PublishedState, RocksView, Watermarks};
-use super::write_behind::WriteBehind;
+use super::write_behind::{Tier, WriteBehind};
 use super::writer_view::WriterView;
 use super::{Generation, RecentDigests, RefundsDue};
 use crate::apply::decide_entry;
@@ -105,12 +105,12 @@ impl SharedWorker {
         {
             return None;
         }
-        self.worker
-            .try_lock()
-            .filter(|worker| {
-                worker.failed.is_none() && !worker.store.is_full() && !worker.is_rebuild_due()
-            })?
-            .apply_in_memory(entry)
+        let mut worker = self.worker.try_lock().filter(|worker| {
+            worker.failed.is_none() && !worker.store.is_full() && !worker.is_rebuild_due()
+        })?;
+        let is_tiny = batch.commands.len() <= limits::INLINE_CACHED_COMMANDS_MAX;
+        let tier = if is_tiny { Tier::BlockCache } else { Tier::Buffers };
+        worker.apply_in_memory(entry, tier)
     }
 }
 
@@ -132,6 +132,10 @@ pub(super) struct Worker {
 /// Returns whether the entry starts a joint configuration, which the next membership entry ends.
 fn is_joint(entry: &CommittedEntry) -> bool {
     matches!(&entry.body, EntryBody::Membership(membership) if membership.voter_sets.len() > 1)
+}
+
+fn is_unapplied_payment(reply: &Reply) -> bool {
+    matches!(&reply.outcome, Outcome::PaymentRecorded(outcome) if outcome.serials().is_none())
 }
 
 struct Loaded {
@@ -213,6 +217,7 @@ impl Worker {
 
     fn tick(&mut self) -> Result<(), StorageError> {
         self.store.generation().check_compactions()?;
+        self.store.update_idle_lease()?;
         self.start_requested_scrub()?;
         self.replace_lost_snapshot()?;
         if self.store.is_overdue() {
@@ -323,23 +328,32 @@ impl Worker {
         Ok(replies)
     }
 
-    /// Returns `None`, with nothing changed, if the entry needs a record from the database.
+    /// Returns `None`, with nothing changed, if the entry needs a record from beyond `tier`.
     fn apply_in_memory(
         &mut self,
         entry: &CommittedEntry,
+        tier: Tier,
     ) -> Option<Result<Vec<Reply>, StorageError>> {
         check_contiguous(&self.meta, entry).ok()?;
+        // Publishing reads the totals, whether or not the entry changes them.
+        if !self.store.is_buffered(&keys::TOTALS) {
+            return None;
+        }
         let mut meta = self.meta.clone();
-        self.store.is_memory_only.set(true);
+        self.store.tier.set(tier);
         let base = WriterView { records: Records::real(&self.store), passed: None };
         let mut overlay = Overlay::new(&base);
         let decided = decide_entry(&mut overlay, &mut meta, entry);
         let indexes = overlay.for_each_changed_order(|drill, order| {
             read_for_sale(&Records { source: &self.store, drill }, order)
         });
-        self.store.is_memory_only.set(false);
+        self.store.tier.set(Tier::Disk);
         // The ledger thread meets any real error again, and reports it.
         let decided = indexes.and(decided).ok()?;
+        // The cross-check of such a payment reads further records.
+        if decided.replies.iter().any(is_unapplied_payment) {
+            return None;
+        }
         // A panic must not leave half an entry for a later flush.
         self.failed = Some(StorageError::Unusable("an apply did not finish".to_owned()));
         self.meta = meta;
@@ -350,6 +364,7 @@ impl Worker {
             &mut self.meta.digest,
             &mut self.refunds_due,
         );
+        self.store.drop_cache();
         if written.as_ref().is_err_and(is_faulty_row) {
             self.failed = self.roll_back().err();
             return None;

@@ -20,7 +20,7 @@ use super::flush::merge::merge_small_files;
 use super::generation::Generation;
 use super::indexes::expiries::Expiries;
 use super::indexes::{cross_check, rebuild};
-use super::source::{Layers, ReadSource, Records};
+use super::source::{Layers, ReadSource, Records, would_block};
 use crate::codec::encode_meta;
 use crate::files::io;
 use crate::keys::Key;
@@ -29,8 +29,19 @@ use crate::{LedgerMeta, RocksView, StorageError, keys, limits};
 /// Keys with their values in the database, if they have any.
 type Cache = HashMap<Key, Option<Vec<u8>>>;
 
+/// The slowest tier that a look-up may read. One that needs more fails.
+#[derive(Clone, Copy)]
+pub(super) enum Tier {
+    Buffers,
+    BlockCache,
+    Disk,
+}
+
 pub(super) struct WriteBehind {
     layers: Layers,
+    /// Earlier states of the database, without buffers. Releasing one takes RocksDB's mutex and may
+    /// start a compaction, so that is not left to its last reader.
+    superseded: Vec<Layers>,
     /// The last flushed buffer. It is used again unless a reader still has it.
     spare: Option<Arc<WriteBuffer>>,
     buffer_created_at: Instant,
@@ -39,8 +50,7 @@ pub(super) struct WriteBehind {
     cache: RefCell<Cache>,
     /// The orders that the prefetch has decoded, until they are read or written.
     decoded_orders: RefCell<HashMap<(Option<DrillId>, OrderId), Order>>,
-    /// While set, a look-up that needs the database fails instead.
-    pub(super) is_memory_only: Cell<bool>,
+    pub(super) tier: Cell<Tier>,
     /// Unset until [`Self::count_expiries`], and again after a rollback.
     pub(super) expiries: RefCell<Option<Expiries>>,
     flushing: Option<JoinHandle<Result<(), StorageError>>>,
@@ -65,12 +75,13 @@ impl WriteBehind {
     pub(super) fn new(generation: &Arc<Generation>) -> Self {
         Self {
             layers: Layers::new(new_buffer(generation), generation),
+            superseded: Vec::new(),
             spare: None,
             buffer_created_at: Instant::now(),
             empty: RefCell::default(),
             cache: RefCell::default(),
             decoded_orders: RefCell::default(),
-            is_memory_only: Cell::new(false),
+            tier: Cell::new(Tier::Disk),
             expiries: RefCell::default(),
             flushing: None,
             merging: None,
@@ -171,6 +182,7 @@ impl WriteBehind {
         + 'static,
     ) -> Result<(), StorageError> {
         self.finish_flush()?;
+        self.generation().idle.revoke();
         let generation = Arc::clone(self.generation());
         let full = Arc::clone(&self.layers.buffers[0].buffer);
         if full.size_bytes() > 0 {
@@ -194,6 +206,22 @@ impl WriteBehind {
         Ok(())
     }
 
+    /// Releases the states that have no readers, and renews the lease if the database is idle.
+    pub(super) fn update_idle_lease(&mut self) -> Result<(), StorageError> {
+        let generation = self.layers.generation();
+        for unused in self.superseded.extract_if(.., |layers| !layers.is_shared()) {
+            generation.idle.revoke();
+            drop(unused);
+        }
+        let is_merging = self.merging.as_ref().is_some_and(|thread| !thread.is_finished());
+        if self.is_flushing() || is_merging || generation.is_compacting()? {
+            generation.idle.revoke();
+        } else {
+            generation.idle.renew();
+        }
+        Ok(())
+    }
+
     pub(super) fn is_flushing(&self) -> bool {
         self.flushing.is_some()
     }
@@ -209,7 +237,8 @@ impl WriteBehind {
         flushing.join().map_err(|_| io("write the ledger")("its thread panicked"))??;
         let generation = Arc::clone(self.generation());
         self.spare = self.layers.buffers.pop().map(|flushed| flushed.buffer);
-        self.layers = Layers::new(self.layers.buffers[0].clone(), &generation);
+        let next = Layers::new(self.layers.buffers.remove(0), &generation);
+        self.superseded.push(std::mem::replace(&mut self.layers, next));
         self.empty.take();
         self.drop_cache();
         // Under load, buffers fill up, and merging can wait.
@@ -269,13 +298,17 @@ impl ReadSource for WriteBehind {
         if empty.contains(key) {
             return Ok(None);
         }
-        if self.is_memory_only.get() {
-            return Err(io("read the ledger")("the record is not in memory"));
-        }
-        let value = self.layers.find_flushed(key, <[u8]>::to_vec)?;
-        if value.is_none() {
-            empty.note_absent(&self.layers, key)?;
-        }
+        let value = match self.tier.get() {
+            Tier::Buffers => return Err(would_block()),
+            Tier::BlockCache => self.layers.find_cached(key, <[u8]>::to_vec)?,
+            Tier::Disk => {
+                let value = self.layers.find_flushed(key, <[u8]>::to_vec)?;
+                if value.is_none() {
+                    empty.note_absent(&self.layers, key)?;
+                }
+                value
+            }
+        };
         let found = value.as_deref().map(read);
         // The digest and the indexes read a changed record again.
         cache.insert(Key::from_slice(key), value);
@@ -284,5 +317,61 @@ impl ReadSource for WriteBehind {
 
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
         self.layers.cursor(options)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc::channel;
+
+    use super::*;
+    use crate::MemoryBudget;
+
+    const KEY: [u8; 2] = [3, 1];
+
+    fn read(store: &WriteBehind, tier: Tier) -> Result<Option<u8>, StorageError> {
+        store.drop_cache();
+        store.tier.set(tier);
+        store.find(&KEY, |value| value[0])
+    }
+
+    fn read_once_idle(store: &mut WriteBehind) -> Result<Option<u8>, StorageError> {
+        for _ in 0..2_000 {
+            store.update_idle_lease().unwrap();
+            let found = read(store, Tier::BlockCache);
+            if found != Err(would_block()) {
+                return found;
+            }
+            std::thread::sleep(limits::LEDGER_STALL_POLL_INTERVAL);
+        }
+        panic!("the database never became idle");
+    }
+
+    #[test]
+    fn block_cache_gives_no_older_value_and_is_not_read_during_a_flush() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = Arc::new(Generation::open_current(dir.path(), MemoryBudget::default()).unwrap());
+        let mut store = WriteBehind::new(&db);
+        let meta = LedgerMeta::default();
+        for version in 0..2 {
+            store.buffer().put(&KEY, &[version]);
+            store.start_flush(&meta, |_, flushed| flushed).unwrap();
+            store.finish_flush().unwrap();
+            let cold = read_once_idle(&mut store);
+            assert!(cold.is_err() || cold == Ok(Some(version)), "{cold:?}");
+            assert_eq!(read(&store, Tier::Disk), Ok(Some(version)));
+            assert_eq!(read_once_idle(&mut store), Ok(Some(version)));
+            assert!(store.superseded.is_empty());
+        }
+        let (resume, stalled) = channel::<()>();
+        let stall = move |_: &Generation, flushed: Result<(), StorageError>| {
+            let _ = stalled.recv();
+            flushed
+        };
+        store.start_flush(&meta, stall).unwrap();
+        assert_eq!(read(&store, Tier::BlockCache), Err(would_block()));
+        store.update_idle_lease().unwrap();
+        assert_eq!(read(&store, Tier::BlockCache), Err(would_block()));
+        drop(resume);
     }
 }

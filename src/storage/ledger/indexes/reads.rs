@@ -92,6 +92,7 @@ impl RocksView {
     }
 
     fn unapplied_payments(&self, id: OrderId, limit: usize) -> Result<Vec<Payment>, StorageError> {
+        self.check_range_reads()?;
         let [start, end] = [keys::FIRST_PLACE, keys::LAST_PLACE]
             .map(|place| keys::unapplied_payment(id, Some(place)));
         let records = self.records();
