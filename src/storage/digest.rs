@@ -25,7 +25,7 @@ use stampede_domain::Change;
 use super::codec::{
     encode_approval, encode_correction, encode_endpoint, encode_order, encode_payment,
     encode_policy, encode_quota, encode_refund, encode_seals, encode_series, encode_stamping,
-    encode_totals, write_order, write_payment,
+    encode_totals, write_order, write_payment, write_quota, write_stamping,
 };
 use super::keys::Key;
 use super::{AuditHash, StateDigest, keys};
@@ -105,11 +105,11 @@ impl EncodedRecord {
             }
             Change::Stamping(stamping) => {
                 self.key.extend_from_slice(&Key::stamping(stamping.order, stamping.key()));
-                self.value = encode_stamping(stamping);
+                write_stamping(&mut self.value, stamping);
             }
             Change::Quota(quota) => {
                 self.key.extend_from_slice(&Key::quota(&quota.holder));
-                self.value = encode_quota(quota);
+                write_quota(&mut self.value, quota);
             }
             Change::QuotaRemoved(holder) => self.key.extend_from_slice(&Key::quota(holder)),
             other => *self = Self::of(other),

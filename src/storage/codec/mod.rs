@@ -53,7 +53,9 @@ pub use entry::{decode_entry, encode_entry, entry_from_proto, entry_to_proto};
 pub(crate) use payment::write_payment;
 pub use payment::{decode_payment, encode_payment};
 pub(crate) use payout::{decode_approval, encode_approval};
-pub(crate) use portal::{decode_endpoint, decode_quota, encode_endpoint, encode_quota};
+pub(crate) use portal::{
+    decode_endpoint, decode_quota, encode_endpoint, encode_quota, write_quota,
+};
 pub(crate) use record::write_order;
 pub use record::{
     decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series,
@@ -66,7 +68,7 @@ use stampede_domain::{
     DocumentDigest, Gateway, OrderId, PaymentId, PaymentName, Quantity, SerialRange, SeriesCode,
     StampNumber,
 };
-pub(crate) use stamping::{decode_seals, encode_seals};
+pub(crate) use stamping::{decode_seals, encode_seals, write_stamping};
 pub use stamping::{decode_stamping, encode_stamping};
 pub use totals::{decode_totals, encode_totals};
 
