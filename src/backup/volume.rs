@@ -81,11 +81,7 @@ impl Volume {
         if folder.join(OWNER).exists() {
             return Ok(());
         }
-        let remembered = self.memory().map_err(|error| {
-            let message = format!("cannot read {MEMORY} in node.data_dir: {error}");
-            Failure::new(Code::Failed, message, "check the file's permissions, and the disk")
-        })?;
-        let remembered = remembered.filter(|memory| memory.path == *folder);
+        let remembered = self.memory()?.filter(|memory| memory.path == *folder);
         if remembered.is_none_or(|memory| FolderId::of(folder).is_ok_and(|id| id == memory.id)) {
             return Ok(());
         }
@@ -100,13 +96,30 @@ impl Volume {
         Err(Failure::new(Code::Failed, message, next))
     }
 
-    fn memory(&self) -> io::Result<Option<Memory>> {
+    /// A damaged file is an error, because without it a bare mount point passes for a new target.
+    fn memory(&self) -> Result<Option<Memory>, Failure> {
         let Some(data_dir) = &self.data_dir else { return Ok(None) };
-        match fs::read(data_dir.join(MEMORY)) {
-            Ok(bytes) => Ok(serde_json::from_slice(&bytes).ok()),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error),
-        }
+        let file = data_dir.join(MEMORY);
+        let bytes = match fs::read(&file) {
+            Ok(bytes) => bytes,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            Err(error) => {
+                let message = format!("cannot read {MEMORY} in node.data_dir: {error}");
+                let next = "check the file's permissions, and the disk";
+                return Err(Failure::new(Code::Failed, message, next));
+            }
+        };
+        serde_json::from_slice::<Memory>(&bytes).map(Some).map_err(|error| {
+            let message = format!(
+                "backup.target has no owner and {MEMORY} is damaged ({error}), so the target's \
+                 volume may not be mounted"
+            );
+            let next = format!(
+                "mount the volume; if the folder is meant to be a new target, delete {}",
+                file.display()
+            );
+            Failure::new(Code::Failed, message, next)
+        })
     }
 
     /// Records the folder, in which the caller has just found its cluster's target.

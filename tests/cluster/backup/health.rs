@@ -176,6 +176,29 @@ fn node_makes_no_new_target_under_a_bare_mount_point() {
 }
 
 #[test]
+fn damaged_record_of_the_folder_does_not_hide_a_bare_mount_point() {
+    let machine = Folder::new();
+    let point = machine.path("mnt");
+    let disk = machine.path("disk");
+    let folder = machine.path("mnt/backups");
+    fs::create_dir(&point).unwrap();
+    let mut cluster = scheduled_with(1, folder.to_str().unwrap(), &[OFTEN]);
+    sell_and_archive(&cluster);
+    cluster.kill(1);
+    let record = cluster.data_dir(1).join("BACKUP_FOLDER");
+    let intact = fs::read(&record).unwrap();
+    fs::write(&record, "{").unwrap();
+    fs::rename(&point, &disk).unwrap();
+    fs::create_dir(&point).unwrap();
+    cluster.start(1);
+    until_reported(&cluster, 1, &["BACKUP_FOLDER is damaged", "mount the volume"]);
+    assert_eq!(machine.names("mnt"), [""; 0]);
+
+    fs::rename(&disk, &point).unwrap();
+    until("the record is repaired", || fs::read(&record).unwrap() == intact);
+}
+
+#[test]
 fn volume_in_fstab_must_be_mounted_at_the_first_start_too() {
     let machine = Folder::new();
     let point = machine.path("back ups");
