@@ -5,7 +5,7 @@ use std::time::Duration;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{Attempt, Channel};
 use stampede_domain::refund::status::{Payer, RefundContext};
-use stampede_domain::{FeatureLevel, LedgerTime, LedgerView, Payment, Refund};
+use stampede_domain::{FeatureLevel, LedgerTime, LedgerView, Payment, Refund, Rupiah};
 use stampede_input::gateway::Source;
 use stampede_transport::wire;
 
@@ -40,6 +40,8 @@ pub(crate) struct Records {
     pub(crate) context: RefundContext,
     /// When the latest recovery was finished, or 0.
     pub(crate) recovered_at: LedgerTime,
+    /// Another payment issued the order and has gone back whole, although stamps were used.
+    pub(crate) has_unpaid_stamps: bool,
     pub(crate) rules: Rules,
 }
 
@@ -54,7 +56,9 @@ impl Records {
         let totals = view.totals()?;
         let context = wire::refund_context(&totals);
         let recovered_at = totals.recovery.finished_at;
-        Ok(Some(Self { payment, refund, context, recovered_at, rules }))
+        let has_unpaid_stamps = other_issuing_payment(view, &payment)?
+            .is_some_and(|other| other.reversed() >= other.amount && other.lost > Rupiah::ZERO);
+        Ok(Some(Self { payment, refund, context, recovered_at, has_unpaid_stamps, rules }))
     }
 
     /// An attempt can outlive the refund's settlement, because the gateway may still pay it.
@@ -113,5 +117,17 @@ impl Records {
             return self.refund.payout.obstacle != Some(Obstacle::DryRun);
         }
         status.obstacle != Some(Obstacle::DailyCapReached)
+    }
+}
+
+/// Returns the payment that issued the order of `payment`, unless that is `payment` itself.
+fn other_issuing_payment<V: LedgerView>(
+    view: &V,
+    payment: &Payment,
+) -> Result<Option<Payment>, V::Error> {
+    let Some(order) = view.order(payment.order)? else { return Ok(None) };
+    match order.issue() {
+        Some(issue) if issue.paid_by != payment.name => view.payment(&issue.paid_by),
+        _ => Ok(None),
     }
 }

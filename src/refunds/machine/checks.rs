@@ -40,7 +40,7 @@ pub(super) fn rule_out_doubts<'a>(
     if count_failures(statement, Obstacle::is_doubt) > 0 && !records.refund.payout.is_released {
         return Err(Obstacle::BooksDiffer);
     }
-    if may_have_paid_a_lost_void(records) && !records.refund.payout.is_released {
+    if may_have_paid_for_a_lost_sale(records) && !records.refund.payout.is_released {
         return Err(Obstacle::BooksDiffer);
     }
     if may_have_unseen_request(records) || may_have_unseen_cause(records) {
@@ -49,17 +49,17 @@ pub(super) fn rule_out_doubts<'a>(
     Ok(statement)
 }
 
-/// Whether a payment that issued no stamps after a restore has been returned in part. A lost
-/// history may have issued its order, and refunded a void. The order's other payment then went back
-/// whole, so the rest of this one would be too much.
-fn may_have_paid_a_lost_void(records: &Records) -> bool {
+/// Whether a payment that issued no stamps may have issued them in a history that a restore lost.
+/// The order's other payment then went back whole, so this one must cover the seller's share of a
+/// void, or the stamps that were used.
+fn may_have_paid_for_a_lost_sale(records: &Records) -> bool {
     let issued_stamps = matches!(
         records.refund.reason,
         RefundReason::Void | RefundReason::SellerFault | RefundReason::ReversalUndone
     );
     let precedes_recovery_end = records.payment.recorded_at <= records.recovered_at;
     let is_partly_returned = records.refund.amount < records.payment.amount;
-    !issued_stamps && precedes_recovery_end && is_partly_returned
+    !issued_stamps && precedes_recovery_end && (is_partly_returned || records.has_unpaid_stamps)
 }
 
 /// Whether the ledger has a reversal or a failed transfer that the gateway may not show yet.

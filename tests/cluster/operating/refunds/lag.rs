@@ -184,6 +184,33 @@ fn rest_of_a_payment_whose_void_was_lost_waits_for_a_clerk() {
     until("the rest is paid", || shop.gateways.charge("t-voided").paid() == [part, PRICE - part]);
 }
 
+#[test]
+fn swapped_payment_goes_back_whole_unless_its_stamp_is_used() {
+    let mut shop = Shop::paying(1, NO_LAG);
+    let folder = tempfile::tempdir().unwrap();
+    let target = folder.path().to_str().unwrap();
+    shop.cluster.json(None, &["backup", "create", target]);
+    restore(&mut shop, target);
+
+    // The payment that the lost history returned as the second one now arrives first.
+    for (id, is_used) in [("t-used", true), ("t-unused", false)] {
+        let order = shop.place();
+        let other = format!("{id}-other");
+        shop.charge(id, &order, PRICE, QRIS, &[]);
+        shop.record(&other, &order, PRICE);
+        shop.record(id, &order, PRICE);
+        if is_used {
+            shop.run(&format!("stamp apply {order} --sha256 {}", "a".repeat(64)));
+        }
+        shop.run(&format!("payment reverse midtrans/{other} --kind refund --reference r-1 --yes"));
+    }
+    shop.run("recover finish --no-payouts");
+    shop.set_clock_ahead(LONG_LAG.status_lag);
+    shop.assert_paid_once("t-unused", PRICE);
+    shop.assert_unsent("t-used", "books_differ", "clerk");
+    shop.assert_sound();
+}
+
 /// Replaces the shop's cluster with one that is restored from `target`.
 fn restore(shop: &mut Shop, target: &str) {
     shop.cluster.kill(1);
