@@ -61,7 +61,7 @@ obstacles! {
     TooManyFailures "too_many_failures" TWO Destination "the gateway's transfers for this refund keep failing";
     LinkFailed "link_failed" TWO Destination "the last payout link expired, or its transfer failed";
     NotConfirmed "not_confirmed" TWO Clerk "the gateway does not confirm that it received this payment";
-    BooksDiffer "books_differ" TWO Clerk "the gateway has returned money that the ledger does not know: reconcile first";
+    BooksDiffer "books_differ" TWO Clerk "the gateway may have returned this money: reconcile all of the order's payments";
     PayoutBounced "payout_bounced" TWO Clerk "its payout came back or was corrected, so a clerk must check it first";
     Abandoned "abandoned" TWO Clerk "a clerk has abandoned the last attempt";
     Claimed "claimed" TWO Derived "a clerk is paying it by hand";

@@ -74,8 +74,8 @@ export const INDONESIAN = {
   "The gateway has no API that finds this payment by the ids in the ledger":
     "Gateway tidak memiliki API untuk menemukan pembayaran ini dengan ID di buku besar",
   "The gateway has not settled the payment yet": "Gateway belum menyelesaikan settlement pembayaran ini",
-  "The gateway has returned money that the ledger does not know: reconcile first":
-    "Gateway telah mengembalikan dana yang belum tercatat di buku besar: lakukan rekonsiliasi dahulu",
+  "The gateway may have returned this money: reconcile all of the order's payments":
+    "Gateway mungkin telah mengembalikan dana ini: lakukan rekonsiliasi semua pembayaran pesanannya",
   "The gateway or the wallet refuses refunds for now":
     "Gateway atau dompet digital menolak pengembalian dana untuk sementara",
   "The gateway refunds this payment method only in full":

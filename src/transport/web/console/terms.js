@@ -94,7 +94,7 @@ export const obstacleText = namer({
   too_many_failures: t("The gateway's transfers for this refund keep failing"),
   link_failed: t("The last payout link expired, or its transfer failed"),
   not_confirmed: t("The gateway does not confirm that it received this payment"),
-  books_differ: t("The gateway has returned money that the ledger does not know: reconcile first"),
+  books_differ: t("The gateway may have returned this money: reconcile all of the order's payments"),
   payout_bounced: t("Its payout came back or was corrected, so a clerk must check it first"),
   abandoned: t("A clerk has abandoned the last attempt"),
   claimed: t("A clerk is paying it by hand"),
