@@ -191,7 +191,8 @@ fn damaged_record_of_the_folder_does_not_hide_a_bare_mount_point() {
     fs::rename(&point, &disk).unwrap();
     fs::create_dir(&point).unwrap();
     cluster.start(1);
-    until_reported(&cluster, 1, &["BACKUP_FOLDER is damaged", "mount the volume"]);
+    until_reported(&cluster, 1, &["BACKUP_FOLDER is damaged"]);
+    assert_refused(&cluster.stampede(&["status"]), 11, &["mount the volume"]);
     assert_eq!(machine.names("mnt"), [""; 0]);
 
     fs::rename(&disk, &point).unwrap();
