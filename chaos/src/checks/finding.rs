@@ -65,6 +65,9 @@ pub struct Finding {
     /// The times that the check gave for its violations, by their text.
     #[serde(skip)]
     seen_ns: BTreeMap<String, u64>,
+    /// The earliest violation that names a defect, with its time in nanoseconds.
+    #[serde(skip)]
+    cause: Option<(u64, Violation)>,
     /// Counts of items that could not be checked, keyed by their description.
     #[serde(skip)]
     doubts: BTreeMap<String, u64>,
@@ -96,6 +99,22 @@ impl Finding {
     pub fn violated_at(&mut self, at_ns: u64, log_index: Option<u64>, text: String) {
         self.seen_ns.entry(text.clone()).or_insert(at_ns);
         self.violated(&[], log_index, || text);
+    }
+
+    /// Records a safety violation that names the defect itself, and so opens the explanation.
+    pub(crate) fn violated_as_cause(&mut self, at_ns: u64, ops: &[u64], text: String) {
+        self.violated(ops, None, || text.clone());
+        self.keep_earlier_cause(at_ns, Violation { text, ops: ops.to_vec(), log_index: None });
+    }
+
+    fn keep_earlier_cause(&mut self, at_ns: u64, violation: Violation) {
+        if self.cause().is_none_or(|(kept_ns, _)| at_ns < kept_ns) {
+            self.cause = Some((at_ns, violation));
+        }
+    }
+
+    pub(crate) fn cause(&self) -> Option<(u64, &Violation)> {
+        self.cause.as_ref().map(|(at_ns, violation)| (*at_ns, violation))
     }
 
     pub(crate) fn seen_ns(&self, violation: &Violation) -> Option<u64> {
@@ -223,6 +242,9 @@ impl Finding {
             self.show(is_objective, violation.log_index, || violation);
         }
         self.seen_ns.extend(other.seen_ns);
+        if let Some((at_ns, violation)) = other.cause {
+            self.keep_earlier_cause(at_ns, violation);
+        }
         self.measurements.merge(other.measurements);
         for why in other.inconclusive {
             match (self.inconclusive.contains(&why), other.objectives.inconclusive.contains(&why)) {
@@ -356,5 +378,16 @@ mod tests {
         );
         assert!(Finding { checked: 1, ..empty() }.conclude().inconclusive.is_empty());
         assert!(Finding { violations: 1, ..empty() }.conclude().inconclusive.is_empty());
+    }
+
+    #[test]
+    fn earliest_cause_is_kept_however_late_it_is_found() {
+        let mut finding = violated(SHOWN_MAX);
+        for at_ns in [9, 5, 7] {
+            let mut shard = violated(SHOWN_MAX);
+            shard.violated_as_cause(at_ns, &[], String::new());
+            finding.merge(shard);
+        }
+        assert_eq!(finding.cause().unwrap().0, 5);
     }
 }

@@ -242,16 +242,28 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
                 .execution(place, &op.invoke.request)
                 .is_none_or(|there| there.request != op.invoke.request)
             {
-                finding.violated(&[op.id()], Some(place.log_index), || {
-                    format!(
-                        "a notification was reported as recorded at position {place}, but the \
-                         committed log does not have it there"
-                    )
-                });
+                report_uncommitted(op, place, &mut finding);
             }
         }
     }
     finding.inconclusive_if_empty("no payment notification was accepted")
+}
+
+fn report_uncommitted(op: &Op, place: Place, finding: &mut Finding) {
+    // A later loss can explain a wrong position, but not a response that names none.
+    if place.log_index == 0
+        && let Some(answer) = op.known()
+    {
+        let text = "a notification was acknowledged before its commit: the response names no log \
+                    position";
+        return finding.violated_as_cause(answer.at_ns, &[op.id()], text.to_owned());
+    }
+    finding.violated(&[op.id()], Some(place.log_index), || {
+        format!(
+            "a notification was reported as recorded at position {place}, but the committed log \
+             does not have it there"
+        )
+    });
 }
 
 #[cfg(test)]

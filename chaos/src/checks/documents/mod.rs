@@ -108,11 +108,22 @@ fn check(
             }
         }
         for attempt in &account.attempts {
-            let fault = wrong_outcome(seen, attempt).or_else(|| wrong_file(seen, account, attempt));
-            if let Some(fault) = fault.or_else(|| wrong_verdict(seen, attempt, &mut finding)) {
-                finding.violated(&[], None, || {
-                    format!("{id}: document {} {fault}", describe::digest(&attempt.document))
-                });
+            let text = |fault: &str| {
+                format!("{id}: document {} {fault}", describe::digest(&attempt.document))
+            };
+            if let Some(fault) = wrong_outcome(seen, attempt) {
+                finding.violated_at(attempt.upload.ended_ns, None, text(&fault));
+            } else if let Some(at_ns) = ignored_receipt_ns(seen, account, attempt) {
+                let code = &attempt.upload.response.code;
+                let fault = format!(
+                    "got a file whose receipt was acknowledged, but whose seal was not put back \
+                     on stamp {code}"
+                );
+                finding.violated_as_cause(at_ns, &[], text(&fault));
+            } else if let Some(fault) = wrong_file(seen, account, attempt)
+                .or_else(|| wrong_verdict(seen, attempt, &mut finding))
+            {
+                finding.violated(&[], None, || text(&fault));
             }
         }
         let unresolved = account.attempts.iter().filter(|attempt| is_unresolved(account, attempt));
@@ -228,6 +239,15 @@ fn wrong_outcome(seen: &Observed, attempt: &Attempt) -> Option<String> {
     }
 }
 
+/// The time at which the file's receipt was acknowledged, if its stamp still lacks the seal.
+fn ignored_receipt_ns(seen: &Observed, account: &Account, attempt: &Attempt) -> Option<u64> {
+    let at_ns = seen.restore.acknowledged_ns(&attempt.upload)?;
+    let code = &attempt.upload.response.code;
+    let stamp = account.stamps.iter().find(|stamp| stamp.used.code == *code)?;
+    let has_seal = stamp.used.sealed_sha256.iter().any(|seal| *seal == attempt.file);
+    (!has_seal).then_some(at_ns)
+}
+
 fn wrong_file(seen: &Observed, account: &Account, attempt: &Attempt) -> Option<String> {
     if attempt.ending() != Ending::Served {
         return None;
@@ -255,12 +275,6 @@ fn wrong_file(seen: &Observed, account: &Account, attempt: &Attempt) -> Option<S
             "got stamp {code}, which the ledger has for another document, reference or order"
         )),
         Some(used) if !used.sealed_sha256.iter().any(|seal| *seal == attempt.file) => {
-            if seen.restore.has_acknowledged(&attempt.upload) {
-                return Some(format!(
-                    "got a file whose receipt was acknowledged, but whose seal was not put back \
-                     on stamp {code}"
-                ));
-            }
             Some(format!("got a file that is no seal of stamp {code}"))
         }
         Some(_) => None,

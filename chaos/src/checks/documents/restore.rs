@@ -17,8 +17,8 @@ pub(super) struct Restore {
     pub(super) kept_through: u64,
     /// The accounts that ordered before the restore.
     pub(super) old_accounts: Set<String>,
-    /// Each receipt with a definite response, and whether that acknowledged it.
-    pub(super) receipts: Map<String, bool>,
+    /// Each receipt with a definite response, and the time of that if it is an acknowledgement.
+    pub(super) receipts: Map<String, Option<u64>>,
 }
 
 impl Restore {
@@ -43,12 +43,12 @@ impl Restore {
             }
             let (Record::Return(answer) | Record::LateReturn(answer)) = record else { continue };
             let Some(receipt) = sent.get(&answer.op) else { continue };
-            let is_acknowledged = match answer.outcome {
-                Outcome::Written(_) => true,
-                Outcome::Refused { .. } => false,
+            let acknowledged_ns = match answer.outcome {
+                Outcome::Written(_) => Some(answer.at_ns),
+                Outcome::Refused { .. } => None,
                 Outcome::Read(_) | Outcome::NotDone { .. } | Outcome::Unknown { .. } => continue,
             };
-            restore.receipts.insert(receipt.clone(), is_acknowledged);
+            restore.receipts.insert(receipt.clone(), acknowledged_ns);
         }
         restore
     }
@@ -64,8 +64,8 @@ impl Restore {
         self.is_old(upload) && !receipt.is_empty() && !self.receipts.contains_key(receipt)
     }
 
-    pub(super) fn has_acknowledged(&self, upload: &Upload) -> bool {
-        self.receipts.get(&upload.response.recovery_receipt) == Some(&true)
+    pub(super) fn acknowledged_ns(&self, upload: &Upload) -> Option<u64> {
+        self.receipts.get(&upload.response.recovery_receipt).copied().flatten()
     }
 
     pub(super) fn explains_refusal(&self, upload: &Upload) -> bool {

@@ -227,7 +227,7 @@ impl Run {
         self.uploads[SERVED].response.recovery_receipt = "sr1.a".into();
         self.restore.restored_ns = 100;
         self.restore.old_accounts.insert(ACCOUNT.into());
-        self.restore.receipts.insert("sr1.a".into(), true);
+        self.restore.receipts.insert("sr1.a".into(), Some(120));
     }
 
     /// Replaces the file that was served, in the response and in the ledger.
@@ -487,6 +487,7 @@ fn after_restore(alter: impl FnOnce(&mut Run)) -> Finding {
 fn acknowledged_receipt_must_put_its_seal_back() {
     let ignored = after_restore(|run| run.stamps[0].sealed_sha256.clear());
     assert!(ignored.shown[0].text.contains("but whose seal was not put back"));
+    assert_eq!(ignored.cause(), Some((120, &ignored.shown[0])));
     let unanswered = after_restore(|run| {
         run.stamps.clear();
         run.restore.receipts.clear();

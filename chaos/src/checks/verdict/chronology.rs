@@ -2,6 +2,7 @@
 //!
 //! A violation is dated by its check, or else by the calls, the log entry or the fault that it
 //! cites. One defect usually fails several checks at once, and the most specific of them leads.
+//! A violation that names the defect itself leads whatever its time.
 
 use stampede_chaos_util::hash::{Map, Set};
 use stampede_chaos_util::stats::ms;
@@ -58,6 +59,10 @@ pub(super) fn onsets<'a>(
     let by_time = |one: &Onset, other: &Onset| one.order_ms().total_cmp(&other.order_ms());
     let mut onsets = Vec::new();
     for &finding in findings {
+        if let Some((at_ns, violation)) = finding.cause() {
+            onsets.push(Onset { finding, violation, at_ms: Some(ms(at_ns)) });
+            continue;
+        }
         let dated = finding.gravest().map(|violation| Onset {
             finding,
             violation,
@@ -73,6 +78,9 @@ pub(super) fn onsets<'a>(
 }
 
 fn likely_cause(by_time: &[Onset]) -> Option<usize> {
+    if let Some(named) = by_time.iter().position(|onset| onset.finding.cause().is_some()) {
+        return Some(named);
+    }
     let is_witness =
         |onset: &&Onset| onset.at_ms.is_some() && onset.place_in(&RETROSPECTIVE).is_none();
     let first_ms = by_time.iter().find(is_witness).or(by_time.first())?.order_ms();
@@ -161,5 +169,18 @@ mod tests {
     fn lost_write_does_not_date_its_loss_if_another_check_saw_it() {
         assert_eq!(order(&[("V1", Some(50)), ("V13", Some(9_000))]), "V13 V1");
         assert_eq!(order(&[("V1", Some(50)), ("V13", None)]), "V1 V13");
+    }
+
+    #[test]
+    fn named_defect_leads_the_loss_that_it_caused() {
+        let mut receipt = Finding::of(Invariant::DocumentsStampedOnce);
+        receipt.violated_as_cause(9_000 * MS, &[], String::new());
+        for lost_ms in [50, 9_000, 20_000] {
+            let mut loss = Finding::of(Invariant::Restore);
+            loss.violated_at(lost_ms * MS, None, String::new());
+            let onsets = onsets(&Evidence::default(), &[], &[&loss, &receipt]);
+            assert_eq!(onsets[0].finding.id, "V31");
+            assert_eq!(onsets[0].at_ms, Some(9_000.0));
+        }
     }
 }

@@ -4,12 +4,16 @@ use super::*;
 
 #[test]
 fn v17_notification_accepted_without_a_log_position() {
-    flags(&["V17", "V11"], |run| {
+    let verdict = violated(&["V17", "V11"], |run| {
         let answer = answer(run, 50, is_noticed);
         let promised = WriteAnswer::Noticed { outcome: PaymentOutcome::Applied };
         *written(answer) = Written { receipt: Receipt::default(), answer: promised };
         Some(answer.op)
     });
+    assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated);
+    let sentence = verdict.explanation.unwrap().sentence;
+    assert!(sentence.starts_with("At "), "{sentence}");
+    assert!(sentence.contains("was violated: a notification was acknowledged"), "{sentence}");
 }
 
 #[test]
