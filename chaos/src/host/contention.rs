@@ -60,10 +60,16 @@ pub struct Summary {
 impl fmt::Display for Summary {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { mean, peak } = self;
+        let mean = format!("{mean:.1}");
+        let extent = if mean == "1.0" {
+            format!("briefly, by a factor of {peak:.1}")
+        } else {
+            format!("by a factor of {mean}, and {peak:.1}")
+        };
         write!(
             formatter,
-            "other programs slowed the run by a factor of {mean:.1}, and {peak:.1} at the peak; \
-             timeouts were stretched to match, but objectives were not"
+            "other programs slowed the run {extent} at the peak; timeouts were stretched to \
+             match, but objectives were not"
         )
     }
 }
@@ -244,5 +250,12 @@ mod tests {
         };
         let all = [process(2, 1, 10), process(3, 2, 20), process(4, 3, 40), process(5, 1, 80)];
         assert_eq!(family_ticks(&all[0], &all), 73);
+    }
+
+    #[test]
+    fn mean_that_rounds_to_one_is_left_out() {
+        let note = |mean| Summary { mean, peak: 2.0 }.to_string();
+        assert!(note(1.04).contains("run briefly, by a factor of 2.0 at the peak"));
+        assert!(note(1.06).contains("run by a factor of 1.1, and 2.0 at the peak"));
     }
 }
