@@ -108,6 +108,9 @@ impl SealerClient {
         if let Some(key) = key {
             request = request.header(AUTHORIZATION, key);
         }
+        if !upload.idempotency_key.is_empty() {
+            request = request.header("idempotency-key", upload.idempotency_key.as_str());
+        }
         let request = request
             .header(CONTENT_TYPE, "application/pdf")
             .body(Full::new(upload.original.clone().into()));

@@ -87,9 +87,11 @@ impl Attempt {
     }
 
     /// Equal for the attempts of one request, within an account.
-    pub(super) fn request(&self) -> (Digest, [&str; 3], bool) {
+    pub(super) fn request(&self) -> (Digest, [&str; 4], bool) {
         let Upload { order_id, reference, options, is_preview, .. } = &self.upload;
-        (self.document, [order_id, reference, options], *is_preview)
+        // A sealer ignores the key beside a reference.
+        let key = if reference.is_empty() { self.upload.idempotency_key.as_str() } else { "" };
+        (self.document, [order_id, reference, options, key], *is_preview)
     }
 }
 

@@ -45,7 +45,7 @@ pub enum Call {
     Listing(Listing),
 }
 
-/// One attempt of a request to a sealer. The first six fields are the request.
+/// One attempt of a request to a sealer. The first seven fields are the request.
 #[derive(Clone, PartialEq, Message)]
 pub struct Upload {
     #[prost(string, tag = "1")]
@@ -62,6 +62,9 @@ pub struct Upload {
     pub options: String,
     #[prost(bytes = "vec", tag = "6")]
     pub original: Vec<u8>,
+    /// The header `Idempotency-Key`. Empty if it is not sent.
+    #[prost(string, tag = "13")]
+    pub idempotency_key: String,
     /// The reason with which it must be refused. Empty if it must be served.
     #[prost(string, tag = "7")]
     pub refusal: String,

@@ -134,7 +134,12 @@ impl Session<'_> {
     async fn run(mut self, use_case: UseCase) -> Option<Vec<u8>> {
         let first = self.first.clone();
         match use_case {
-            UseCase::Plain => self.send(first).await,
+            UseCase::Plain => {
+                if draw(&mut self.rng, Share::from_percent(25)) {
+                    self.send_with_key().await;
+                }
+                self.send(first).await
+            }
             UseCase::Repeated => {
                 let [one, other] =
                     [0, 1].map(|next| self.traffic.upload(first.clone(), self.sealer + next));
@@ -195,6 +200,16 @@ impl Session<'_> {
                     pdf::PLACEHOLDERS[self.rng.random_range(0..pdf::PLACEHOLDERS.len())].into();
                 self.send_refusable(Upload { original, ..first }, "NOT_A_PDF").await
             }
+        }
+    }
+
+    /// A sealer ignores `Idempotency-Key` beside a reference, and refuses it without one.
+    async fn send_with_key(&mut self) -> Option<Vec<u8>> {
+        let upload = Upload { idempotency_key: "request-1".to_owned(), ..self.first.clone() };
+        if upload.reference.is_empty() {
+            self.send_refusable(upload, "INVALID_FIELD").await
+        } else {
+            self.send(upload).await
         }
     }
 
