@@ -10,6 +10,7 @@ pub mod limits;
 pub mod node_settings;
 pub mod plan;
 pub mod planted;
+mod quiet;
 pub mod runs;
 pub mod shrink;
 pub mod suite;

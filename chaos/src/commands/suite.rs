@@ -11,16 +11,14 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Objectives};
-use stampede_chaos_cluster::{Binaries, Nodes, remove_data};
-use stampede_chaos_run as run;
+use stampede_chaos_cluster::{Binaries, remove_data};
 use stampede_chaos_run::drill::drill_watching;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
-use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_scenario::{BUILT_IN, Scenario};
 use stampede_chaos_util::say;
 
-use crate::{doctor, limits, node_settings};
+use crate::{doctor, limits, node_settings, quiet};
 
 pub struct Options {
     pub binaries: Binaries,
@@ -205,19 +203,7 @@ fn one_run(
     let seed = one.seed;
     let begun = Instant::now();
     let command = format!("stampede-chaos run {source} --seed {seed}{}", fail_on.flag());
-    let scenario = scenario.clone();
-    let text = text.clone();
-    let nodes = Nodes::Started(options.binaries.clone());
-    let options = run::Options {
-        scenario,
-        text,
-        seed,
-        out: None,
-        nodes,
-        live: ProgressMode::Nothing,
-        metrics: None,
-        command,
-    };
+    let options = quiet::options(scenario.clone(), text.clone(), seed, &options.binaries, command);
     let result = drill_watching(None, fail_on, &options, interrupt, revision);
     let objectives =
         result.as_ref().ok().and_then(|(_, checked)| checked.verdict.as_ref()?.objectives);

@@ -136,6 +136,13 @@ impl RunResult {
         format!("{:?}{why}{folder}", self.exit)
     }
 
+    /// Whether clean-up left something behind, which the exit code of a violation does not show.
+    #[must_use]
+    pub fn has_leftovers(&self) -> bool {
+        // A violation has no other notes.
+        self.exit == Exit::Residue || (self.exit == Exit::Violated && !self.notes().is_empty())
+    }
+
     /// The reasons that the verdict does not give, such as leftovers. None is ever left out.
     fn notes(&self) -> Vec<String> {
         let doubts = self.verdict.as_ref().map(Verdict::doubts).unwrap_or_default();

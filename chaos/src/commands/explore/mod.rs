@@ -11,6 +11,8 @@ mod faults;
 mod generator;
 mod rare_paths;
 mod summary;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -19,20 +21,19 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use anyhow::Context;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
-use stampede_chaos_cluster::{Binaries, Nodes};
+use stampede_chaos_cluster::Binaries;
 use stampede_chaos_history::RunFolder;
 use stampede_chaos_run::drill::drill_watching;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
-use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_run::{default_folder, wall_clock};
 use stampede_chaos_scenario::{FaultKind, Scenario};
 use stampede_chaos_util::say_aside;
 
 use crate::doctor::Host;
-use crate::limits;
 use crate::runs::{Format, PastRun};
 use crate::shrink::{self, FailedRun};
+use crate::{limits, quiet};
 use generator::Generator;
 pub use summary::Summary;
 use summary::{Run, Stop};
@@ -141,18 +142,28 @@ impl Explorer<'_> {
             faults,
             exit: result.exit,
             result: line,
-            violated: result.violated,
+            violated: result.violated.clone(),
             folder: is_kept.then(|| folder.display().to_string()),
             again: is_kept.then_some(again),
             smallest: None,
         });
         self.summary.stopped = self.summary.reason_to_stop();
+        self.follow_up(&folder, &result)
+    }
 
+    /// Removes a run that held, and shrinks a violation. No drill may run among leftovers.
+    fn follow_up(&mut self, folder: &Path, result: &RunResult) -> anyhow::Result<()> {
+        if result.has_leftovers() {
+            let reason =
+                "clean-up left something behind; run `stampede-chaos heal` on the last run";
+            self.stop(Exit::Residue, reason.to_owned());
+            return Ok(());
+        }
         let Some(verdict) = &result.verdict else { return Ok(()) };
-        if !is_kept {
-            self.count_and_remove(&folder, verdict)?;
+        if result.exit == Exit::Held {
+            self.count_and_remove(folder, verdict)?;
         } else if result.exit == Exit::Violated && self.options.shrinks {
-            self.shrink_last(&folder).with_context(|| format!("shrinking {}", folder.display()))?;
+            self.shrink_last(folder).with_context(|| format!("shrinking {}", folder.display()))?;
         }
         Ok(())
     }
@@ -164,18 +175,9 @@ impl Explorer<'_> {
         folder: &Path,
         command: &str,
     ) -> anyhow::Result<RunResult> {
-        let text = shrink::to_toml(scenario)?;
-        let options = stampede_chaos_run::Options {
-            // The run uses what its file says, so that the file repeats it.
-            scenario: Scenario::parse(&text).context("parsing the chosen scenario")?,
-            text,
-            seed,
-            out: Some(folder.to_owned()),
-            nodes: Nodes::Started(self.options.binaries.clone()),
-            live: ProgressMode::Nothing,
-            metrics: None,
-            command: command.to_owned(),
-        };
+        let binaries = &self.options.binaries;
+        let options =
+            quiet::generated_options(scenario, folder, seed, binaries, command.to_owned())?;
         let (_, result) = drill_watching(None, GATE, &options, self.interrupt, self.revision)?;
         Ok(result)
     }
@@ -191,7 +193,7 @@ impl Explorer<'_> {
     fn shrink_last(&mut self, folder: &Path) -> anyhow::Result<()> {
         let past = PastRun::read(RunFolder::open(folder)?)?;
         let failed = FailedRun::read_failing_on(GATE, &past)?;
-        if !self.shrunk.insert(failed.to_reproduce()) {
+        if self.shrunk.contains(&failed.to_reproduce()) {
             say_aside!("  not shrunk, because an earlier run violated the same invariants");
             return Ok(());
         }
@@ -207,6 +209,10 @@ impl Explorer<'_> {
         let print: shrink::Print = |line| say_aside!("  {line}");
         let exit =
             shrink::shrink_printing(print, &failed, &options, self.interrupt, self.revision)?;
+        // If the violation did not recur, a later seed may provoke it more reliably.
+        if smallest.is_file() {
+            self.shrunk.insert(failed.to_reproduce());
+        }
         if let Some(run) = self.summary.runs.last_mut() {
             run.smallest = smallest.is_file().then(|| smallest.display().to_string());
         }

@@ -124,9 +124,7 @@ impl Summary {
         let exit = self.runs.last()?.exit;
         let tool_failures =
             self.runs.iter().rev().take_while(|run| run.exit == Exit::ToolFailed).count();
-        let reason = if exit == Exit::Residue {
-            "clean-up left something behind; run `stampede-chaos heal` on the last run".to_owned()
-        } else if tool_failures >= limits::TOOL_FAILURES_MAX {
+        let reason = if tool_failures >= limits::TOOL_FAILURES_MAX {
             format!("the tool failed {tool_failures} times in a row; run `stampede-chaos doctor`")
         } else if self.not_held().count() >= limits::KEPT_RUNS_MAX {
             format!("{} runs did not hold; look at them first", limits::KEPT_RUNS_MAX)
@@ -236,7 +234,6 @@ mod tests {
         assert!(!stops(&[Exit::Violated]));
         assert!(!stops(&[Exit::ToolFailed, Exit::ToolFailed, Exit::Held, Exit::ToolFailed]));
         assert!(stops(&[Exit::ToolFailed; limits::TOOL_FAILURES_MAX]));
-        assert!(stops(&[Exit::Residue]));
         assert!(stops(&[Exit::Inconclusive; limits::KEPT_RUNS_MAX]));
     }
 }

@@ -18,15 +18,14 @@ use stampede_chaos_checks::invariant::Invariant::{
     ReplicasAgree, Restore, SerialAccounting, UniqueSerials,
 };
 use stampede_chaos_checks::verdict::{Exit, FailOn};
-use stampede_chaos_cluster::{Binaries, Nodes, remove_data};
-use stampede_chaos_run as run;
+use stampede_chaos_cluster::{Binaries, remove_data};
 use stampede_chaos_run::drill::drill_watching;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
-use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_scenario::Scenario;
 use stampede_chaos_util::say;
 
+use crate::quiet;
 use table::Row;
 
 /// Seeds tried for each bug before it counts as missed.
@@ -528,17 +527,7 @@ fn one_run(
 ) -> anyhow::Result<RunResult> {
     let (loaded, text) = Scenario::load(scenario)?;
     let command = binaries.run_command(scenario, seed);
-    let nodes = Nodes::Started(binaries.clone());
-    let options = run::Options {
-        scenario: loaded,
-        text,
-        seed,
-        out: None,
-        nodes,
-        live: ProgressMode::Nothing,
-        metrics: None,
-        command,
-    };
+    let options = quiet::options(loaded, text, seed, binaries, command);
     match drill_watching(None, FailOn::Any, &options, interrupt, revision) {
         Ok((folder, result)) => {
             // The nodes' data from dozens of runs would fill the disk.

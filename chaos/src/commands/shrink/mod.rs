@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::invariant::Invariant;
 use stampede_chaos_checks::verdict::{Exit, FailOn};
 use stampede_chaos_cluster::{Binaries, node_version};
@@ -29,6 +30,7 @@ use stampede_chaos_scenario::Scenario;
 use stampede_chaos_util::say;
 
 use crate::doctor;
+use crate::quiet::to_toml;
 use crate::runs::PastRun;
 use pieces::Pieces;
 use search::{Found, Trial};
@@ -88,10 +90,7 @@ impl FailedRun {
         let Some(verdict) = &run.verdict else {
             bail!("{name} has no verdict.json; run `stampede-chaos recheck` on it first")
         };
-        let broken = verdict.findings().into_iter().filter(|finding| match fail_on {
-            FailOn::Any => finding.violations > 0,
-            FailOn::Safety => finding.safety_violations() > 0,
-        });
+        let broken = verdict.findings().into_iter().filter(|finding| is_failed(finding, fail_on));
         let violated: Vec<String> = broken.map(|finding| finding.id).collect();
         let text = std::fs::read_to_string(run.folder.scenario())
             .context("reading the run's scenario.toml")?;
@@ -118,6 +117,13 @@ impl FailedRun {
     fn build_mismatch(&self, now: &str) -> Option<String> {
         let then = self.build.as_deref().filter(|then| *then != now)?;
         Some(format!("the node program differs from the run's: it was `{then}`, and is `{now}`"))
+    }
+}
+
+fn is_failed(finding: &Finding, fail_on: FailOn) -> bool {
+    match fail_on {
+        FailOn::Any => finding.violations > 0,
+        FailOn::Safety => finding.safety_violations() > 0,
     }
 }
 
@@ -277,7 +283,7 @@ fn report_result(
         return Ok(if exit == Exit::Held { Exit::Inconclusive } else { exit });
     };
     let is_minimal = matches!(found, Found::Smallest { is_minimal: true, .. });
-    let again = binaries.run_command(file.display(), failed.seed);
+    let again = binaries.run_command(file.display(), failed.seed) + failed.fail_on.flag();
     let text = smallest_file(failed, &smallest, is_minimal, tally.unchecked, &again)?;
     std::fs::write(file, &text).with_context(|| format!("writing {}", file.display()))?;
     print(&format!("\n{text}"));
@@ -313,14 +319,6 @@ fn smallest_file(
     }
     writeln!(text, "# Again: {again}")?;
     Ok(text + &to_toml(&smallest.scenario)?)
-}
-
-/// Serialises a scenario.
-///
-/// # Errors
-/// A value cannot be written as TOML.
-pub(crate) fn to_toml(scenario: &Scenario) -> anyhow::Result<String> {
-    toml::to_string(scenario).context("writing the scenario as TOML")
 }
 
 /// `target/drills/<time>-shrink-<scenario>-<seed>`

@@ -129,7 +129,7 @@ mod tests {
     use stampede_chaos_scenario::{BUILT_IN, Parameters};
 
     use super::*;
-    use crate::shrink::to_toml;
+    use crate::quiet::to_toml;
 
     #[test]
     fn keeping_all_pieces_reproduces_the_schedule() {

@@ -4,19 +4,17 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use anyhow::Context;
 use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
-use stampede_chaos_cluster::{Binaries, Nodes, remove_data};
-use stampede_chaos_run as run;
+use stampede_chaos_cluster::{Binaries, remove_data};
 use stampede_chaos_run::drill::drill_watching;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
-use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_scenario::Scenario;
 
 use super::search::{Trial, repeated};
-use super::{Print, to_toml};
+use super::{Print, is_failed};
+use crate::quiet;
 
 pub(super) struct Trials<'a> {
     pub(super) print: Print,
@@ -110,8 +108,11 @@ impl Trials<'_> {
     fn classify(&mut self, scenario: &Scenario, runs: u32, result: &RunResult) -> (Trial, String) {
         let violated = || result.violated.join(" ");
         self.tally.checked += u32::from(result.verdict.is_some());
+        let findings = result.verdict.as_ref().map(Verdict::findings).unwrap_or_default();
         let ruled = match result.exit {
-            Exit::Violated if result.violated.iter().any(|id| self.to_reproduce.contains(id)) => {
+            Exit::Violated
+                if result.violated.iter().any(|id| self.is_recurrence(id, &findings)) =>
+            {
                 let violated = result.violated.clone();
                 self.tally.smallest = Some(Smallest { scenario: scenario.clone(), runs, violated });
                 (Trial::Fails, format!("fails: {}", result.violated.join(" ")))
@@ -121,42 +122,38 @@ impl Trials<'_> {
                 self.tally.stopped = Some(Stopped::Interrupted);
                 (Trial::Untried, "interrupted".to_owned())
             }
-            Exit::Residue => {
-                self.tally.stopped = Some(Stopped::Residue);
-                (Trial::Untried, result.summary())
-            }
+            Exit::Residue => (Trial::Untried, result.summary()),
             Exit::Held => (Trial::Holds, "held".to_owned()),
             _ => (Trial::Holds, format!("no failure: {}", result.summary())),
         };
-        let findings = result.verdict.as_ref().map(Verdict::findings).unwrap_or_default();
+        if result.has_leftovers() {
+            self.tally.stopped = Some(Stopped::Residue);
+        }
         self.tally.unchecked += u32::from(
             matches!(ruled.0, Trial::Holds) && !are_conclusive(&self.to_reproduce, &findings),
         );
         ruled
     }
 
+    /// A check that only missed its objective does not repeat a violation of safety.
+    fn is_recurrence(&self, id: &str, findings: &[Finding]) -> bool {
+        let finding = findings.iter().find(|finding| finding.id == id);
+        self.to_reproduce.contains(id)
+            && finding.is_none_or(|finding| is_failed(finding, self.fail_on))
+    }
+
     fn drill(&self, scenario: &Scenario, nth: u32) -> anyhow::Result<RunResult> {
-        let text = to_toml(scenario)?;
-        let scenario = Scenario::parse(&text).context("parsing the candidate scenario")?;
         let out = self.folder.join(format!("{:03}-{nth}", self.tally.candidates));
         let file = out.join("scenario.toml");
         let seed = self.seed;
-        let command = self.binaries.run_command(file.display(), seed);
-        let nodes = Nodes::Started(self.binaries.clone());
-        let options = run::Options {
-            scenario,
-            text,
-            seed,
-            out: Some(out),
-            nodes,
-            live: ProgressMode::Nothing,
-            metrics: None,
-            command,
-        };
+        let command = self.binaries.run_command(file.display(), seed) + self.fail_on.flag();
+        let options = quiet::generated_options(scenario, &out, seed, self.binaries, command)?;
         let (folder, result) =
             drill_watching(None, self.fail_on, &options, self.interrupt, self.revision)?;
-        // The nodes' data from dozens of runs would fill the disk.
-        remove_data(&folder)?;
+        // The nodes' data from dozens of runs would fill the disk. Leftovers may still use it.
+        if !result.has_leftovers() {
+            remove_data(&folder)?;
+        }
         Ok(result)
     }
 }
@@ -259,5 +256,19 @@ mod tests {
             );
         }
         assert_eq!(trials.tally.unchecked, 2, "after an interrupt the search does not go on");
+    }
+
+    #[test]
+    fn missed_objective_does_not_repeat_a_safety_violation() {
+        let binaries = Binaries::sound("no-node".into(), "no-tool".into());
+        let interrupt = Interrupt::never();
+        let mut trials = trials(&binaries, &interrupt, 100);
+        let mut findings = [Finding::new("V1", "")];
+        findings[0].missed(&[], "slow".into());
+        assert!(trials.is_recurrence("V1", &findings));
+        trials.fail_on = FailOn::Safety;
+        assert!(!trials.is_recurrence("V1", &findings));
+        findings[0].violated(&[], None, String::new);
+        assert!(trials.is_recurrence("V1", &findings));
     }
 }
