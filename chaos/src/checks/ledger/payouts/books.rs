@@ -29,6 +29,13 @@ pub(super) struct Correction {
     pub(super) at_ns: u64,
 }
 
+/// A refund that the clerk paid by hand.
+pub(super) struct ClerkPayout {
+    reference: Text,
+    pub(super) amount_idr: i64,
+    pub(super) at_ns: u64,
+}
+
 pub(super) struct Transfer {
     pub(super) payment: PaymentName,
     pub(super) key: Text,
@@ -79,6 +86,8 @@ pub(super) struct Books {
     pub(super) requests: Vec<Asked>,
     /// Oldest first.
     pub(super) transfers: Map<PaymentName, Vec<Transfer>>,
+    /// Without those that came back.
+    pub(super) clerk_payouts: Map<PaymentName, Vec<ClerkPayout>>,
     pub(super) corrections: Vec<Correction>,
     pub(super) mishaps: BTreeMap<String, u64>,
 }
@@ -101,6 +110,10 @@ impl Books {
     fn enter(&mut self, ProviderEvent { at_ns, payment, amount_idr, step, .. }: ProviderEvent) {
         match step {
             ProviderStep::ChargeAccepted => *self.charged.entry(payment).or_default() += amount_idr,
+            ProviderStep::PaidOut { reference } => {
+                let payout = ClerkPayout { reference, amount_idr, at_ns };
+                self.clerk_payouts.entry(payment).or_default().push(payout);
+            }
             ProviderStep::TransferAsked { key } => {
                 self.requests.push(Asked { payment, key, amount_idr, at_ns });
             }
@@ -128,6 +141,9 @@ impl Books {
             }
             ProviderStep::TransferFailed { reference } => {
                 self.change(&payment, &reference, |transfer| transfer.failed_ns = Some(at_ns));
+                if let Some(payouts) = self.clerk_payouts.get_mut(&payment) {
+                    payouts.retain(|payout| payout.reference != reference);
+                }
             }
             ProviderStep::TransferNotified { reference } => {
                 self.change(&payment, &reference, |transfer| transfer.notified_ns = Some(at_ns));

@@ -93,6 +93,7 @@ impl Observed {
     /// to a clerk. The order's other payment may have been refunded too much in return.
     ///
     /// A lost link that nobody claimed needs a clerk too: no API shows it, and its key is in use.
+    /// So does a payment that must cover used stamps.
     fn is_left_to_clerk(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
         let is_part = |it: &Transfer| {
             it.is_paid() && it.amount_idr < recorded.owed_idr && self.is_of_lost_history(it)
@@ -105,7 +106,35 @@ impl Observed {
         };
         let transfers = self.books.transfers_of(payment);
         let has_key_in_use = recorded.is_duplicate && transfers.last().is_some_and(is_lost_link);
-        recorded.is_with_clerk && (transfers.iter().any(is_part) || has_key_in_use)
+        let has_cause = transfers.iter().any(is_part)
+            || has_key_in_use
+            || self.is_held_for_used_stamps(payment, recorded);
+        recorded.is_with_clerk && has_cause
+    }
+
+    /// Whether an unpaid refund is held because its order has used stamps, and a lost history
+    /// returned the other payment, which has now issued them.
+    fn is_held_for_used_stamps(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
+        let Some(issuing) = &recorded.used_stamps_paid_by else { return false };
+        let is_held = recorded.books_differ && !recorded.is_settled && recorded.paid_idr == 0;
+        is_held && issuing != payment && self.is_returned_whole_by_lost_history(issuing)
+    }
+
+    /// A clerk's payout has no attempt, so only its time places it. No kept history can have owed
+    /// a whole payment whose stamps are used, which V5 checks.
+    fn is_returned_whole_by_lost_history(&self, issuing: &PaymentName) -> bool {
+        let Some(&charged_idr) = self.books.charged.get(issuing) else { return false };
+        let transfers = self.books.transfers_of(issuing).iter();
+        let by_nodes_idr: i64 = transfers
+            .filter(|transfer| transfer.is_paid() && self.is_of_lost_history(transfer))
+            .map(|transfer| transfer.amount_idr)
+            .sum();
+        let payouts = self.books.clerk_payouts.get(issuing).into_iter().flatten();
+        let by_clerk_idr: i64 = payouts
+            .filter(|payout| payout.at_ns < self.unexported_ns.end)
+            .map(|payout| payout.amount_idr)
+            .sum();
+        by_nodes_idr + by_clerk_idr >= charged_idr
     }
 
     /// Whether a history that a restore lost began this transfer.

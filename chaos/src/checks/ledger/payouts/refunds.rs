@@ -20,6 +20,10 @@ pub(super) struct Recorded {
     pub(super) is_with_clerk: bool,
     /// The gateway has refused its request as a duplicate.
     pub(super) is_duplicate: bool,
+    /// Its obstacle is `books_differ`.
+    pub(super) books_differ: bool,
+    /// The payment that issued its order, if any of those stamps are used.
+    pub(super) used_stamps_paid_by: Option<PaymentName>,
     /// The log index of the settlement, or 0.
     pub(super) paid_index: u64,
     /// The sum and the references of its reversals and settlements.
@@ -30,7 +34,7 @@ pub(super) struct Recorded {
 }
 
 impl Recorded {
-    pub(super) fn of(payment: &Payment, refund: Option<&Refund>) -> Self {
+    fn of(payment: &Payment, refund: Option<&Refund>) -> Self {
         let mut recorded = Self::default();
         for reversal in &payment.reversals {
             recorded.add(&reversal.reference, reversal.amount_idr);
@@ -49,6 +53,7 @@ impl Recorded {
             is_settled: refund.settled.is_some(),
             is_with_clerk: refund.payer() == RefundPayer::Clerk,
             is_duplicate: refund.obstacle == "duplicate_request",
+            books_differ: refund.obstacle == "books_differ",
             paid_index: refund
                 .settled
                 .as_ref()
@@ -84,11 +89,22 @@ fn has_refund_api(payment: &PaymentName) -> bool {
 
 /// Every payment of a scan that the nodes could refund.
 pub(super) fn read(scan: &Path) -> io::Result<Map<PaymentName, Recorded>> {
+    let messages = DelimitedReader::<ScanLedgerResponse>::open(scan)?;
+    by_payment(messages.map(|message| message.map(|message| message.item)))
+}
+
+pub(super) fn by_payment(
+    items: impl Iterator<Item = io::Result<Option<Item>>>,
+) -> io::Result<Map<PaymentName, Recorded>> {
     let name = |name: &Option<v1::PaymentName>| name.as_ref().map(wire::payment_name);
     let mut payments = Vec::new();
     let mut refunds = Map::default();
-    for message in DelimitedReader::<ScanLedgerResponse>::open(scan)? {
-        match message?.item {
+    let mut used_orders: Map<String, PaymentName> = Map::default();
+    for item in items {
+        match item? {
+            Some(Item::Order(order)) if order.stamped > 0 => {
+                used_orders.extend(name(&order.paid_by).map(|name| (order.order_id, name)))
+            }
             Some(Item::Payment(payment)) => {
                 payments.extend(name(&payment.name).map(|name| (name, payment)))
             }
@@ -99,7 +115,8 @@ pub(super) fn read(scan: &Path) -> io::Result<Map<PaymentName, Recorded>> {
         }
     }
     let recorded = |(name, payment): (PaymentName, Payment)| {
-        let recorded = Recorded::of(&payment, refunds.get(&name));
+        let mut recorded = Recorded::of(&payment, refunds.get(&name));
+        recorded.used_stamps_paid_by = used_orders.get(&payment.order_id).cloned();
         (name, recorded)
     };
     Ok(payments.into_iter().filter(|(name, _)| has_refund_api(name)).map(recorded).collect())

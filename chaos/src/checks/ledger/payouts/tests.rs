@@ -3,6 +3,7 @@
 use stampede_chaos_history::{ProviderEvent, ProviderStep, Record};
 use stampede_chaos_proto::admin::ledger_event::Event;
 use stampede_chaos_proto::admin::refund_command::{Accept, Command, Resend, Start};
+use stampede_chaos_proto::admin::scan_ledger_response::Item;
 use stampede_chaos_proto::admin::{LedgerEntry, LedgerEvent, RefundCommand, RefundPolicy};
 use stampede_chaos_proto::v1::{
     self, Payment, Refund, RefundPayer, RefundReason, Reversal, Settlement,
@@ -24,6 +25,8 @@ struct Run {
     restored_after: u64,
     entries: Vec<LedgerEntry>,
     ledger: BTreeMap<&'static str, (Payment, Option<Refund>)>,
+    /// The order of every payment.
+    order: v1::Order,
     required: BTreeMap<String, u64>,
 }
 
@@ -31,8 +34,12 @@ fn name(id: &str) -> PaymentName {
     PaymentName { gateway: "xendit".into(), payment_id: id.into() }
 }
 
+fn wire_name(id: &str) -> v1::PaymentName {
+    v1::PaymentName { gateway: "xendit".into(), payment_id: id.into() }
+}
+
 fn entry(id: &str, command: Command) -> LedgerEntry {
-    let payment = Some(v1::PaymentName { gateway: "xendit".into(), payment_id: id.into() });
+    let payment = Some(wire_name(id));
     let event = Some(Event::RefundStep(RefundCommand { payment, command: Some(command) }));
     LedgerEntry {
         log_index: 1,
@@ -124,14 +131,16 @@ impl Run {
                 step,
             })
         });
-        let recorded = self
-            .ledger
-            .iter()
-            .map(|(id, (payment, refund))| (name(id), Recorded::of(payment, refund.as_ref())));
+        let mut items = vec![Some(Item::Order(self.order.clone()))];
+        for (id, (payment, refund)) in self.ledger.clone() {
+            let payment = Payment { name: Some(wire_name(id)), ..payment };
+            let refund = refund.map(|refund| Refund { payment: Some(wire_name(id)), ..refund });
+            items.extend([Some(Item::Payment(payment)), refund.map(Item::Refund)]);
+        }
         Observed {
             books: Books::of(records),
             attempts: Attempts::of(&self.lost, 0, &self.entries),
-            ledger: recorded.collect(),
+            ledger: refunds::by_payment(items.into_iter().map(Ok)).unwrap(),
             unexported_ns: self.restored_after * MS..self.restored_after * MS,
         }
     }
@@ -158,6 +167,7 @@ fn correct_run() -> Run {
             ("kept", Default::default()),
         ]
         .into(),
+        order: v1::Order::default(),
         required: [("due".to_owned(), 2), ("link".to_owned(), 1), ("partial".to_owned(), 2)].into(),
     };
     run.pay("api", "stp-0-1", "a");
@@ -404,6 +414,76 @@ fn only_such_a_rest_may_wait_for_a_clerk() {
         (0, 1, 1),
         "{finding:?}"
     );
+}
+
+/// A lost history returned `api` whole. It has now issued a stamp that is used, so `kept` is held.
+fn swap_payments(run: &mut Run) {
+    run.books[0].1 = OWED_IDR;
+    run.restore();
+    run.order.paid_by = Some(wire_name("api"));
+    run.order.stamped = 1;
+    let mut held = refund(None).unwrap();
+    held.set_reason(RefundReason::AlreadyPaid);
+    held.set_payer(RefundPayer::Clerk);
+    held.obstacle = "books_differ".into();
+    run.ledger.insert("kept", (Payment::default(), Some(held)));
+    run.ledger.insert("api", (reversed("a").0, None));
+}
+
+fn held_refund(run: &mut Run) -> &mut Refund {
+    run.ledger.get_mut("kept").unwrap().1.as_mut().unwrap()
+}
+
+#[test]
+fn swapped_payment_waits_for_a_clerk_only_if_used_stamps_are_unpaid() {
+    let (finding, results) = checked(swap_payments);
+    assert_eq!((finding.violations, results.counts["left_to_clerk"]), (0, 1), "{finding:?}");
+
+    let assert_reported = |case: &str, alter: fn(&mut Run)| {
+        let (finding, results) = checked(|run| {
+            swap_payments(run);
+            alter(run);
+        });
+        let is_reported = finding.shown.iter().any(|it| it.text.starts_with("payment kept "));
+        assert!(is_reported, "{case}: {finding:?}");
+        assert!(!results.counts.contains_key("left_to_clerk"), "{case}");
+    };
+    assert_reported("no restore", |run| run.restored_after = 0);
+    assert_reported("returned after the restore", |run| run.restored_after = 3);
+    assert_reported("returned by the kept history", |run| {
+        run.lost[0].log_index = 0;
+        run.lost[1].log_index = 0;
+    });
+    assert_reported("returned in part", |run| run.books[0].1 += 1);
+    assert_reported("the transfer came back", |run| run.bounce("api", "a"));
+    assert_reported("no stamp is used", |run| run.order.stamped = 0);
+    assert_reported("another order", |run| run.order.order_id = "other".into());
+    assert_reported("its own stamps", |run| run.order.paid_by = Some(wire_name("kept")));
+    assert_reported("another obstacle", |run| held_refund(run).obstacle.clear());
+    assert_reported("no clerk", |run| held_refund(run).set_payer(RefundPayer::Automatic));
+    assert_reported("paid but still due", |run| {
+        run.entries.push(start("kept", 1, 0));
+        run.pay("kept", "stp-0-1", "d");
+        run.ledger.get_mut("kept").unwrap().0 = reversed("d").0;
+    });
+}
+
+#[test]
+fn lost_payout_by_the_clerk_can_leave_used_stamps_unpaid_too() {
+    let violations = |paid_idr: i64, alter: fn(&mut Run)| {
+        let (finding, _) = checked(|run| {
+            run.books.push(("bank", CHARGED_IDR, ProviderStep::ChargeAccepted));
+            run.books.push(("bank", paid_idr, ProviderStep::PaidOut { reference: "d".into() }));
+            swap_payments(run);
+            run.order.paid_by = Some(wire_name("bank"));
+            alter(run);
+        });
+        finding.violations
+    };
+    assert_eq!(violations(CHARGED_IDR, |_| {}), 0);
+    assert_eq!(violations(CHARGED_IDR - 1, |_| {}), 1);
+    assert_eq!(violations(CHARGED_IDR, |run| run.bounce("bank", "d")), 1);
+    assert_eq!(violations(CHARGED_IDR, |run| run.restored_after -= 1), 1);
 }
 
 #[test]
