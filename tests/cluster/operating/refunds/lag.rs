@@ -211,6 +211,20 @@ fn swapped_payment_goes_back_whole_unless_its_stamp_is_used() {
     shop.assert_sound();
 }
 
+#[test]
+fn unpaid_stamp_holds_no_refund_without_a_restore() {
+    let shop = Shop::open(1, NO_LAG);
+    let order = shop.place();
+    shop.charge("t-second", &order, PRICE, QRIS, &[]);
+    shop.record("t-first", &order, PRICE);
+    shop.record("t-second", &order, PRICE);
+    shop.run(&format!("stamp apply {order} --sha256 {}", "a".repeat(64)));
+    shop.run("payment reverse midtrans/t-first --kind refund --reference r-1 --yes");
+    assert_eq!(shop.payment("t-first")["lost_idr"], PRICE);
+    shop.turn_on();
+    shop.assert_paid_once("t-second", PRICE);
+}
+
 /// Replaces the shop's cluster with one that is restored from `target`.
 fn restore(shop: &mut Shop, target: &str) {
     shop.cluster.kill(1);
