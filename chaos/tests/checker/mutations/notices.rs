@@ -11,6 +11,8 @@ fn v17_notification_accepted_without_a_log_position() {
         Some(answer.op)
     });
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated);
+    let finding = verdict.invariants.iter().find(|finding| finding.id == "V17").unwrap();
+    assert!(finding.safety_violations() > 0, "{finding:?}");
     let sentence = verdict.explanation.unwrap().sentence;
     assert!(sentence.starts_with("At "), "{sentence}");
     assert!(sentence.contains("was violated: a notification was acknowledged"), "{sentence}");
