@@ -340,6 +340,9 @@ fn options_with_cache(cache_bytes: usize) -> Options {
     // The tables take turns in level 0. By default RocksDB starts with the lowest keys, so the last
     // table's files would pile up while the other tables were rewritten after every flush.
     options.set_compaction_pri(CompactionPri::OldestSmallestSeqFirst);
+    // A compaction by age would start while the idle lease is valid.
+    options.set_ttl(0);
+    options.set_periodic_compaction_seconds(0);
     options.set_target_file_size_base(limits::LEDGER_TABLE_BYTES);
     options.set_level_zero_slowdown_writes_trigger(limits::LEDGER_LEVEL0_FILES_SLOWDOWN);
     options.set_level_zero_stop_writes_trigger(limits::LEDGER_LEVEL0_FILES_MAX);
@@ -381,4 +384,21 @@ fn table_options(has_filter: bool) -> BlockBasedOptions {
         table.set_bloom_filter(limits::LEDGER_BLOOM_BITS_PER_KEY, false);
     }
     table
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_compaction_starts_by_the_age_of_a_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = Generation::open_current(dir.path(), MemoryBudget::default()).unwrap();
+        let names = list_dir(&db.dir).unwrap();
+        let newest = names.iter().filter(|name| name.starts_with("OPTIONS-")).max().unwrap();
+        let stored = std::fs::read_to_string(db.dir.join(newest)).unwrap();
+        for option in ["ttl=0", "periodic_compaction_seconds=0"] {
+            assert!(stored.lines().any(|line| line.trim() == option), "{option}");
+        }
+    }
 }

@@ -7,8 +7,7 @@
 //! The ledger thread therefore renews the lease only while the database is idle, and revokes it
 //! before anything that starts work. The lease expires if that thread hangs.
 //!
-//! Not covered: a compaction that RocksDB starts by a file's age, until the next check. If that
-//! blocks consensus, heartbeats stop, and the others elect a leader.
+//! An idle database starts no compaction by itself, because those by a file's age are turned off.
 
 use std::time::Instant;
 
