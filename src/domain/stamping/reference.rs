@@ -68,10 +68,7 @@ impl fmt::Display for DocumentRef {
 }
 
 /// The key of a stamping within its order.
-pub(crate) fn stamping_key(
-    document: DocumentDigest,
-    reference: Option<DocumentRef>,
-) -> DocumentDigest {
+pub fn stamping_key(document: DocumentDigest, reference: Option<DocumentRef>) -> DocumentDigest {
     reference.map_or(document, |reference| {
         derived_key(
             "stampede referenced stamping",
@@ -82,7 +79,7 @@ pub(crate) fn stamping_key(
 
 /// The key under which an account's index has those stampings of an order on a document that have a
 /// reference.
-pub(crate) fn order_index_key(order: OrderId, document: DocumentDigest) -> DocumentDigest {
+pub fn order_index_key(order: OrderId, document: DocumentDigest) -> DocumentDigest {
     derived_key("stampede document of an order", &[order.as_bytes(), document.as_bytes()])
 }
 

@@ -5,6 +5,7 @@
 //! later.
 
 use stampede_domain::ledger::payment_ids::other_spellings;
+use stampede_domain::stamping::reference::{order_index_key, stamping_key};
 use stampede_domain::stamping::{DocumentRef, StampSource};
 use stampede_domain::{AccountId, Command, DocumentDigest, DrillId, OrderId, PaymentName};
 
@@ -55,19 +56,26 @@ impl Stamp {
     fn want_rest(
         &self,
         records: &Records<'_, WriteBehind>,
-        want: impl FnMut(Key),
+        mut want: impl FnMut(Key),
     ) -> Result<(), StorageError> {
         match &self.source {
             StampSource::Account(account) => {
                 let index = AccountIndex::new(records, account);
                 let oldest = index.unused_after(None)?.next().transpose()?;
                 if let Some(entry) = oldest {
-                    self.want_order(entry.order, want);
+                    self.want_order(entry.order, &mut want);
+                    if self.reference.is_some() {
+                        want(self.referenced_stampings_key(account, entry.order));
+                    }
                 }
             }
             StampSource::Order(id) => {
                 if let Some(order) = view::order(records, *id)? {
-                    self.want_account(&order.account, want);
+                    self.want_account(&order.account, &mut want);
+                    // A request without a reference may repeat a stamping that has one.
+                    if self.reference.is_some() || order.stamped() > 0 {
+                        want(self.referenced_stampings_key(&order.account, order.id));
+                    }
                     records.source.keep_decoded_order(records.drill, order);
                 }
             }
@@ -85,10 +93,11 @@ impl Stamp {
 
     fn want_order(&self, order: OrderId, mut want: impl FnMut(Key)) {
         want(Key::order(order));
-        // The key of a stamping with a reference would cost a hash.
-        if self.reference.is_none() {
-            want(Key::stamping(order, self.document));
-        }
+        want(Key::stamping(order, stamping_key(self.document, self.reference)));
+    }
+
+    fn referenced_stampings_key(&self, account: &AccountId, order: OrderId) -> Key {
+        Key::account_stamping(account, order_index_key(order, self.document), None)
     }
 }
 
