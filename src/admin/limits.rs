@@ -140,9 +140,9 @@ pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// Paginated lists that are open at a time. Each pins a ledger state, with its old records and
 /// files.
 pub const OPEN_LISTS_MAX: usize = 16;
-/// Write buffers that open lists may pin before a new list must evict one. With two more of the
-/// default size, they stay below 1 GiB.
-pub(crate) const OPEN_LISTS_BUFFER_BYTES_MAX: usize = 768 * 1024 * 1024;
+/// Write buffers that open lists and scans may pin before a new one must evict a list. With two
+/// more of the default size, they stay below 1 GiB.
+pub(crate) const PINNED_BUFFER_BYTES_MAX: usize = 768 * 1024 * 1024;
 /// How long a list must be idle before a new list may evict it.
 pub const LIST_IDLE_BEFORE_EVICTION: Duration = Duration::from_secs(5);
 /// How long a list's state is kept after its latest page was read.

@@ -2,16 +2,17 @@
 //!
 //! The first page is a linearizable read. If more pages follow, its snapshot is retained for them.
 //! A page token names this node, the list and the position to continue from. Snapshots pin old
-//! records and files in the store, so their number is limited and idle ones expire.
+//! records and files in the store, so their number is limited and idle ones expire. They also pin
+//! write buffers, for which lists and ledger scans share one limit.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use stampede_consensus::Consistency;
 use stampede_proto::v1;
-use stampede_storage::{Page, RocksView, StorageError};
+use stampede_storage::{LedgerScan, Page, RocksView, StorageError};
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::Handler;
 use stampede_transport::ledger_node::ClusterNode;
@@ -31,10 +32,16 @@ struct OpenList {
     is_fully_read: bool,
 }
 
+#[derive(Default)]
+struct PinnedStates {
+    lists: BTreeMap<Uuid, OpenList>,
+    scans: Vec<Weak<LedgerScan>>,
+}
+
 /// Lists that are being paged through. Clones are cheap and share their state.
 #[derive(Clone, Default)]
 pub struct Paginator {
-    kept: Arc<Mutex<BTreeMap<Uuid, OpenList>>>,
+    kept: Arc<Mutex<PinnedStates>>,
 }
 
 /// Position from which a list continues.
@@ -90,7 +97,7 @@ impl Paginator {
         let next = match page.next {
             Some(from) => PageToken { from, ..token }.text(),
             None => {
-                if let Some(list) = self.kept().get_mut(&token.list) {
+                if let Some(list) = self.kept().lists.get_mut(&token.list) {
                     list.is_fully_read = true;
                 }
                 String::new()
@@ -99,7 +106,20 @@ impl Paginator {
         Ok((mark, page.records, next))
     }
 
-    fn kept(&self) -> MutexGuard<'_, BTreeMap<Uuid, OpenList>> {
+    /// Counts the scan's write buffers until it is dropped.
+    ///
+    /// # Errors
+    /// `OVERLOADED` if the lists and scans in use pin too much memory.
+    pub(crate) fn admit_scan(&self, scan: LedgerScan) -> Result<Arc<LedgerScan>, Failure> {
+        let scan = Arc::new(scan);
+        let mut kept = self.kept();
+        kept.shrink_to(limits::PINNED_BUFFER_BYTES_MAX)?;
+        kept.scans.retain(|earlier| earlier.strong_count() > 0);
+        kept.scans.push(Arc::downgrade(&scan));
+        Ok(scan)
+    }
+
+    fn kept(&self) -> MutexGuard<'_, PinnedStates> {
         self.kept.lock()
     }
 
@@ -124,7 +144,7 @@ impl Paginator {
             return Err(Failure::new(Reason::ListExpired, message).with("node_id", token.node_id));
         }
         let mut kept = self.kept();
-        let Some(list) = kept.get_mut(&token.list) else {
+        let Some(list) = kept.lists.get_mut(&token.list) else {
             let message = "the list has expired: start again without a token";
             return Err(Failure::new(Reason::ListExpired, message).with("node_id", node_id));
         };
@@ -141,7 +161,7 @@ impl Paginator {
     /// Retains the first page's snapshot for later pages, and returns the second page's token.
     ///
     /// # Errors
-    /// `OVERLOADED` if the maximum number of lists is already open.
+    /// `OVERLOADED` if too many lists are in use, or they and the scans pin too much memory.
     fn retain(
         &self,
         node_id: u64,
@@ -153,10 +173,12 @@ impl Paginator {
         let list = Uuid::now_v7();
         {
             let mut kept = self.kept();
-            while is_full(&kept) {
-                evict_one(&mut kept)?;
+            kept.shrink_to(limits::PINNED_BUFFER_BYTES_MAX)?;
+            if kept.lists.len() >= limits::OPEN_LISTS_MAX && !kept.try_evict_list() {
+                let message = format!("{} lists are already being read", limits::OPEN_LISTS_MAX);
+                return Err(Failure::new(Reason::Overloaded, message));
             }
-            kept.insert(
+            kept.lists.insert(
                 list,
                 OpenList { view, mark, filter, used_at: Instant::now(), is_fully_read: false },
             );
@@ -169,10 +191,10 @@ impl Paginator {
         loop {
             let idle_at = {
                 let mut kept = self.kept();
-                let Some(used_at) = kept.get(&list).map(|list| list.used_at) else { return };
+                let Some(used_at) = kept.lists.get(&list).map(|list| list.used_at) else { return };
                 let idle_at = used_at + limits::LIST_IDLE_TIMEOUT;
                 if idle_at <= Instant::now() {
-                    kept.remove(&list);
+                    kept.lists.remove(&list);
                     return;
                 }
                 idle_at
@@ -182,33 +204,99 @@ impl Paginator {
     }
 }
 
-fn is_full(kept: &BTreeMap<Uuid, OpenList>) -> bool {
-    let pinned_bytes = RocksView::pinned_buffer_bytes(kept.values().map(|list| &list.view));
-    kept.len() >= limits::OPEN_LISTS_MAX || pinned_bytes > limits::OPEN_LISTS_BUFFER_BYTES_MAX
-}
-
-/// Evicts a fully read list if there is one, or else the least recently used list if it has been
-/// idle long enough to look abandoned.
-///
-/// # Errors
-/// `OVERLOADED` if all lists are in use.
-fn evict_one(kept: &mut BTreeMap<Uuid, OpenList>) -> Result<(), Failure> {
-    let (id, idlest) = kept
-        .iter()
-        .min_by_key(|(_, list)| (!list.is_fully_read, list.used_at))
-        .expect("the map is full");
-    if !idlest.is_fully_read && idlest.used_at.elapsed() < limits::LIST_IDLE_BEFORE_EVICTION {
-        let message = format!("{} lists are already being read", kept.len());
-        return Err(Failure::new(Reason::Overloaded, message));
+impl PinnedStates {
+    fn buffer_bytes(&self) -> usize {
+        let scans: Vec<Arc<LedgerScan>> = self.scans.iter().filter_map(Weak::upgrade).collect();
+        let scanned = scans.iter().map(|scan| scan.view());
+        let listed = self.lists.values().map(|list| &list.view);
+        RocksView::pinned_buffer_bytes(listed.chain(scanned))
     }
-    let id = *id;
-    kept.remove(&id);
-    Ok(())
+
+    /// Evicts lists until the pinned write buffers have at most `bytes_max`.
+    fn shrink_to(&mut self, bytes_max: usize) -> Result<(), Failure> {
+        while self.buffer_bytes() > bytes_max {
+            if !self.try_evict_list() {
+                let message = "open lists and scans hold too much memory: retry when one has ended";
+                return Err(Failure::new(Reason::Overloaded, message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Evicts a fully read list if there is one, or else the least recently used list if it has
+    /// been idle long enough to look abandoned. Returns whether it evicted one.
+    fn try_evict_list(&mut self) -> bool {
+        let idlest = self.lists.iter().min_by_key(|(_, list)| (!list.is_fully_read, list.used_at));
+        let Some((&id, list)) = idlest else { return false };
+        if !list.is_fully_read && list.used_at.elapsed() < limits::LIST_IDLE_BEFORE_EVICTION {
+            return false;
+        }
+        self.lists.remove(&id);
+        true
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
+    use stampede_storage::{
+        CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget, RocksLedger,
+    };
+
     use super::*;
+
+    fn open_ledger(dir: &Path) -> RocksLedger {
+        let memory = MemoryBudget::default();
+        RocksLedger::open_with_memory(&dir.join("ledger"), &dir.join("snapshots"), memory).unwrap()
+    }
+
+    /// Returns a list that pins a write buffer of its own. It looks in use however slowly the test
+    /// runs.
+    async fn busy_list(ledger: &RocksLedger, index: u64) -> OpenList {
+        ledger.flush().await.unwrap();
+        let position = LogPosition { index, ..LogPosition::default() };
+        ledger.apply(vec![CommittedEntry { position, body: EntryBody::Blank }]).await.unwrap();
+        OpenList {
+            view: ledger.view(),
+            mark: v1::ReadMark::default(),
+            filter: String::new(),
+            used_at: Instant::now() + Duration::from_secs(3_600),
+            is_fully_read: false,
+        }
+    }
+
+    #[tokio::test]
+    async fn fully_read_lists_are_evicted_first_then_idle_ones_and_never_busy_ones() {
+        let dir = tempfile::tempdir().unwrap();
+        let ledger = open_ledger(dir.path());
+        let used_at = Instant::now() - limits::LIST_IDLE_BEFORE_EVICTION;
+        let busy = busy_list(&ledger, 0).await;
+        let idle = OpenList { used_at, ..busy_list(&ledger, 1).await };
+        let fully_read = OpenList { is_fully_read: true, ..busy_list(&ledger, 2).await };
+        let ids = [0, 1, 2].map(Uuid::from_u128);
+        let lists = ids.into_iter().zip([busy, idle, fully_read]).collect();
+        let mut kept = PinnedStates { lists, scans: Vec::new() };
+        for left in [&ids[..2], &ids[..1]] {
+            let bytes = kept.buffer_bytes();
+            kept.shrink_to(bytes - 1).unwrap();
+            assert!(kept.lists.keys().eq(left));
+        }
+        assert_eq!(kept.shrink_to(0).unwrap_err().reason, Reason::Overloaded);
+        assert_eq!(kept.lists.len(), 1);
+    }
+
+    #[tokio::test]
+    async fn scan_counts_against_the_limit_until_it_is_dropped() {
+        let dir = tempfile::tempdir().unwrap();
+        let ledger = open_ledger(dir.path());
+        drop(busy_list(&ledger, 0).await);
+        let paginator = Paginator::default();
+        let scan = paginator.admit_scan(ledger.scan()).unwrap();
+        assert_eq!(paginator.kept().shrink_to(0).unwrap_err().reason, Reason::Overloaded);
+        drop(scan);
+        assert_eq!(paginator.kept().shrink_to(0), Ok(()));
+    }
 
     #[test]
     fn token_round_trips_and_rejects_other_text() {

@@ -336,6 +336,10 @@ impl AdminService for Admin {
         };
         Rights::of(&request).record_or_log_export(Export::Scan).await;
         let scan = self.node().ledger().scan().of_ledger(self.handler.drill());
+        let scan = match self.lists.admit_scan(scan) {
+            Ok(scan) => scan,
+            Err(failure) => return Err(fail_call(call, failure)),
+        };
         let applied_index = scan.meta().applied.map_or(0, |applied| applied.index);
         let node_id = self.node().status().node_id;
         let handler = self.handler.clone();
