@@ -53,6 +53,11 @@ impl Address {
         self.is_bucket() && self.id.is_none()
     }
 
+    /// Whether this names a folder that could not be read, and so fits any folder at its path.
+    pub(super) const fn lacks_inode(&self) -> bool {
+        !self.is_bucket() && self.id.is_none()
+    }
+
     /// Whether both name one target, wherever it is mounted.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         match (self.id.zip(other.id), self.born_at_ns.zip(other.born_at_ns)) {

@@ -90,6 +90,13 @@ impl Log {
     async fn read(target: Target, location: &Location) -> Result<Self, Failure> {
         let read = async {
             let address = Address::of(location).await;
+            // The folder would pass for the leased one with an empty log. A renewal would then
+            // leave an unbounded record in the mount point, and a restore would seal every series.
+            if address.lacks_inode() {
+                let message = format!("the folder {location} can no longer be read");
+                let next = "check that its volume is mounted";
+                return Err(Failure::new(Code::Failed, message, next));
+            }
             let objects = target.list(LEASES).await?;
             let names = objects.iter().filter_map(|object| {
                 object.name.strip_suffix(".json").filter(|name| name.len() == 20)
@@ -180,5 +187,22 @@ impl Log {
             Ok((is_in_place && stored.is_some_and(|stored| stored == bytes)).then_some(number))
         };
         in_time(&self.address.location, write).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn folder_that_vanishes_after_it_was_opened_is_not_an_empty_log() {
+        let volume = tempfile::tempdir().unwrap();
+        let folder = volume.path().join("target");
+        let location = Location::Folder(folder.clone());
+        let target = Target::open_or_create(&location).unwrap();
+        assert!(Log::at(&location).await.is_ok());
+
+        std::fs::rename(folder, volume.path().join("unmounted")).unwrap();
+        assert!(Log::read(target, &location).await.is_err());
     }
 }
