@@ -27,6 +27,7 @@ pub mod production;
 pub mod progress;
 pub mod recheck;
 mod reconcile;
+mod retry;
 mod settle;
 mod sizing;
 mod terminal;

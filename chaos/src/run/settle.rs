@@ -15,6 +15,7 @@ use stampede_chaos_traffic::{Workload, operator};
 use stampede_chaos_util::slowdown::{Deadline, timeout};
 
 use crate::limits;
+use crate::retry::patiently;
 
 /// Polling interval while the replicas converge.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -35,7 +36,8 @@ pub(crate) async fn dead_end(cluster: &Cluster) -> Option<String> {
 /// Rotates to the second serial key, if every node has restarted with it. The fresh orders and the
 /// scans then show whether the open series have kept the first.
 pub(crate) async fn rotate_serial_key(market: &Workload, cluster: &Cluster) -> anyhow::Result<()> {
-    let Some(GetSerialKeysResponse { keys, members, .. }) = serial_keys(cluster).await? else {
+    let listed = patiently(|| serial_keys(cluster)).await?;
+    let Some(GetSerialKeysResponse { keys, members, .. }) = listed else {
         return Ok(());
     };
     let old = &keys.first().context("the ledger has series, but no serial key")?.key_check;

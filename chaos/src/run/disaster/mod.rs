@@ -14,6 +14,7 @@
 //! [`RestoreFacts`] and [`RecoveryFacts`].
 
 mod complication;
+mod cursor;
 mod sales;
 mod steps;
 
@@ -29,7 +30,7 @@ use stampede_chaos_cluster::{
 use stampede_chaos_collect::{LogTail, audit};
 use stampede_chaos_history::restore::RecoveryFacts;
 use stampede_chaos_history::{
-    CursorRefusal, FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder,
+    FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder,
 };
 use stampede_chaos_host::limits::{KILL_DEADLINE, STOP_DEADLINE};
 use stampede_chaos_proto::admin::{ListSeriesRequest, ListSeriesResponse, WatchLedgerRequest};
@@ -37,14 +38,14 @@ use stampede_chaos_proto::v1::Order;
 use stampede_chaos_scenario::{Disaster, DisasterKind, Scenario};
 use stampede_chaos_traffic::Workload;
 use stampede_chaos_traffic::portals::PortalTraffic;
-use stampede_chaos_util::slowdown::{Deadline, scaled, timeout};
+use stampede_chaos_util::slowdown::{scaled, timeout};
 use tokio::time::sleep;
 use tonic::{Response, Status};
-use tonic_types::StatusExt;
 
 use super::RunProblems;
 use super::collectors::Collectors;
 use crate::limits;
+use crate::retry::patiently;
 
 pub(crate) struct Rehearsal<'a> {
     pub(crate) disaster: &'a Disaster,
@@ -128,7 +129,7 @@ impl Rehearsal<'_> {
             old_audit_head: exported.audit_hashes.get(&kept_through).cloned(),
             new_audit_head: Some(head),
             lost_cursor: if is_cursor_lost {
-                resume_watch(first, exported.cursor).await
+                cursor::resume_watch(first, exported.cursor).await
             } else {
                 None
             },
@@ -367,21 +368,6 @@ async fn form_restored(nodes: &[Node], restored: &Node) -> anyhow::Result<()> {
     restored.init_restored().await
 }
 
-/// Repeats a read that fails, as one does while a busy cluster elects a leader or sends snapshots.
-async fn patiently<T, F>(read: impl Fn() -> F) -> anyhow::Result<T>
-where
-    F: Future<Output = anyhow::Result<T>>,
-{
-    let deadline = Deadline::after(FORM_DEADLINE);
-    loop {
-        let answer = read().await;
-        if answer.is_ok() || deadline.has_passed() {
-            return answer;
-        }
-        sleep(STATUS_INTERVAL).await;
-    }
-}
-
 async fn read_patiently<T, F>(node: &Node, read: impl Fn(AdminApi) -> F) -> anyhow::Result<T>
 where
     F: Future<Output = Result<Response<T>, Status>>,
@@ -403,17 +389,4 @@ async fn list_series(node: &Node) -> anyhow::Result<ListSeriesResponse> {
 /// of every write acknowledged before.
 async fn read_index(node: &Node) -> anyhow::Result<u64> {
     list_series(node).await?.mark.map(|mark| mark.read_index).context("the response has no index")
-}
-
-/// Returns `None` if the node gives no definite response.
-async fn resume_watch(node: &Node, cursor: WatchLedgerRequest) -> Option<CursorRefusal> {
-    let first_message =
-        async { node.admin_api().watch_ledger(cursor).await?.into_inner().message().await };
-    let Err(status) = timeout(ADMIN_DEADLINE, first_message).await.ok()? else {
-        return Some(CursorRefusal::default());
-    };
-    let info = status.get_details_error_info()?;
-    let restored_at_index =
-        info.metadata.get("restored_at_index").and_then(|index| index.parse().ok());
-    Some(CursorRefusal { reason: info.reason, restored_at_index })
 }

@@ -303,7 +303,8 @@ fn lost_serials_verify_as_such(evidence: &Evidence, loss: &Loss, finding: &mut F
 
 fn lost_cursor_is_refused(restore: &RestoreFacts, finding: &mut Finding) {
     let Some(refusal) = &restore.lost_cursor else {
-        return finding.mark_inconclusive("no cursor from the lost history was tried");
+        return finding
+            .mark_inconclusive("no cursor from the lost history got a definite response");
     };
     finding.checked += 1;
     let restored_at = restore.announced.restored_at_index;
