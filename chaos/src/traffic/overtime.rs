@@ -65,6 +65,10 @@ pub(crate) async fn run_arrivals(
         let after = Duration::from_secs(nth.into()) / scenario.traffic.orders.per_second().max(1);
         let intended = start + after;
         sleep_until(intended.into()).await;
+        // The cluster is not idle, and a longer backlog would only delay the end of the run.
+        if market.retry_budget.is_exhausted() {
+            continue;
+        }
         let intended_ms = start_ms + u64::try_from(after.as_millis()).unwrap_or_default();
         spawn_buyer(market, scenario, seed, last_number + nth, intended, intended_ms);
     }

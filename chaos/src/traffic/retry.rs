@@ -47,6 +47,21 @@ impl Workload {
         .await
     }
 
+    /// Like [`Self::until_known`], but outside the retry budget, where each step of a recovery
+    /// would wait behind all the buyers of the outage. The caller must limit its concurrent calls.
+    ///
+    /// # Errors
+    /// The history can no longer be written.
+    pub(crate) async fn until_known_urgently(
+        &self,
+        wish: RetryableCall,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
+        let mut open = PendingRequest::new(self, wish.request.clone());
+        open.is_urgent = true;
+        let nodes = self.client.node_ids().collect();
+        self.retry_pending(&mut open, &wish, nodes, self.clients.attempts_max, is_known).await
+    }
+
     /// Like [`Self::until_known`], but every attempt goes to the first node, so that no other can
     /// cover for it. This is the tool's own call, so it gives up after `within` instead of after a
     /// buyer's attempts.
@@ -111,8 +126,19 @@ impl Workload {
         attempts_max: u32,
         is_last: impl Fn(&Outcome) -> bool,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let mut pause = Backoff::new(&self.clients, nodes.len(), wish.session);
         let mut open = PendingRequest::new(self, wish.request.clone());
+        self.retry_pending(&mut open, &wish, nodes, attempts_max, is_last).await
+    }
+
+    async fn retry_pending(
+        &self,
+        open: &mut PendingRequest<'_>,
+        wish: &RetryableCall,
+        nodes: Vec<u16>,
+        attempts_max: u32,
+        is_last: impl Fn(&Outcome) -> bool,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
+        let mut pause = Backoff::new(&self.clients, nodes.len(), wish.session);
         let mut purpose = wish.purpose;
         for attempt in 0..attempts_max as usize {
             if self.records.as_ref().is_some_and(|records| records.forbids(purpose, &wish.request))
@@ -167,6 +193,11 @@ impl Default for RetryBudget {
 }
 
 impl RetryBudget {
+    /// Whether some retries have to wait for their turn.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.0.iter().any(|permits| permits.available_permits() == 0)
+    }
+
     fn of(&self, request: &Request) -> &Semaphore {
         &self.0[usize::from(matches!(request, Request::RecordPayment { .. }))]
     }
@@ -181,6 +212,8 @@ pub(crate) struct PendingRequest<'a> {
     in_flight: bool,
     /// The attempts whose outcome is unknown.
     unknowns: u32,
+    /// Its retries do not wait for the budget.
+    is_urgent: bool,
 }
 
 impl<'a> PendingRequest<'a> {
@@ -188,7 +221,14 @@ impl<'a> PendingRequest<'a> {
         if let Some(records) = &market.records {
             records.note_request(&request);
         }
-        Self { market, request: Some(request), attempts: 0, in_flight: false, unknowns: 0 }
+        Self {
+            market,
+            request: Some(request),
+            attempts: 0,
+            in_flight: false,
+            unknowns: 0,
+            is_urgent: false,
+        }
     }
 
     /// Sends one attempt, through REST if the seed says so, and records whether its outcome is
@@ -199,7 +239,8 @@ impl<'a> PendingRequest<'a> {
         beside: Option<ExtraRecord>,
     ) -> Result<CallResult, HistoryClosed> {
         // The operator's steps end an outage, so they must not wait behind the buyers' retries.
-        let _permit = if self.unknowns > 0 && call.session != operator::SESSION {
+        let is_urgent = self.is_urgent || call.session == operator::SESSION;
+        let _permit = if self.unknowns > 0 && !is_urgent {
             self.market.retry_budget.of(&call.request).acquire().await.ok()
         } else {
             None
@@ -426,7 +467,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn operator_retries_without_the_budget() {
+    async fn operator_and_recovery_retry_without_the_budget() {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let (market, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| {
@@ -434,10 +475,16 @@ mod tests {
             it.attempts_max = 2;
         });
         let call = RetryableCall { session: operator::SESSION, ..cancel_call(1) };
+        assert!(!market.retry_budget.is_exhausted());
         market.retry_budget.of(&call.request).forget_permits(limits::RETRIES_IN_FLIGHT_MAX);
+        assert!(market.retry_budget.is_exhausted());
         let sent = tokio::time::timeout(Duration::from_secs(60), market.until_known(call)).await;
         assert_eq!(sent.unwrap(), Ok(None));
         assert_eq!(market.client.recorder().ops_so_far(), 2);
+
+        let step = market.until_known_urgently(cancel_call(1));
+        assert_eq!(tokio::time::timeout(Duration::from_secs(60), step).await.unwrap(), Ok(None));
+        assert_eq!(market.client.recorder().ops_so_far(), 4);
     }
 
     fn cancel_call(intended_ns: u64) -> RetryableCall {

@@ -132,7 +132,7 @@ pub(super) async fn send(
     let intended_ns = market.client.recorder().now_ns();
     let first_node = usize::try_from(session)?;
     let way = Transport::Unary { deadline_on_wire: false };
-    let outcome = market.until_known(RetryableCall {
+    let outcome = market.until_known_urgently(RetryableCall {
         session,
         intended_ns,
         purpose: Purpose::Traffic,
