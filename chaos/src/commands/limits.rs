@@ -18,6 +18,13 @@ pub(crate) const EXPLORED_FAULT_MS_MAX: u64 = 1_500;
 pub(crate) const RECOVERY_MS: u64 = 2_500;
 /// The same if a node must be repaired or replaced, or the fault takes time to set up.
 pub(crate) const REPAIR_MS: u64 = 5_000;
+/// The slowdown from which an explored scenario is adapted: other programs take half of the CPU.
+pub(crate) const BUSY_SLOWDOWN_MIN: f64 = 2.0;
+/// Raft's timeouts on such a machine. An election still fits into [`RECOVERY_MS`].
+pub(crate) const BUSY_RAFT_TIMEOUTS: [(&str, &str); 3] =
+    [("heartbeat", "100ms"), ("election_timeout_min", "400ms"), ("election_timeout_max", "800ms")];
+/// The orders on such a machine: the lowest rate that a seed may choose.
+pub(crate) const BUSY_ORDER_RATE: &str = "60/s";
 /// Time for shrinking one failure of an exploration, which is enough for about twenty runs.
 pub(crate) const SHRINK_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 /// After this many failures of the tool in a row, the cause is the machine and not the seed.

@@ -6,6 +6,7 @@
 //!
 //! Progress goes to standard error, so that standard output has only the summary.
 
+mod busy_machine;
 mod draft;
 mod faults;
 mod generator;
@@ -110,7 +111,8 @@ struct Explorer<'a> {
 impl Explorer<'_> {
     fn run_next(&mut self, generator: &Generator) -> anyhow::Result<()> {
         let seed = self.summary.next_seed;
-        let draft = generator.draw(seed);
+        let mut draft = generator.draw(seed);
+        busy_machine::adapt(&mut draft, busy_machine::current_slowdown()?);
         let nodes = draft.scenario.cluster.nodes;
         let faults: Vec<_> = draft.scenario.faults.kinds().map(FaultKind::name).collect();
         say_aside!(
