@@ -64,7 +64,7 @@ pub const EVENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) const EVENT_CALLS_MAX: usize = HTTP1_CONNECTIONS_MAX / 2;
 /// Those of one caller, which needs only one. The others are for replicas and abandoned calls.
 pub(crate) const EVENT_CALLS_PER_CALLER_MAX: usize = 16;
-/// How far a start time may be ahead of the node's clock, because the caller's may be wrong.
+/// How far a start time may be in the future, because the caller's clock may be fast.
 pub(crate) const EVENT_START_AHEAD_MS_MAX: u64 = 60_000;
 
 // Quotas.

@@ -19,7 +19,7 @@ use stampede_proto::{admin, v1};
 use stampede_storage::access::AccessState;
 use stampede_storage::{RocksView, StorageError};
 use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::events::service::past_time;
+use stampede_transport::events::service::position_since;
 use stampede_transport::events::{Reader, TYPES};
 use stampede_transport::handler::{Handler, unexpected_reply};
 use stampede_transport::ledger_node::ClusterNode;
@@ -337,11 +337,10 @@ impl Endpoints {
             },
             Change::State(number) => EndpointChange::SetState(state(*number)?),
             Change::ReplaySinceMs(since_ms) => {
-                let since = past_time("replay_since_ms", *since_ms)?;
+                let since_ms = *since_ms;
                 let reader = self.reader(deadline).await?;
-                EndpointChange::Replay(
-                    self.handler.look_up_page(deadline, move || reader.position_at(since)).await?,
-                )
+                let look_up = move || position_since(&reader, "replay_since_ms", since_ms);
+                EndpointChange::Replay(self.handler.look_up_page(deadline, look_up).await??)
             }
             Change::Failures(action) => match admin::FailureAction::try_from(*action) {
                 Ok(admin::FailureAction::Retry) => EndpointChange::RetryFailures,

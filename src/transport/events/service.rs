@@ -83,16 +83,27 @@ enum Start {
     Cursor(Cursor),
     Beginning,
     Now,
-    Time(LedgerTime),
+    UnixMs(i64),
 }
 
-/// Checks a time from which events are wanted. A later one than now could not be honoured.
-pub fn past_time(field: &str, unix_ms: i64) -> Result<LedgerTime, Failure> {
-    let latest = clock::unix_ms().saturating_add(limits::EVENT_START_AHEAD_MS_MAX);
-    let time = u64::try_from(unix_ms).ok().filter(|time| *time <= latest);
-    time.map(LedgerTime).ok_or_else(|| {
-        Failure::invalid(field, "must be a time in Unix milliseconds that is not in the future")
-    })
+/// Returns where the events since a caller's time start. A future time could not be honoured.
+pub fn position_since(
+    reader: &Reader,
+    field: &str,
+    unix_ms: i64,
+) -> Result<Result<FeedPosition, Failure>, StorageError> {
+    let ledger_ms = match reader.view.index() {
+        Some(applied) => reader.view.ledger_time_at(applied)?.0,
+        None => 0,
+    };
+    // The node's clock may be slow, and the time of an idle ledger stays at its last write.
+    let now_ms = clock::unix_ms().max(ledger_ms);
+    let latest_ms = now_ms.saturating_add(limits::EVENT_START_AHEAD_MS_MAX);
+    let Some(time_ms) = u64::try_from(unix_ms).ok().filter(|ms| *ms <= latest_ms) else {
+        let why = "must be a time in Unix milliseconds that is not in the future";
+        return Ok(Err(Failure::invalid(field, why)));
+    };
+    reader.position_at(LedgerTime(time_ms)).map(Ok)
 }
 
 fn start(request: &v1::ListEventsRequest) -> Result<Start, Failure> {
@@ -103,9 +114,7 @@ fn start(request: &v1::ListEventsRequest) -> Result<Start, Failure> {
         (Err(_), _) => Err(Failure::invalid("start", "must be beginning or now")),
         (Ok(v1::EventStart::Now), 0) => Ok(Start::Now),
         (Ok(_), 0) => Ok(Start::Beginning),
-        (Ok(v1::EventStart::Unspecified), time) => {
-            past_time("start_time_ms", time).map(Start::Time)
-        }
+        (Ok(v1::EventStart::Unspecified), time) => Ok(Start::UnixMs(time)),
         (Ok(_), _) => {
             Err(Failure::invalid("start_time_ms", "must not be given together with start"))
         }
@@ -149,7 +158,10 @@ fn list(
         },
         Start::Beginning => FeedPosition::start_of(FIRST_INDEX),
         Start::Now => FeedPosition::start_of(reader.end()),
-        Start::Time(time) => reader.position_at(time)?,
+        Start::UnixMs(time) => match position_since(reader, "start_time_ms", time)? {
+            Ok(position) => position,
+            Err(failure) => return Ok(Err(failure)),
+        },
     };
     let role = rights.caller().map(|caller| caller.role);
     let is_visible = |event: &Event| {

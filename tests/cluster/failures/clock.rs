@@ -7,6 +7,7 @@
 //! part of a new cluster's id, and RocksDB's own log.
 
 use std::fs;
+use std::net::TcpListener;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -226,6 +227,31 @@ fn peers_see_shifted_clock_and_its_correction() {
     until("the leader sees a clock that is an hour ahead", || shows(&cluster, hour));
     set_clock(&cluster, 3, -AHEAD_MS);
     until("the leader sees a clock that is right", || shows(&cluster, 0.0));
+}
+
+#[test]
+fn slow_clock_does_not_put_the_time_of_an_event_in_the_future() {
+    let mut cluster = Cluster::new(1);
+    cluster.start(1);
+    cluster.until_started(1);
+    cluster.form();
+    let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/", receiver.local_addr().unwrap());
+    cluster.json(None, &["portal", "webhook", "set", "shop", &url, "--allow-network", "127.0.0.1"]);
+    let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
+    let order = placed["order_id"].as_str().unwrap();
+    let before_payment_ms = machine_ms();
+    cluster.json(None, &["order", "pay", order, "--gateway", "manual", "--payment-id", "p-1"]);
+
+    set_clock(&cluster, 1, -AHEAD_MS);
+    let past = before_payment_ms.to_string();
+    let future = (before_payment_ms + AHEAD_MS).to_string();
+    for (from, code) in [(past.as_str(), 0), (future.as_str(), 2)] {
+        let listed = cluster.stampede(&["portal", "events", "--from", from]);
+        assert_eq!(listed.status.code(), Some(code), "{listed:?}");
+        let replayed = cluster.stampede(&["portal", "webhook", "replay", "shop", "--from", from]);
+        assert_eq!(replayed.status.code(), Some(code), "{replayed:?}");
+    }
 }
 
 #[test]
