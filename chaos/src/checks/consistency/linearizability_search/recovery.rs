@@ -5,7 +5,8 @@ use std::borrow::Cow;
 
 use smallvec::SmallVec;
 use stampede_chaos_history::{
-    Invoke, OpId, Outcome, Place, Purpose, Receipt, Request, WriteAnswer, Written,
+    Invoke, OpId, Outcome, Place, ProviderStep, Purpose, Receipt, Request, ReversalKind,
+    WriteAnswer, Written,
 };
 use stampede_chaos_model::Answer;
 use stampede_chaos_util::hash::Set;
@@ -23,16 +24,36 @@ pub(super) fn undone(shard: &Shard) -> Set<Place> {
     shard.steps.iter().filter_map(entry).collect()
 }
 
-/// The shard's calls, and one from `since_ns` on for each step of the recovery. A document that
-/// used none of its order's stamps takes no part in the order's state.
+/// The shard's calls, and one from `since_ns` on for each step of the recovery and each lost
+/// refund that voided an order. A document that used none of its order's stamps takes no part in
+/// the order's state.
 pub(super) fn with_hidden_calls(shard: &Shard, since_ns: u64) -> Cow<'_, [Op]> {
-    if shard.steps.is_empty() {
+    let voids =
+        shard.commands.iter().filter(|command| is_void_by_lost_refund(shard, command, since_ns));
+    let hidden: Vec<Op> =
+        shard.steps.iter().chain(voids).map(|step| hidden_call(step, since_ns)).collect();
+    if hidden.is_empty() {
         return Cow::Borrowed(&shard.ops);
     }
     let surplus: Set<_> = shard.surplus_documents().collect();
     let is_surplus = |op: &Op| matches!(op.invoke.request, Request::StampDocument { order, document } if surplus.contains(&(order, document)));
-    let hidden = shard.steps.iter().map(|step| hidden_call(step, since_ns));
     shard.ops.iter().cloned().chain(hidden).filter(|op| !is_surplus(op)).collect()
+}
+
+/// Whether the command voided an order with a refund that the provider accepted before the restore,
+/// and paid. The history has no calls for the notifications of such a refund.
+fn is_void_by_lost_refund(shard: &Shard, command: &Command, restored_ns: u64) -> bool {
+    let Answer::Reversed(reversed) = &command.reply.answer else { return false };
+    let is_refund = reversed.reversal.effect.kind == ReversalKind::Refund;
+    if command.reply.replayed || !is_refund || !reversed.reversal.voids_order {
+        return false;
+    }
+    let events = || shard.provider.iter().filter(|event| event.payment == reversed.payment);
+    events().filter(|event| event.at_ns < restored_ns).any(|event| {
+        let ProviderStep::TransferAccepted { reference, .. } = &event.step else { return false };
+        let paid = ProviderStep::TransferPaid { reference: reference.clone() };
+        events().any(|later| later.step == paid)
+    })
 }
 
 /// For a correction, the call is the one that made the entry, whose own response may be missing.

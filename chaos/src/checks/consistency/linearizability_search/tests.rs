@@ -1,12 +1,16 @@
 //! Tests of the linearizability search.
 
 use stampede_chaos_history::{
-    OrderSeen, ReversalEffect, ReversalKind, ReversedAmount, SerialsSeen,
+    OrderSeen, PaymentReversed, ProviderEvent, ProviderStep, ReversalEffect, ReversalKind,
+    ReversalSeen, ReversedAmount, SerialsSeen,
 };
+use stampede_chaos_model::{Answer, Reply};
 
 use super::*;
+use crate::evidence::{Command, Shard};
 use crate::fixtures::{
-    FIRST_NUMBER, ORDER, call, name, order, pay, place, read, refused, serials, unknown, written,
+    FIRST_NUMBER, ORDER, at, call, name, order, pay, place, read, refused, serials, shard_with,
+    unknown, written,
 };
 
 type Called = (Request, Outcome);
@@ -260,6 +264,76 @@ fn reversal_voids_an_order_only_if_it_voids_stamps_and_none_is_used() {
     ] {
         assert_eq!(explained(&in_turn(&called)), Some(expected), "{called:?}");
     }
+}
+
+/// The command that records the refund of the whole payment `one`.
+fn voiding_refund() -> Command {
+    let kind = ReversalKind::Refund;
+    let place = at(7);
+    let effect = ReversalEffect {
+        kind,
+        amount_idr: 30_000,
+        refund_part_idr: 0,
+        stamps_voided: 3,
+        loss_idr: 0,
+    };
+    let reversal = ReversalSeen {
+        reference: "r".into(),
+        effect,
+        settles_refund: false,
+        voids_order: true,
+        place,
+        reversed_at_ms: 0,
+    };
+    let reversed = PaymentReversed { payment: name("one"), order: ORDER, reversal };
+    let answer = Answer::Reversed(Box::new(reversed));
+    let amount = ReversedAmount::Rest;
+    let request =
+        Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
+    Command { place, request, reply: Reply { place, replayed: false, answer } }
+}
+
+/// A lost history refunded `one` as a second payment. It reaches the restored ledger first.
+#[test]
+fn refund_of_a_lost_history_voids_the_order_without_a_call() {
+    let violations = |restored_ns: u64, alter: fn(&mut Shard)| {
+        let mut shard = shard_with(in_turn(&[
+            placed(),
+            (pay("one"), unknown()),
+            issued(),
+            rejected(VOID, "ORDER_VOIDED"),
+            paid("two", PaymentOutcome::OrderVoided, None),
+        ]));
+        let accepted = ProviderStep::TransferAccepted {
+            key: "k".into(),
+            reference: "r".into(),
+            is_link: false,
+        };
+        for step in [accepted, ProviderStep::TransferPaid { reference: "r".into() }] {
+            shard.provider.push(ProviderEvent {
+                at_ns: 16,
+                payment: name("one"),
+                order: ORDER,
+                amount_idr: 30_000,
+                step,
+            });
+        }
+        shard.commands.push(voiding_refund());
+        alter(&mut shard);
+        let mut finding = Finding::default();
+        search_orders(&recovery::with_hidden_calls(&shard, restored_ns), &mut finding);
+        finding.violations
+    };
+    assert_eq!(violations(18, |_| {}), 0);
+    assert_eq!(violations(0, |_| {}), 1, "no restore");
+    assert_eq!(violations(46, |_| {}), 1, "void before the restore");
+    assert_eq!(violations(18, |shard| shard.commands.clear()), 1, "not in the log");
+    assert_eq!(violations(18, |shard| shard.provider.truncate(1)), 1, "never paid");
+    assert_eq!(
+        violations(18, |shard| shard.provider[0].payment = name("two")),
+        1,
+        "another payment"
+    );
 }
 
 #[test]
