@@ -109,7 +109,9 @@ impl Observed {
         let has_cause = transfers.iter().any(is_part)
             || has_key_in_use
             || self.is_held_for_used_stamps(payment, recorded);
-        recorded.is_with_clerk && has_cause
+        // The attempt stays open, with the portal as its payer, until a clerk abandons it.
+        let must_be_abandoned = recorded.has_unanswered_link && has_key_in_use;
+        must_be_abandoned || (recorded.is_with_clerk && has_cause)
     }
 
     /// Whether an unpaid refund is held because its order has used stamps, and a lost history

@@ -6,7 +6,7 @@ use std::path::Path;
 use stampede_chaos_history::{DelimitedReader, PaymentName, Text, wire};
 use stampede_chaos_proto::admin::ScanLedgerResponse;
 use stampede_chaos_proto::admin::scan_ledger_response::Item;
-use stampede_chaos_proto::v1::{self, Payment, Refund, RefundPayer, RefundReason};
+use stampede_chaos_proto::v1::{self, Payment, Refund, RefundPayer, RefundReason, RefundState};
 use stampede_chaos_util::hash::Map;
 
 #[derive(Debug, Default)]
@@ -18,6 +18,8 @@ pub(super) struct Recorded {
     pub(super) due_at_ms: i64,
     pub(super) is_settled: bool,
     pub(super) is_with_clerk: bool,
+    /// Its open attempt is a link whose id the ledger lacks.
+    pub(super) has_unanswered_link: bool,
     /// The gateway has refused its request as a duplicate.
     pub(super) is_duplicate: bool,
     /// Its obstacle is `books_differ`.
@@ -52,6 +54,8 @@ impl Recorded {
             due_at_ms: refund.due_at_ms,
             is_settled: refund.settled.is_some(),
             is_with_clerk: refund.payer() == RefundPayer::Clerk,
+            has_unanswered_link: refund.state() == RefundState::InFlight
+                && refund.payer() == RefundPayer::Portal,
             is_duplicate: refund.obstacle == "duplicate_request",
             books_differ: refund.obstacle == "books_differ",
             paid_index: refund

@@ -506,7 +506,8 @@ fn lost_link_waits_for_a_clerk_only_if_its_key_is_in_use() {
                 run.restore();
             }
             let mut due = refund(None).unwrap();
-            due.set_payer(RefundPayer::Clerk);
+            due.set_state(v1::RefundState::InFlight);
+            due.set_payer(RefundPayer::Portal);
             due.obstacle = obstacle.into();
             run.ledger.insert("link", (Payment::default(), Some(due)));
         });
