@@ -12,14 +12,14 @@ use rocksdb::{
 use stampede_domain::FeatureLevel;
 
 use super::idle_lease::IdleLease;
-use super::{recovery, view};
-use crate::codec::corrupt;
+use super::recovery;
+use crate::codec::{corrupt, decode_meta};
 use crate::files::{
     create_dir, exists, io, list_dir, read_file, remove_dir, replace_file, rocks,
     spawn_blocking_or_run, sync_dir,
 };
 use crate::format::FIRST_COMPRESSED_LEVEL;
-use crate::{MemoryBudget, StorageError, crash_point, limits};
+use crate::{MemoryBudget, StorageError, crash_point, keys, limits};
 
 const CURRENT: &str = "CURRENT";
 
@@ -145,7 +145,7 @@ impl Generation {
         let db = DB::open(&options, &dir).map_err(open_error)?;
         sync_dir(&dir)?;
         sync_dir(ledger_dir)?;
-        let level = view::stored_meta(&db)?.cluster.level;
+        let level = stored_level(&db)?;
         let generation = Self {
             number,
             memory,
@@ -248,6 +248,13 @@ impl Drop for Generation {
             }
         });
     }
+}
+
+/// The feature level as of the last flush.
+fn stored_level(db: &DB) -> Result<FeatureLevel, StorageError> {
+    let stored = db.get(keys::META).map_err(rocks("read the ledger"))?;
+    let meta = stored.as_deref().map(decode_meta).transpose()?;
+    Ok(meta.unwrap_or_default().cluster.level)
 }
 
 fn open_error(error: rocksdb::Error) -> StorageError {
