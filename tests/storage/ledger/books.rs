@@ -59,7 +59,8 @@ pub(super) fn assert_backfill_agrees(log: &[CommittedEntry]) {
 fn rows(dir: &Path) -> Vec<(Vec<u8>, Vec<u8>)> {
     let db = open_database(dir);
     let all = db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap);
-    let of_books = all.filter(|(key, _)| key[0] >= Table::RunningSums as u8);
+    let tables = [Table::RunningSums as u8, Table::Movements as u8];
+    let of_books = all.filter(|(key, _)| tables.contains(&key[0]));
     of_books.map(|(key, value)| (key.into_vec(), value.into_vec())).collect()
 }
 
