@@ -62,11 +62,25 @@ fn follower_backs_up_every_acknowledged_order_under_load() {
     assert_eq!(target.json(&cluster, "verify", &[])["orders"], 200);
 }
 
+/// Returns each key of a backup with its value, which compression hides from a search of the files.
+fn records(target: &Folder, id: &str) -> Vec<Vec<u8>> {
+    let dir = tempfile::tempdir().unwrap();
+    for file in target.manifest(id).files {
+        let stored = target.path(&format!("files/{}", file.blake3));
+        fs::copy(stored, dir.path().join(file.name)).unwrap();
+    }
+    let mut options = rocksdb::Options::default();
+    options.set_compression_type(rocksdb::DBCompressionType::None);
+    let db = rocksdb::DB::open(&options, dir.path()).unwrap();
+    let entries = db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap);
+    entries.map(|(key, value)| [key, value].concat()).collect()
+}
+
 #[test]
 fn second_backup_sends_only_new_files_and_no_key() {
     let cluster = one_node();
     let target = Folder::new();
-    place_orders(cluster.client_address(1), 200);
+    place_orders(cluster.client_address(1), 600);
     let output = target.run(&cluster, "create", &["-o", "json"]);
     assert_eq!(String::from_utf8_lossy(&output.stderr), "", "a small backup shows no progress");
     let first: Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -88,13 +102,12 @@ fn second_backup_sends_only_new_files_and_no_key() {
 
     let key_file = cluster.data_dir(1).with_file_name("serial.key");
     let with_key = ["--key-file", key_file.to_str().unwrap()];
-    assert_eq!(target.json(&cluster, "verify", &with_key)["orders"], 201);
+    assert_eq!(target.json(&cluster, "verify", &with_key)["orders"], 601);
+    let mut contents = records(&target, id_of(&second));
+    contents.extend(target.contents().into_values());
     for key in [vec![7; 32], "07".repeat(32).into_bytes()] {
         assert!(
-            target
-                .contents()
-                .values()
-                .all(|content| !content.windows(key.len()).any(|window| window == key))
+            contents.iter().all(|content| !content.windows(key.len()).any(|window| window == key))
         );
     }
     cluster.write_key("08");

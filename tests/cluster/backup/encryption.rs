@@ -11,6 +11,8 @@ use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell};
 use crate::harness::{Cluster, until};
 
 const ACCOUNT: &str = "account-in-the-clear";
+/// Compression may hide the account, but every table has this text in its uncompressed properties.
+const TABLE_PROPERTY: &str = "leveldb.BytewiseComparator";
 
 struct Key {
     recipient: String,
@@ -30,11 +32,11 @@ fn place(cluster: &Cluster) {
     );
 }
 
-fn shows_account(target: &Folder) -> bool {
+fn shows(target: &Folder, text: &str) -> bool {
     target
         .contents()
         .values()
-        .any(|content| content.windows(ACCOUNT.len()).any(|window| window == ACCOUNT.as_bytes()))
+        .any(|content| content.windows(text.len()).any(|window| window == text.as_bytes()))
 }
 
 #[test]
@@ -55,7 +57,11 @@ fn encrypted_backup_is_incremental_and_needs_an_identity() {
         &["--recipient", &format!("{}, {}", escrow.recipient, ours.recipient)],
     );
     assert!(second["files_sent"].as_u64() < second["files"].as_u64(), "{second}");
-    assert!(!shows_account(&target));
+    assert!(!shows(&target, ACCOUNT));
+    assert!(!shows(&target, TABLE_PROPERTY));
+    let plain = Folder::new();
+    plain.json(&cluster, "create", &[]);
+    assert!(shows(&plain, TABLE_PROPERTY), "the search sees an unencrypted backup");
     let listed = &target.json(&cluster, "list", &[])[1];
     assert_eq!((&listed["encrypted"], &listed["state"]), (&json!(true), &json!("complete")));
     // A release without encryption refuses any other version than 1.
@@ -104,7 +110,7 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
     let keys = [keygen(&cluster, "first", &[]), keygen(&cluster, "second", &["--post-quantum"])];
     place(&cluster);
     sell_and_archive(&cluster);
-    assert!(shows_account(&target));
+    assert!(shows(&target, ACCOUNT));
     for (orders, key) in [(4, &keys[0]), (6, &keys[1])] {
         cluster.kill(1);
         cluster.start_with(1, &[&format!("backup.recipients={}", key.recipient)]);
@@ -134,7 +140,8 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
     }
     // The segments before a backup are pruned with it, up to one that straddles it.
     target.json(&cluster, "prune", &["--keep-last", "1", "--identity", &keys[1].file]);
-    assert!(!shows_account(&target));
+    assert!(!shows(&target, ACCOUNT));
+    assert!(!shows(&target, TABLE_PROPERTY));
 
     cluster.kill(1);
     let before = target.contents();
@@ -166,7 +173,8 @@ fn encrypted_backup_and_archive_are_restored_with_an_identity() {
         &["encrypts its backups", "--recipient"],
     );
     old.kill(1);
-    assert!(!shows_account(&target));
+    assert!(!shows(&target, ACCOUNT));
+    assert!(!shows(&target, TABLE_PROPERTY));
 
     let restore = ["backup", "restore", target.arg()];
     assert_refused(&new.run(&restore), 4, &["is encrypted", "--identity"]);

@@ -5,6 +5,9 @@ use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Output, Stdio};
 
+use rand::SeedableRng as _;
+use rand::distr::{Alphanumeric, SampleString as _};
+use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 use stampede_backup::limits::BACKUP_PART_BYTES;
 use stampede_domain::limits::{ACCOUNT_ID_CHARS_MAX, BATCH_COMMANDS_MAX};
@@ -149,11 +152,12 @@ impl Server {
     }
 }
 
-/// Places enough orders for a table that is sent in several parts.
+/// Places enough orders for a table that is sent in several parts. Random ids do not compress.
 fn place_large_orders(cluster: &Cluster) {
-    let order = |_| {
+    let mut rng = ChaCha8Rng::seed_from_u64(1);
+    let mut order = |_| {
         let order_id = uuid::Uuid::now_v7().to_string();
-        let account_id = "a".repeat(ACCOUNT_ID_CHARS_MAX);
+        let account_id = Alphanumeric.sample_string(&mut rng, ACCOUNT_ID_CHARS_MAX);
         let order =
             PlaceOrderRequest { order_id, account_id, series_code: "CPN".into(), quantity: 1 };
         v1::Command { command: Some(v1::command::Command::PlaceOrder(order)) }
@@ -164,10 +168,10 @@ fn place_large_orders(cluster: &Cluster) {
             IssuanceServiceClient::connect(format!("http://{}", cluster.client_address(1)))
                 .await
                 .unwrap();
-        for batch_id in 0..32 {
+        for batch_id in 0..128 {
             let mut batch = tonic::Request::new(SubmitBatchRequest {
                 batch_id,
-                commands: (0..BATCH_COMMANDS_MAX).map(order).collect(),
+                commands: (0..BATCH_COMMANDS_MAX).map(&mut order).collect(),
             });
             batch.set_timeout(WAIT_TIMEOUT);
             client.submit_batch(batch).await.unwrap();

@@ -14,7 +14,7 @@ pub(super) fn change_the_account_of(order: &str, cluster: &Cluster, node: u64) {
     let ledger = cluster.data_dir(node).join("ledger");
     let generation = std::fs::read_to_string(ledger.join("CURRENT")).unwrap();
     let mut options = rocksdb::Options::default();
-    // Match the node's setting: no compression library is compiled in.
+    // Snappy, the default, is not compiled in.
     options.set_compression_type(rocksdb::DBCompressionType::None);
     let db = rocksdb::DB::open(&options, ledger.join(generation.trim())).unwrap();
     let key = keys::order(OrderId::from_bytes(*order.parse::<uuid::Uuid>().unwrap().as_bytes()));
