@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::divergence::change_the_account_of;
+use super::divergence::backdate_order;
 use crate::harness::{Cluster, until};
 use crate::rejoin::place_orders;
 
@@ -64,7 +64,7 @@ fn sender_of_a_wrong_record_exits_and_the_receiver_carries_on() {
     let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
     write_and_purge(&cluster, 1, 150);
     cluster.kill(1);
-    change_the_account_of(placed["order_id"].as_str().unwrap(), &cluster, 1);
+    backdate_order(placed["order_id"].as_str().unwrap(), &cluster, 1);
     cluster.start(1);
     cluster.until_started(1);
     write_and_purge(&cluster, 1, 300);

@@ -9,8 +9,9 @@ use stampede_storage::proto::OrderRecord;
 use crate::alerts::{Prometheus, has_prometheus};
 use crate::harness::{Cluster, until};
 
-/// Moves an order to another account, in the ledger of a stopped node.
-pub(super) fn change_the_account_of(order: &str, cluster: &Cluster, node: u64) {
+/// Alters an order in the ledger of a stopped node. No index has this field, so only the digests
+/// show the change.
+pub(super) fn backdate_order(order: &str, cluster: &Cluster, node: u64) {
     let ledger = cluster.data_dir(node).join("ledger");
     let generation = std::fs::read_to_string(ledger.join("CURRENT")).unwrap();
     let mut options = rocksdb::Options::default();
@@ -19,7 +20,7 @@ pub(super) fn change_the_account_of(order: &str, cluster: &Cluster, node: u64) {
     let db = rocksdb::DB::open(&options, ledger.join(generation.trim())).unwrap();
     let key = keys::order(OrderId::from_bytes(*order.parse::<uuid::Uuid>().unwrap().as_bytes()));
     let mut record = OrderRecord::decode(db.get(&key).unwrap().unwrap().as_slice()).unwrap();
-    record.account_id = "another-account".to_owned();
+    record.placed_at_ms -= 1;
     db.put(&key, record.encode_to_vec()).unwrap();
 }
 
@@ -40,7 +41,7 @@ fn diverged_node_is_identified_and_stops_serving() {
     until("all hold the order", || cluster.same_digest());
     cluster.send_sigterm(odd);
     assert!(cluster.wait(odd).success());
-    change_the_account_of(&order, &cluster, odd);
+    backdate_order(&order, &cluster, odd);
     cluster.start(odd);
     until("it is ready: nobody has looked at the order", || {
         cluster.http(odd, "/readyz").is_some_and(|(code, _)| code == 200)

@@ -9,7 +9,7 @@ use stampede_storage::{DataDir, RepairPolicy};
 
 use super::catch_up::write_and_purge;
 use super::damage::{assert_refuses, by_role, copy, sell, snapshot_disk, until_repaired};
-use super::divergence::change_the_account_of;
+use super::divergence::backdate_order;
 use crate::harness::{Cluster, until};
 
 fn corrupt_ledger(cluster: &mut Cluster, node: u64) {
@@ -114,7 +114,7 @@ fn diverged_node_is_rebuilt_from_a_snapshot() {
     until("all hold the order", || cluster.same_digest());
     cluster.send_sigterm(node);
     assert!(cluster.wait(node).success());
-    change_the_account_of(order, &cluster, node);
+    backdate_order(order, &cluster, node);
     cluster.start(node);
     cluster.until_started(node);
     write_and_purge(&cluster, leader, 150);
@@ -122,7 +122,9 @@ fn diverged_node_is_rebuilt_from_a_snapshot() {
     until_repaired(&cluster, node, &["divergence"]);
     until("all hold the same", || cluster.same_digest());
     assert!(cluster.log(node).contains("snapshot_receiving"), "{}", cluster.log(node));
-    assert_eq!(cluster.json(Some(node), &["order", "get", order])["account_id"], "buyer");
+    let repaired = cluster.json(Some(node), &["order", "get", order]);
+    let original = cluster.json(Some(leader), &["order", "get", order]);
+    assert_eq!(repaired["placed_at_ms"].as_u64().unwrap(), original["placed_at_ms"]);
 }
 
 #[test]
