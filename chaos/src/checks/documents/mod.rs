@@ -285,10 +285,7 @@ fn wrong_verdict(seen: &Observed, attempt: &Attempt, finding: &mut Finding) -> O
     if !attempt.has_stamped_file() {
         return None;
     }
-    let checks = seen
-        .checks
-        .get(&(attempt.upload.response.code.clone(), attempt.file.to_vec()))
-        .map_or(&[][..], Vec::as_slice);
+    let checks = seen.file_checks(attempt);
     let was_checked = |is_changed| {
         checks.iter().any(|check| check.is_final && check.is_of_changed_copy == is_changed)
     };
@@ -300,7 +297,8 @@ fn wrong_verdict(seen: &Observed, attempt: &Attempt, finding: &mut Finding) -> O
         response.status() == SerialStatus::Stamped
             && [response.seal_matches, response.document_matches] == [!is_of_changed_copy; 2]
     };
-    let wrong = checks
+    // An earlier check is judged with the uploads before it, whose seal a restore may have lost.
+    let wrong = checks[attempt.earlier_checks..]
         .iter()
         .find(|check| !is_right(check) && !seen.restore.explains_check(&attempt.upload, check))?;
     let when = if wrong.is_final { "after the drain" } else { "as soon as it came" };

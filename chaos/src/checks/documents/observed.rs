@@ -24,8 +24,8 @@ pub(super) const UPDATE_BYTES_MAX: usize = 15_000;
 #[derive(Default)]
 pub(super) struct Observed {
     pub(super) accounts: BTreeMap<String, Account>,
-    /// By the code and the digest of their file.
-    pub(super) checks: Map<(String, Vec<u8>), Vec<Check>>,
+    /// By the code and the digest of their file, in the order of their responses.
+    checks: Map<(String, Vec<u8>), Vec<Check>>,
     /// The codes of the stamps that have seals, but belong to none of these accounts.
     pub(super) sealed_elsewhere: Vec<String>,
     /// The log index of each seal, by the digest of its file.
@@ -50,6 +50,8 @@ pub(super) struct Attempt {
     pub(super) file: Digest,
     /// What is wrong with the file that it got.
     pub(super) flaw: Option<&'static str>,
+    /// The number of checks that its file already had, because an earlier upload got it too.
+    pub(super) earlier_checks: usize,
 }
 
 pub(super) struct Stamp {
@@ -71,7 +73,7 @@ impl Attempt {
         };
         upload.original = Vec::new();
         upload.response.file = Vec::new();
-        Self { upload, document, file, flaw }
+        Self { upload, document, file, flaw, earlier_checks: 0 }
     }
 
     pub(super) fn ending(&self) -> Ending {
@@ -129,7 +131,9 @@ impl Observed {
         for call in calls {
             match call? {
                 Call::Upload(upload) => {
-                    seen.account(&upload.account).attempts.push(Attempt::of(*upload, public_key))
+                    let mut attempt = Attempt::of(*upload, public_key);
+                    attempt.earlier_checks = seen.file_checks(&attempt).len();
+                    seen.account(&attempt.upload.account).attempts.push(attempt);
                 }
                 Call::Check(check) => seen
                     .checks
@@ -143,6 +147,11 @@ impl Observed {
         }
         seen.add_scan(scan, codes)?;
         Ok(seen)
+    }
+
+    pub(super) fn file_checks(&self, attempt: &Attempt) -> &[Check] {
+        let key = (attempt.upload.response.code.clone(), attempt.file.to_vec());
+        self.checks.get(&key).map_or(&[][..], Vec::as_slice)
     }
 
     /// Whether a restore lost the seal of the attempt's file, which the ledger has again.

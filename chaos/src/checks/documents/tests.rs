@@ -148,6 +148,8 @@ struct Run {
     /// `None`: as the ledger has them.
     listed: Option<Vec<UsedStamp>>,
     checks: Vec<Check>,
+    /// The calls that follow `uploads` and `checks`.
+    later_calls: Vec<Call>,
     faults: Vec<Window>,
     /// The time at which each log index was known to be committed.
     shown: Vec<(u64, u64)>,
@@ -216,6 +218,7 @@ impl Run {
             stamps,
             listed: None,
             checks,
+            later_calls: Vec::new(),
             faults,
             shown: vec![(100, 18)],
             restore: Restore::default(),
@@ -285,7 +288,8 @@ fn checked(alter: impl FnOnce(&mut Run)) -> (Finding, DocumentResults) {
         stamps: run.listed.unwrap_or_else(|| own.collect()),
     });
     let uploads = run.uploads.into_iter().map(|upload| Call::Upload(Box::new(upload)));
-    let calls = uploads.chain(run.checks.into_iter().map(Call::Check)).chain([listing]);
+    let calls = uploads.chain(run.checks.into_iter().map(Call::Check));
+    let calls = calls.chain(run.later_calls).chain([listing]);
     let mut seen = Observed::of(
         calls.map(Ok),
         scan.into_iter().map(Ok),
@@ -510,4 +514,23 @@ fn restore_excuses_only_an_early_check_and_a_later_refusal() {
         finding.violations
     };
     assert_eq!([99, 101].map(refused_at), [1, 0]);
+}
+
+#[test]
+fn file_that_is_served_again_after_a_restore_must_verify_from_then_on() {
+    let violations = |first_status, second_status| {
+        let finding = after_restore(|run| {
+            let repeat = Upload { sent_ns: 130, ended_ns: 139, ..run.uploads[SERVED].clone() };
+            let mut later_checks = run.checks.clone();
+            later_checks[0].response.set_status(second_status);
+            run.checks.truncate(1);
+            run.checks[0].response.set_status(first_status);
+            run.later_calls.push(Call::Upload(Box::new(repeat)));
+            run.later_calls.extend(later_checks.into_iter().map(Call::Check));
+        });
+        finding.violations
+    };
+    assert_eq!(violations(SerialStatus::Gap, SerialStatus::Stamped), 0);
+    assert_eq!(violations(SerialStatus::Gap, SerialStatus::Gap), 1);
+    assert_eq!(violations(SerialStatus::Unknown, SerialStatus::Stamped), 1);
 }
