@@ -45,7 +45,7 @@ fn requested_bytes(cluster: &Cluster, node: u64) -> Vec<u64> {
 
 #[test]
 fn throttled_transfer_resumes_after_the_receiver_is_killed() {
-    let mut cluster = alone(&["raft.snapshot_max_rate=32KiB"]);
+    let mut cluster = alone(&["raft.snapshot_max_rate=64KiB"]);
     write_and_purge(&cluster, 1, 900);
     let node = join(&mut cluster);
     let cache = cluster.data_dir(node).join("snapshots/incoming-tables");
