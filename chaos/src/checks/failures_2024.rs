@@ -49,7 +49,7 @@ pub struct Failure2024 {
 }
 
 impl Failure2024 {
-    fn of(mut finding: Finding, shown_by: &[Invariant], provoked: &[String]) -> Self {
+    fn from_finding(mut finding: Finding, shown_by: &[Invariant], provoked: &[String]) -> Self {
         const NOT_TRIED: &str =
             "the scenario should provoke this failure, but the run never reached that situation";
         if provoked.contains(&finding.id) {
@@ -173,7 +173,7 @@ pub fn failures_2024(
         (unknown, &[Invariant::UnknownsResolve, Invariant::Linearizability]),
     ];
     failures
-        .map(|(finding, shown_by)| Failure2024::of(finding, shown_by, &evidence.facts.provoked))
+        .map(|(finding, shown_by)| Failure2024::from_finding(finding, shown_by, &evidence.facts.provoked))
         .into()
 }
 

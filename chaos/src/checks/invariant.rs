@@ -181,8 +181,8 @@ invariants! {
      backup or a survivor had. Its gaps are as announced and as ordered, and contain every lost \
      serial. No serial belongs to two orders across both histories, a lost serial verifies as in a \
      gap, and a watcher's cursor from the lost history is refused. With serial leases, a gap reaches \
-     the ceiling and seals nothing. No other cluster with the same history issues a serial of the new \
-     one, and one that is outdated halts.";
+     the ceiling and retires no series. No other cluster with the same history issues a serial of \
+     the new one, and one that is outdated halts.";
 
     LostNotices, "V25", "reconciliation recovers every payment whose notification was lost",
     "Every charge whose notification was lost has stamps or a refund in the final scans. \

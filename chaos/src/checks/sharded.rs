@@ -37,7 +37,7 @@ pub struct ShardResults {
 }
 
 impl ShardResults {
-    fn of(case: &Case) -> Self {
+    fn from_case(case: &Case) -> Self {
         let (accounts, accounting) = accounting::accounts(case);
         let mut findings = vec![
             durability::no_acknowledged_op_is_lost(case),
@@ -65,7 +65,7 @@ impl ShardResults {
             claims: serials::claims(case),
             issued_ns: timeline::issues(&case.lot.ops),
             payments_recovered: lost_notices::recovered(case),
-            bulk: BulkIssues::of(case),
+            bulk: BulkIssues::from_case(case),
         }
     }
 
@@ -114,7 +114,7 @@ impl ShardResults {
                 let mut results = Self::default();
                 let mut timings = Vec::new();
                 shards.read(group, |shard| {
-                    results.merge(Self::of(&Case::new(
+                    results.merge(Self::from_case(&Case::new(
                         evidence,
                         &reach,
                         log_is_short,

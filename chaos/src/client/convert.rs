@@ -274,7 +274,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn response_without_receipt_is_unknown() {
+    fn response_without_commit_info_is_unknown() {
         assert!(matches!(placed(v1::PlaceOrderResponse::default()), Outcome::Unknown { .. }));
         assert!(matches!(order_read(v1::GetOrderResponse::default()), Outcome::Unknown { .. }));
         let unspecified = v1::RecordPaymentResponse {

@@ -22,7 +22,7 @@ enum Subject {
 }
 
 impl Subject {
-    fn of(outcome: &Outcome) -> Option<Self> {
+    fn from_outcome(outcome: &Outcome) -> Option<Self> {
         let serials = match outcome {
             Outcome::Written(Written {
                 answer: WriteAnswer::Stamped { series, number, .. },
@@ -102,7 +102,7 @@ impl Receipts {
             self.of_documents.lock().insert(at.place, receipt.into());
         }
         if let (Some(kept), false) = (self.kept.get(), receipt.is_empty()) {
-            kept.lock().extend(Subject::of(&outcome).map(|subject| (subject, receipt.into())));
+            kept.lock().extend(Subject::from_outcome(&outcome).map(|subject| (subject, receipt.into())));
         }
         outcome
     }
@@ -137,7 +137,7 @@ impl Receipts {
     }
 
     /// The receipt of the stamping or the seal at this position.
-    pub fn of_document(&self, place: Place) -> Option<Text> {
+    pub fn for_document(&self, place: Place) -> Option<Text> {
         self.of_documents.lock().get(&place).cloned()
     }
 
@@ -146,7 +146,7 @@ impl Receipts {
     }
 
     /// The latest receipt of the sale or the stamping that a response shows.
-    pub fn of(&self, outcome: &Outcome) -> Option<Text> {
-        self.kept.get()?.lock().get(&Subject::of(outcome)?).cloned()
+    pub fn for_outcome(&self, outcome: &Outcome) -> Option<Text> {
+        self.kept.get()?.lock().get(&Subject::from_outcome(outcome)?).cloned()
     }
 }

@@ -16,7 +16,7 @@ impl<T: Clone> Renewing<T> {
         address: &NodeAddress,
         connect: impl Fn(&NodeAddress) -> T + Send + Sync + 'static,
     ) -> Self {
-        let renewal = Renewal::of(&address.door);
+        let renewal = Renewal::for_dialer(&address.door);
         let address = address.clone();
         let connect = move || connect(&address);
         Self { current: Mutex::new((renewal, connect())), connect: Box::new(connect) }

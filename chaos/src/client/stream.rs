@@ -89,7 +89,7 @@ impl Stream {
 /// gone.
 async fn run(address: NodeAddress, mut items: mpsc::Receiver<Submission>, mut sender: Sender) {
     let connect = || issuance_client(&address.client, &address.door);
-    let mut renewal = Renewal::of(&address.door);
+    let mut renewal = Renewal::for_dialer(&address.door);
     let mut client = connect();
     let mut is_renewed = false;
     loop {

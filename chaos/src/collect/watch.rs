@@ -145,7 +145,7 @@ fn sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
         member: Appended(status.node_id),
         installed_index: Appended(status.installed_snapshot_index),
         uptime_ms: Appended(status.uptime_ms),
-        repair: RepairSample::of(status),
+        repair: RepairSample::from_status(status),
     }
 }
 

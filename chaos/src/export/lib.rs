@@ -116,12 +116,12 @@ struct Exporter<W> {
     calls: u64,
     /// Calls without a return, and returns without a call.
     unpaired: u64,
-    has_end_mark: bool,
+    has_end_record: bool,
 }
 
 impl<W: Write> Exporter<W> {
     const fn new(out: W) -> Self {
-        Self { out, in_flight: BTreeMap::new(), calls: 0, unpaired: 0, has_end_mark: false }
+        Self { out, in_flight: BTreeMap::new(), calls: 0, unpaired: 0, has_end_record: false }
     }
 
     /// Writes all lines, and returns the reasons why the history is incomplete.
@@ -141,8 +141,8 @@ impl<W: Write> Exporter<W> {
         while let Some((_, invoke)) = self.in_flight.pop_first() {
             self.write_call(&invoke, None)?;
         }
-        if !self.has_end_mark {
-            problems.push("the history has no end mark: the run did not finish".into());
+        if !self.has_end_record {
+            problems.push("the history has no end record: the run did not finish".into());
         }
         if self.unpaired > 0 {
             problems.push(format!(
@@ -179,7 +179,7 @@ impl<W: Write> Exporter<W> {
                 response: &outcome,
             }),
             other => {
-                self.has_end_mark |= matches!(other, Record::Phase { phase: Phase::End, .. });
+                self.has_end_record |= matches!(other, Record::Phase { phase: Phase::End, .. });
                 self.write(&other)
             }
         }

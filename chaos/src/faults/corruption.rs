@@ -51,7 +51,7 @@ impl Injection<'_> {
                 damage.open().with_context(|| format!("opening {}", damage.file().display()))?;
             damage.turn_over_in(&file)?;
             self.record_stage(FaultStage::Injected, *target)?;
-            match self.start_and_read_all(node, &RepairSample::of(&before).listed).await? {
+            match self.start_and_read_all(node, &RepairSample::from_status(&before).listed).await? {
                 Reaction::None => damage.turn_over_in(&file)?,
                 // The node has cut the file or set it aside, so nothing is left to restore.
                 Reaction::Repair => {
@@ -128,7 +128,7 @@ impl Injection<'_> {
             let Some(status) = collect::recorded_status(node, self.recorder).await? else {
                 continue;
             };
-            if RepairSample::of(&status).since(known).any(|repair| !repair.is_torn_write()) {
+            if RepairSample::from_status(&status).since(known).any(|repair| !repair.is_torn_write()) {
                 return Ok(Reaction::Repair);
             }
             if reaction.has_passed() {

@@ -49,7 +49,7 @@ impl Damaged {
     async fn prepare(node: &Node, target: Target, lost_index: u64) -> anyhow::Result<Self> {
         Ok(Self {
             target,
-            intact: DataCopy::of(node).await?,
+            intact: DataCopy::from_node(node).await?,
             lost_index,
             repairs_logged: node.times_logged(REPAIR_STARTED)?,
         })
@@ -133,10 +133,10 @@ impl Injection<'_> {
 
     async fn current_state(&self, node: &Node) -> anyhow::Result<Earlier> {
         if !self.fault.kind.reverts_disk() {
-            return JournalEnd::of(&log_of(node)?).map(Earlier::Log);
+            return JournalEnd::read(&log_of(node)?).map(Earlier::Log);
         }
         node.pause().await?;
-        let copy = DataCopy::of(node).await;
+        let copy = DataCopy::from_node(node).await;
         node.resume().await?;
         copy.map(Earlier::Disk)
     }
@@ -232,7 +232,7 @@ impl Injection<'_> {
         let end = Deadline::after(limits::REPAIRED_WITHIN);
         while !end.has_passed() {
             if let Some(status) = collect::recorded_status(node, self.recorder).await? {
-                let repair = RepairSample::of(&status);
+                let repair = RepairSample::from_status(&status);
                 if let Some(why) = repair.dead_end() {
                     bail!(NodeUnavailable(format!("after fault {fault}: node {id} reports {why}")));
                 }
@@ -300,7 +300,7 @@ impl DataCopy {
     const NAME: &str = "data";
 
     /// The node must be paused or down.
-    async fn of(node: &Node) -> anyhow::Result<Self> {
+    async fn from_node(node: &Node) -> anyhow::Result<Self> {
         let data = node.data()?;
         let copy =
             Self(tempfile::tempdir_in(data.parent().context("the data directory has no parent")?)?);

@@ -204,7 +204,7 @@ impl Injection<'_> {
 fn has_rejoined(status: &GetStatusResponse) -> bool {
     wire::node_role(status.role).has_vote()
         && status.hears_leader
-        && !RepairSample::of(status).is_in_progress()
+        && !RepairSample::from_status(status).is_in_progress()
 }
 
 /// The log has preallocated space, so it takes a snapshot to make a write fail.

@@ -24,7 +24,7 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    fn of((node, status): &(u16, GetStatusResponse)) -> Self {
+    fn from_status((node, status): &(u16, GetStatusResponse)) -> Self {
         Self { node: *node, role: wire::node_role(status.role), term: status.term }
     }
 }
@@ -70,7 +70,7 @@ fn choose_in(
         .iter()
         .filter(|(node, _)| cluster.node(*node).has_previous_program() == is_upgrade);
     eligible
-        .map(Target::of)
+        .map(Target::from_status)
         .min_by_key(|target| target.role == NodeRole::Leader)
         .into_iter()
         .collect()
@@ -91,7 +91,7 @@ pub(crate) fn leader(statuses: &[(u16, GetStatusResponse)]) -> Option<&GetStatus
 /// Returns no targets if there is no leader: a fault in a cluster that is already down shows
 /// nothing.
 pub(crate) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
-    let all: Vec<Target> = statuses.iter().map(Target::of).collect();
+    let all: Vec<Target> = statuses.iter().map(Target::from_status).collect();
     let leads = |target: &&Target| target.role == NodeRole::Leader;
     let Some(leader) = all.iter().filter(leads).max_by_key(|target| target.term) else {
         return Vec::new();

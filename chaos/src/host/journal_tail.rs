@@ -42,7 +42,7 @@ pub struct JournalEnd {
 }
 
 impl JournalEnd {
-    pub fn of(database: &Path) -> anyhow::Result<Self> {
+    pub fn read(database: &Path) -> anyhow::Result<Self> {
         let file = newest(database)?;
         let offset = usize::try_from(fs::metadata(&file)?.len())?;
         Ok(Self { file, offset })
@@ -244,7 +244,7 @@ mod tests {
     fn journal_without_later_writes_is_left_alone() {
         let whole = journal(&[100]);
         let left = damaged(&whole, |database| {
-            assert!(JournalEnd::of(database).unwrap().lose_later_writes(1).is_err())
+            assert!(JournalEnd::read(database).unwrap().lose_later_writes(1).is_err())
         });
         assert_eq!(left, whole);
     }

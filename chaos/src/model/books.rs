@@ -89,12 +89,12 @@ impl Books {
     }
 
     /// The sum of all gateways' books, and then each of them by name.
-    pub fn of_gateways(&self, days: &RangeInclusive<i64>) -> Vec<Book> {
+    pub fn gateway_books(&self, days: &RangeInclusive<i64>) -> Vec<Book> {
         report(&self.money, days, ToString::to_string)
     }
 
     /// Likewise for the series.
-    pub fn of_series(&self, days: &RangeInclusive<i64>) -> Vec<Book> {
+    pub fn series_books(&self, days: &RangeInclusive<i64>) -> Vec<Book> {
         report(&self.stamps, days, |code| series_text(*code))
     }
 }

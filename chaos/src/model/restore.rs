@@ -37,7 +37,7 @@ impl Series {
     }
 
     /// Seals the series if it would still issue a number that a lost history has issued.
-    pub(crate) fn seal_if_reached(&mut self, number: u64) {
+    pub(crate) fn retire_if_reached(&mut self, number: u64) {
         if number >= self.next_number() {
             self.skip_to(self.end_number());
         }

@@ -124,7 +124,7 @@ impl Identity {
 pub struct Renewal(Option<watch::Receiver<Configs>>);
 
 impl Renewal {
-    pub fn of(dialer: &Dialer) -> Self {
+    pub fn for_dialer(dialer: &Dialer) -> Self {
         let mut renewal = Self(dialer.identity.as_ref().map(|identity| identity.configs.clone()));
         renewal.take();
         renewal

@@ -109,7 +109,7 @@ pub(crate) fn over_time(
         .into_iter()
         .find(|width_ms| length_ms / width_ms <= SLICES_MAX)
         .unwrap_or(60_000);
-    let of = |width_ms| Slices::of(evidence, writes, width_ms, length_ms);
+    let of = |width_ms| Slices::from_evidence(evidence, writes, width_ms, length_ms);
     let coarse = of(width_ms);
     let fine = of(width_ms / FINER);
     let bands = lanes::bands(evidence, faults, length_ms);

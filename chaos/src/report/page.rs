@@ -49,7 +49,7 @@ fn body(
     verdict: &Verdict,
 ) -> Markup {
     let all = verdict.findings();
-    let proof = Proof::of(pointed, &all);
+    let proof = Proof::from_citations(pointed, &all);
     let is_violated = verdict.verdict == Ruling::Violated;
     let overview = html! {
         (summary::tiles(verdict))

@@ -72,14 +72,14 @@ impl Axis {
     }
 
     /// Values that get a line and a label.
-    fn marks(&self) -> Vec<f64> {
+    fn ticks(&self) -> Vec<f64> {
         match self.scale {
             Scale::Linear | Scale::Percent => {
                 vec![self.bottom, (self.bottom + self.top) / 2.0, self.top]
             }
             Scale::Logarithmic => {
-                std::iter::successors(Some(self.bottom), |mark| Some(mark * 10.0))
-                    .take_while(|mark| *mark < self.top * 1.5)
+                std::iter::successors(Some(self.bottom), |tick| Some(tick * 10.0))
+                    .take_while(|tick| *tick < self.top * 1.5)
                     .collect()
             }
         }
@@ -101,15 +101,15 @@ pub(crate) fn curves(scale: Scale, curves: &Curves) -> (Markup, Markup) {
     let axis = Axis::over(scale, &curves.lines);
     let labels = html! {
         div class={ "scale " (curves.detail) } {
-            @for mark in axis.marks() {
-                span style=(format!("top:{:.1}%", axis.y(mark) / HEIGHT * 100.0)) { (label(mark)) }
+            @for tick in axis.ticks() {
+                span style=(format!("top:{:.1}%", axis.y(tick) / HEIGHT * 100.0)) { (label(tick)) }
             }
         }
     };
     let drawing = html! {
         g class=(curves.detail) data-slice-ms=(curves.slice_ms) {
-            @for mark in axis.marks() {
-                line class="grid" x1="0" x2="100%" y1=(axis.y(mark)) y2=(axis.y(mark)) {}
+            @for tick in axis.ticks() {
+                line class="grid" x1="0" x2="100%" y1=(axis.y(tick)) y2=(axis.y(tick)) {}
             }
             @for line in &curves.lines {
                 path class={ "line " (line.colour) } data-values=(values(&line.points))
@@ -199,11 +199,11 @@ mod tests {
     #[test]
     fn decades_have_the_same_height() {
         let axis = Axis::over(Scale::Logarithmic, &[line(&[Some(2.0), Some(900.0)])]);
-        assert_eq!(axis.marks(), [1.0, 10.0, 100.0, 1_000.0]);
+        assert_eq!(axis.ticks(), [1.0, 10.0, 100.0, 1_000.0]);
         let heights: Vec<i64> = axis
-            .marks()
+            .ticks()
             .iter()
-            .map(|mark| format!("{:.0}", axis.y(*mark)).parse().unwrap())
+            .map(|tick| format!("{:.0}", axis.y(*tick)).parse().unwrap())
             .collect();
         assert_eq!(heights, [1_000, 667, 333, 0]);
     }

@@ -26,7 +26,7 @@ pub(crate) fn violation_anchor(id: &str, nth: usize) -> String {
 }
 
 impl<'a> Proof<'a> {
-    pub(crate) fn of(pointed: &'a Citations, findings: &[Finding]) -> Self {
+    pub(crate) fn from_citations(pointed: &'a Citations, findings: &[Finding]) -> Self {
         let mut pointed_at_by: BTreeMap<u64, Vec<(String, String)>> = BTreeMap::new();
         let mut indexes: BTreeMap<u64, BTreeSet<usize>> = BTreeMap::new();
         for finding in findings {

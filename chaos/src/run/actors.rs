@@ -26,7 +26,7 @@ pub(crate) struct BackgroundActors {
 
 impl BackgroundActors {
     pub(crate) fn start(
-        market: &Arc<Workload>,
+        workload: &Arc<Workload>,
         scenario: &Scenario,
         seed: u64,
         epoch_ms: u64,
@@ -42,34 +42,34 @@ impl BackgroundActors {
         };
         // Refunds of at most half a payment are the ones that a gateway would pay twice.
         let delay = if scenario.refunds.is_some() { Duration::ZERO } else { delay };
-        let operators_market = Arc::clone(market);
+        let operators_workload = Arc::clone(workload);
         let operator = tokio::spawn(async move {
             let Some(policy) = policy else { return Ok(()) };
             tokio::time::sleep(delay).await;
-            operator::set_policy(&operators_market, &policy).await
+            operator::set_policy(&operators_workload, &policy).await
         });
         let share = scenario.traffic.shares.settle_refund;
         let clerk =
-            Clerk::new(market, seed, share).with_mistakes(scenario.traffic.shares.wrong_settlement);
+            Clerk::new(workload, seed, share).with_mistakes(scenario.traffic.shares.wrong_settlement);
         let clerk_stopped = stopped.clone();
         // The model copies its ledger to judge an entry that lacks its approval, so that must be
         // small. Automatic refunds have a policy of their own, and a restore could lose this one.
         let has_approvals = scenario.refunds.is_none()
             && scenario.disaster.is_none()
             && scenario.traffic.prefill == 0;
-        let clerks_market = Arc::clone(market);
+        let clerks_workload = Arc::clone(workload);
         let sets_refund_policy = scenario.calls.is_some() && scenario.refunds.is_none();
         let clerk = tokio::spawn(async move {
-            if has_approvals && clerks_market.client.has_second_clerk {
-                incidents::enter_with_approval(&clerks_market).await?;
+            if has_approvals && clerks_workload.client.has_second_clerk {
+                incidents::enter_with_approval(&clerks_workload).await?;
             } else if sets_refund_policy {
-                operator::set_refund_policy(&clerks_market).await?;
+                operator::set_refund_policy(&clerks_workload).await?;
             }
             if share == Share::default() { Ok(()) } else { clerk.work(clerk_stopped).await }
         });
         let retrier =
-            tokio::spawn(Prefill::new(market, scenario, seed, epoch_ms).retry(stopped.clone()));
-        let auditor = Auditor::new(market, scenario, seed, epoch_ms);
+            tokio::spawn(Prefill::new(workload, scenario, seed, epoch_ms).retry(stopped.clone()));
+        let auditor = Auditor::new(workload, scenario, seed, epoch_ms);
         let auditor = tokio::spawn(async move {
             match auditor {
                 Some(auditor) => auditor.work(stopped).await,

@@ -23,7 +23,7 @@ use super::RunProblems;
 use crate::limits;
 
 pub(crate) struct Load {
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
     arrivals: JoinHandle<()>,
     bulk: Option<(Arc<BulkLoad>, JoinHandle<()>)>,
     is_bulk_done: watch::Sender<bool>,
@@ -32,7 +32,7 @@ pub(crate) struct Load {
 
 impl Load {
     pub(crate) fn start(
-        market: &Arc<Workload>,
+        workload: &Arc<Workload>,
         documents: Option<&Arc<DocumentTraffic>>,
         portals: Option<&Arc<PortalTraffic>>,
         cluster: &Arc<Cluster>,
@@ -40,9 +40,9 @@ impl Load {
         seed: u64,
         epoch_ms: u64,
     ) -> Self {
-        market.overtime.begin(scenario.traffic_length());
+        workload.overtime.begin(scenario.traffic_length());
         let is_bulk_done = watch::Sender::new(false);
-        let bulk = BulkLoad::new(market, scenario, seed, epoch_ms).map(Arc::new).map(|load| {
+        let bulk = BulkLoad::new(workload, scenario, seed, epoch_ms).map(Arc::new).map(|load| {
             let task = tokio::spawn(run_bulk(
                 Arc::clone(&load),
                 Arc::clone(cluster),
@@ -50,21 +50,21 @@ impl Load {
             ));
             (load, task)
         });
-        let its_market = Arc::clone(market);
+        let its_workload = Arc::clone(workload);
         let scenario = scenario.clone();
         let with_documents =
             OptionFuture::from(documents.cloned().map(DocumentTraffic::run_arrivals));
         let arrivals = tokio::spawn(async move {
-            let with_accounts = accounts::run_arrivals(&its_market, &scenario, seed, epoch_ms);
+            let with_accounts = accounts::run_arrivals(&its_workload, &scenario, seed, epoch_ms);
             join3(
-                traffic::run_arrivals(&its_market, &scenario, seed, epoch_ms),
+                traffic::run_arrivals(&its_workload, &scenario, seed, epoch_ms),
                 with_documents,
                 with_accounts,
             )
             .await;
         });
         Self {
-            market: Arc::clone(market),
+            workload: Arc::clone(workload),
             arrivals,
             bulk,
             is_bulk_done,
@@ -83,7 +83,7 @@ impl Load {
         settle: Duration,
         aftermath: &mut RunProblems,
     ) -> anyhow::Result<()> {
-        self.market.overtime.end_after(settle);
+        self.workload.overtime.end_after(settle);
         if let Some(portals) = self.portals {
             aftermath.note(portals.await.context("the portals' task panicked")?);
         }

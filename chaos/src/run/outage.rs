@@ -168,7 +168,7 @@ async fn reasons(nodes: &[Node], statuses: &[Option<GetStatusResponse>]) -> Vec<
 }
 
 fn reported_cause(status: &GetStatusResponse) -> Option<String> {
-    if let Some(dead_end) = RepairSample::of(status).dead_end() {
+    if let Some(dead_end) = RepairSample::from_status(status).dead_end() {
         return Some(format!("reports {dead_end}"));
     }
     if let Some(repair) = &status.repair {

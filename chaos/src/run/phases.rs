@@ -77,9 +77,9 @@ pub(crate) async fn run_phases(
             .say(&format!("live drill {}: its orders go to a ledger of its own", live.drill_id));
     }
 
-    let market = open_market(options, cluster, gauges, &recorder).await?;
+    let workload = start_workload(options, cluster, gauges, &recorder).await?;
     let portals = PortalTraffic::start(
-        &market,
+        &workload,
         scenario,
         &cluster.addresses(),
         folder,
@@ -87,25 +87,25 @@ pub(crate) async fn run_phases(
     )
     .await?;
     let refunds = RefundProvider::start(
-        &market,
+        &workload,
         scenario,
         (&cluster.addresses(), cluster.provider_listener()),
         options.seed,
     )
     .await?;
-    let documents = start_sealers(options, cluster, &market, folder, epoch_ms)
+    let documents = start_sealers(options, cluster, &workload, folder, epoch_ms)
         .await
         .context("starting the sealers")?;
     let (mut collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
     if scenario.traffic.prefill > 0 {
         progress.enter("prefill");
-        Prefill::new(&market, scenario, options.seed, epoch_ms)
+        Prefill::new(&workload, scenario, options.seed, epoch_ms)
             .fill()
             .await
             .context("prefilling the ledger")?;
         cluster.flush_ledgers().await?;
     }
-    let scenario = &size_load(options, &market, &mut facts, progress)
+    let scenario = &size_load(options, &workload, &mut facts, progress)
         .await
         .context("measuring the cluster's capacity")?;
     facts.write(folder).context("writing run.json")?;
@@ -117,7 +117,7 @@ pub(crate) async fn run_phases(
         scenario,
         cluster,
         recorder: &recorder,
-        market: &market,
+        workload: &workload,
         progress,
         planned: &planned,
         alerts,
@@ -141,15 +141,15 @@ pub(crate) async fn run_phases(
     progress.enter("stop");
     aftermath.problems.extend(cluster.stop(STOP_DEADLINE).await);
     aftermath.problems.extend(cluster.nodes().iter().flat_map(Node::unexpected_exit_reports));
-    aftermath.problems.extend(market.client.oddities());
+    aftermath.problems.extend(workload.client.oddities());
     aftermath.problems.extend(
-        scenario.bounds.failed_calls.and_then(|allowed| market.client.failed_calls.above(allowed)),
+        scenario.bounds.failed_calls.and_then(|allowed| workload.client.failed_calls.above(allowed)),
     );
     aftermath.problems.extend(describe_shed_arrivals(gauges, scenario));
     facts.problems.clone_from(&aftermath.problems);
     facts.reconciliations.iter_mut().for_each(|runs| runs.clone_from(&aftermath.reconciliations));
     facts.write(folder).context("writing run.json")?;
-    ensure!(!market.history_is_closed(), HistoryClosed);
+    ensure!(!workload.history_is_closed(), HistoryClosed);
     phases.enter("end", Phase::End)?;
     Ok(RunEnd::Complete(aftermath))
 }
@@ -178,7 +178,7 @@ async fn form_cluster(
 }
 
 /// Connects the clients, and opens the series.
-async fn open_market(
+async fn start_workload(
     Options { scenario, seed, .. }: &Options,
     cluster: &Cluster,
     gauges: &Arc<Gauges>,
@@ -193,19 +193,19 @@ async fn open_market(
     }
     let codes =
         SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
-    let market = Workload::new(client, scenario, Arc::clone(gauges), codes);
+    let workload = Workload::new(client, scenario, Arc::clone(gauges), codes);
     for series in &scenario.traffic.series {
-        operator::open_series(&market, series, scenario.traffic.payment_window).await?;
+        operator::open_series(&workload, series, scenario.traffic.payment_window).await?;
     }
     if let Some(series) = scenario.traffic.bulk_series() {
         // No outage and no clock fault lets one of these orders expire.
-        operator::open_series(&market, &series, PAYMENT_WINDOW_MAX.into()).await?;
+        operator::open_series(&workload, &series, PAYMENT_WINDOW_MAX.into()).await?;
     }
     if rotates_serial_key(scenario, cluster) {
         // A cluster must open its first series with one key.
         cluster.nodes().iter().try_for_each(|node| node.add_serial_key(!*seed))?;
     }
-    Ok(market)
+    Ok(workload)
 }
 
 fn rotates_serial_key(scenario: &Scenario, cluster: &Cluster) -> bool {
@@ -217,7 +217,7 @@ fn rotates_serial_key(scenario: &Scenario, cluster: &Cluster) -> bool {
 async fn start_sealers(
     Options { scenario, seed, .. }: &Options,
     cluster: &Cluster,
-    market: &Arc<Workload>,
+    workload: &Arc<Workload>,
     folder: &RunFolder,
     epoch_ms: u64,
 ) -> anyhow::Result<Option<Arc<DocumentTraffic>>> {
@@ -225,7 +225,7 @@ async fn start_sealers(
     let key = cluster.start_sealers(documents.sealers, folder).await?;
     let sealers = cluster.sealers().iter().map(|sealer| Arc::clone(&sealer.client)).collect();
     let endpoints = Endpoints { nodes: cluster.addresses(), sealers, key };
-    DocumentTraffic::new(market, scenario, endpoints, folder, (*seed, epoch_ms)).map(Some)
+    DocumentTraffic::new(workload, scenario, endpoints, folder, (*seed, epoch_ms)).map(Some)
 }
 
 fn describe_shed_arrivals(gauges: &Gauges, scenario: &Scenario) -> Option<String> {
@@ -321,7 +321,7 @@ struct Phases<'a> {
     scenario: &'a Scenario,
     cluster: &'a Arc<Cluster>,
     recorder: &'a Recorder,
-    market: &'a Arc<Workload>,
+    workload: &'a Arc<Workload>,
     progress: &'a Progress,
     planned: &'a Plan,
     alerts: Option<&'a AlertWatch>,
@@ -338,7 +338,7 @@ impl Phases<'_> {
     }
 
     fn rehearsal<'a>(&'a self, disaster: &'a Disaster, epoch_ms: u64) -> Rehearsal<'a> {
-        let Self { options, folder, scenario, cluster, market, planned, .. } = *self;
+        let Self { options, folder, scenario, cluster, workload, planned, .. } = *self;
         let faults = planned
             .faults
             .iter()
@@ -352,7 +352,7 @@ impl Phases<'_> {
             scenario,
             folder,
             cluster,
-            market,
+            workload,
             portals: self.portals.map(Arc::as_ref),
         }
     }
@@ -370,7 +370,7 @@ impl Phases<'_> {
         self.enter("warm-up", Phase::WarmUp)?;
         let start = Instant::now();
         let load = Load::start(
-            self.market,
+            self.workload,
             self.documents,
             self.portals,
             self.cluster,
@@ -378,17 +378,17 @@ impl Phases<'_> {
             self.options.seed,
             epoch_ms,
         );
-        let actors = BackgroundActors::start(self.market, scenario, self.options.seed, epoch_ms);
+        let actors = BackgroundActors::start(self.workload, scenario, self.options.seed, epoch_ms);
         let faults_from = start + scenario.phases.warm_up.get();
         tokio::time::sleep_until(faults_from).await;
         self.enter("faults", Phase::Faults)?;
-        self.market.client.failed_calls.reset();
+        self.workload.client.failed_calls.reset();
         let on_effect = |_| {
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         };
         let surroundings = faults::InjectionContext {
             cluster: self.cluster,
-            provider: &self.market.provider,
+            provider: &self.workload.provider,
             recorder: self.recorder,
             log: &log,
         };
@@ -439,14 +439,14 @@ impl Phases<'_> {
             // Every wait from here on would time out, and a guard would then hide the violation.
             aftermath.problems.push(problem);
             actors.stop(Duration::ZERO).await?;
-            self.market.close().await;
+            self.workload.close().await;
             return Ok(());
         }
         let wait = scenario.stay_max() + limits::FINISH_DEADLINE;
         aftermath.problems.extend(actors.stop(wait).await?);
-        if !self.market.wait_finished(wait).await {
+        if !self.workload.wait_finished(wait).await {
             // Otherwise their writes could arrive after the scan.
-            self.market.close().await;
+            self.workload.close().await;
             let waited_s = wait.as_secs();
             aftermath.problems.push(format!(
                 "buyers or notifications were still waiting for a response {waited_s} s after the \
@@ -454,13 +454,13 @@ impl Phases<'_> {
             ));
         }
         if rotates_serial_key(scenario, self.cluster) {
-            aftermath.note(rotate_serial_key(self.market, self.cluster).await);
+            aftermath.note(rotate_serial_key(self.workload, self.cluster).await);
         }
         // The order matters. Once no node is processing a call, and a fresh write has committed, a
         // call that is absent never took effect.
-        wait_out_abandoned_calls(self.market).await;
+        wait_out_abandoned_calls(self.workload).await;
         aftermath
-            .note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
+            .note(place_fresh_orders(self.workload, scenario, self.options.seed, epoch_ms).await);
         self.settle(epoch_ms, aftermath).await
     }
 
@@ -479,7 +479,7 @@ impl Phases<'_> {
         if scenario.traffic.loses_notices() {
             reconcile(
                 &scenario.traffic,
-                self.market,
+                self.workload,
                 self.cluster,
                 self.folder,
                 epoch_ms,
@@ -492,9 +492,9 @@ impl Phases<'_> {
             aftermath.note(refunds.wait_paid().await);
         }
         self.enter("ask", Phase::Ask)?;
-        resolve_unknowns(self.market, scenario.bounds.known.get()).await?;
+        resolve_unknowns(self.workload, scenario.bounds.known.get()).await?;
         self.enter("drain", Phase::Drain)?;
-        self.market.client.wait_silent().await;
+        self.workload.client.wait_silent().await;
         aftermath.note(converge(self.cluster, scenario.traffic.payment_window.get()).await);
         if let Some(documents) = self.documents {
             aftermath.note(documents.audit().await);

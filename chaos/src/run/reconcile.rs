@@ -19,13 +19,13 @@ use super::RunProblems;
 /// The statement or the history cannot be written.
 pub(crate) async fn reconcile(
     traffic: &Traffic,
-    market: &Workload,
+    workload: &Workload,
     cluster: &Cluster,
     folder: &RunFolder,
     epoch_ms: u64,
     aftermath: &mut RunProblems,
 ) -> anyhow::Result<()> {
-    let statement = &market.provider.statement;
+    let statement = &workload.provider.statement;
     File::create(folder.statement())
         .and_then(|file| statement.write(BufWriter::new(file), epoch_ms))
         .context("writing statement.csv")?;
@@ -34,9 +34,9 @@ pub(crate) async fn reconcile(
     }
     let lost = statement.lost_notices();
     let expect =
-        |notice: &_| market.client.expect_indirect(market.provider.session(), Clone::clone(notice));
+        |notice: &_| workload.client.expect_indirect(workload.provider.session(), Clone::clone(notice));
     let _recorded_by_command = lost.iter().map(expect).collect::<Result<Vec<_>, _>>()?;
-    market.left_unknown.lock().extend(lost);
+    workload.left_unknown.lock().extend(lost);
     for nth in 1..=2 {
         let after_index = applied_index(cluster).await;
         let exit = aftermath.note(run_once(cluster, folder, nth).await).flatten();

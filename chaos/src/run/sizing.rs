@@ -15,7 +15,7 @@ use crate::progress::Progress;
 /// fixes its rate is returned unchanged, without a probe.
 pub(crate) async fn size_load(
     options: &Options,
-    market: &Arc<Workload>,
+    workload: &Arc<Workload>,
     facts: &mut RunFacts,
     progress: &Progress,
 ) -> anyhow::Result<Scenario> {
@@ -29,7 +29,7 @@ pub(crate) async fn size_load(
         CAPACITY_PROBE_LENGTH.as_secs()
     ));
     let capacity_per_s =
-        capacity_probe::measure_capacity(market, scenario, options.seed, facts.started_at_ms)
+        capacity_probe::measure_capacity(workload, scenario, options.seed, facts.started_at_ms)
             .await?;
     let sized = scenario.where_served(capacity_per_s);
     let orders_per_s = sized.traffic.orders.per_second();

@@ -98,7 +98,7 @@ fn activity_by(hour: f64) -> f64 {
 /// The mean rate of a surge that peaks at `highest` arrivals a second.
 #[must_use]
 pub fn mean_of_surge(highest: u32) -> u32 {
-    floor((f64::from(highest) * SURGE_MEAN / SURGE_PEAK).round())
+    round_down((f64::from(highest) * SURGE_MEAN / SURGE_PEAK).round())
 }
 
 /// How many of `total` buyers have arrived when `elapsed_ms` of `length_ms` have passed.
@@ -111,7 +111,7 @@ pub fn arrived_by(arrivals: Arrivals, total: u32, elapsed_ms: u64, length_ms: u6
         f64::from(u32::try_from(elapsed_ms).unwrap_or(u32::MAX))
             / f64::from(u32::try_from(length_ms).unwrap_or(u32::MAX)),
     );
-    floor(f64::from(total) * share).min(total)
+    round_down(f64::from(total) * share).min(total)
 }
 
 #[expect(
@@ -119,7 +119,7 @@ pub fn arrived_by(arrivals: Arrivals, total: u32, elapsed_ms: u64, length_ms: u6
     clippy::cast_sign_loss,
     reason = "a share of a u32, checked to be within it"
 )]
-fn floor(value: f64) -> u32 {
+fn round_down(value: f64) -> u32 {
     assert!((0.0..=f64::from(u32::MAX)).contains(&value));
     value as u32
 }

@@ -17,10 +17,10 @@ pub struct Disaster {
     pub at: Span,
     /// How long the cluster acknowledges writes that its backup or its survivors do not get.
     pub lag: Span,
-    /// Series for which the operator proves a floor. Without serial leases, all others are sealed.
+    /// Series for which the operator proves a floor. Without serial leases, all others are retired.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub floors: BTreeSet<String>,
-    /// For a sealed series, the code of a new one that its buyers turn to.
+    /// For a retired series, the code of a new one that its buyers turn to.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub successors: BTreeMap<String, String>,
     /// The new cluster holds traffic until the portals have handed in their first receipts.

@@ -25,7 +25,7 @@ pub enum FaultEffect {
     FailsDisks,
     /// Fills disks, so that processes exit. They restart once there is free space.
     FillsDisks,
-    /// Takes free disk space below the floor, then restores it.
+    /// Takes free disk space below the minimum, then restores it.
     LowersDisks,
     /// Skews clocks, then corrects them.
     WrongsClocks,

@@ -102,10 +102,10 @@ kinds! {
     /// for storage errors.
     FillDiskLeader "fill-disk-leader" FillsDisks "leader" 1;
     FillDiskFollower "fill-disk-follower" FillsDisks "follower" 2;
-    /// Takes the leader's free disk space below the floor. It must transfer leadership.
+    /// Takes the leader's free disk space below the minimum. It must transfer leadership.
     LowDiskLeader "low-disk-leader" LowersDisks "leader" 3;
-    /// Takes free space below the floor on all nodes. They must reject new orders and still accept
-    /// payments.
+    /// Takes free space below the minimum on all nodes. They must reject new orders and still
+    /// accept payments.
     LowDiskAll "low-disk-all" LowersDisks "" 1;
     /// The leader's clock jumps ahead by `offset`, and back.
     ClockAheadLeader "clock-ahead-leader" WrongsClocks "leader" 3;

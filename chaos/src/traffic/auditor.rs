@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use crate::{Workload, limits};
 
 pub struct Auditor {
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
     random: ChaCha8Rng,
     interval: Span,
     accounts: u32,
@@ -34,7 +34,7 @@ impl Auditor {
     /// Returns `None` if the scenario has no auditor.
     #[must_use]
     pub fn new(
-        market: &Arc<Workload>,
+        workload: &Arc<Workload>,
         scenario: &Scenario,
         seed: u64,
         epoch_ms: u64,
@@ -48,7 +48,7 @@ impl Auditor {
             (scenario.traffic.shares.reversal > Share::default()).then_some(PaymentState::Reversed),
         );
         Some(Self {
-            market: Arc::clone(market),
+            workload: Arc::clone(workload),
             random,
             interval,
             accounts,
@@ -67,7 +67,7 @@ impl Auditor {
         stop: watch::Receiver<bool>,
     ) -> BoxFuture<'static, Result<(), HistoryClosed>> {
         Box::pin(async move {
-            let nodes: Vec<u16> = self.market.client.node_ids().collect();
+            let nodes: Vec<u16> = self.workload.client.node_ids().collect();
             let mut ticks = tokio::time::interval(self.interval.get());
             ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
             while !*stop.borrow() {
@@ -131,7 +131,7 @@ impl Auditor {
 
     /// A second or so in the past minute.
     fn draw_period(&mut self) -> Period {
-        let now_ms = self.epoch_ms + self.market.client.recorder().now_ns() / 1_000_000;
+        let now_ms = self.epoch_ms + self.workload.client.recorder().now_ns() / 1_000_000;
         let from_ms = now_ms.saturating_sub(self.random.random_range(0..60_000));
         let until_ms = from_ms + self.random.random_range(1..2_000);
         let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
@@ -150,15 +150,15 @@ impl Auditor {
                 break;
             }
             let call = Call {
-                session: self.market.provider.session(),
-                intended_ns: self.market.client.recorder().now_ns(),
+                session: self.workload.provider.session(),
+                intended_ns: self.workload.client.recorder().now_ns(),
                 node,
                 purpose: Purpose::Traffic,
                 request: list.clone(),
                 way: Transport::Unary { deadline_on_wire: false },
             };
             let CallResult::Sent(_, Outcome::Read(page)) =
-                self.market.client.send(call, None).await?
+                self.workload.client.send(call, None).await?
             else {
                 break;
             };

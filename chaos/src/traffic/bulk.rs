@@ -28,7 +28,7 @@ use super::retry::{Backoff, is_known};
 const FIRST_STREAM: u64 = 1 << 32;
 
 pub struct BulkLoad {
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
     scenario: Scenario,
     bulk: Bulk,
     seed: u64,
@@ -42,15 +42,15 @@ pub struct BulkLoad {
 impl BulkLoad {
     /// Returns `None` if the scenario has no bulk load.
     pub fn new(
-        market: &Arc<Workload>,
+        workload: &Arc<Workload>,
         scenario: &Scenario,
         seed: u64,
         epoch_ms: u64,
     ) -> Option<Self> {
         let bulk = scenario.traffic.bulk.clone()?;
-        let market = Arc::clone(market);
+        let workload = Arc::clone(workload);
         Some(Self {
-            market,
+            workload,
             scenario: scenario.clone(),
             bulk,
             seed,
@@ -62,7 +62,7 @@ impl BulkLoad {
 
     /// Sends further batches to this node first.
     pub fn prefer(&self, node: u16) {
-        let index = self.market.client.node_ids().position(|id| id == node);
+        let index = self.workload.client.node_ids().position(|id| id == node);
         self.first_node.store(index.unwrap_or_default(), Ordering::Relaxed);
     }
 
@@ -75,13 +75,13 @@ impl BulkLoad {
     pub fn run(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let sender = |_| async {
-                let session = self.market.provider.session();
+                let session = self.workload.provider.session();
                 while let Some(numbers) = self.take_batch() {
                     self.buy(session, numbers).await?;
                 }
                 Ok(())
             };
-            self.market
+            self.workload
                 .note_closed(try_join_all((0..self.bulk.senders).map(sender)).await.map(drop));
         })
     }
@@ -97,7 +97,7 @@ impl BulkLoad {
         let traffic = &self.scenario.traffic;
         let prefix = self.scenario.cluster.account_prefix();
         let series = self.bulk.series.as_bytes().try_into().expect("checked: three characters");
-        let now_ms = self.epoch_ms + self.market.client.recorder().now_ns() / 1_000_000;
+        let now_ms = self.epoch_ms + self.workload.client.recorder().now_ns() / 1_000_000;
         let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
         rng.set_stream(FIRST_STREAM + u64::from(numbers.start));
         let order = |number: u32| {
@@ -119,8 +119,8 @@ impl BulkLoad {
     }
 
     async fn buy(&self, session: u32, numbers: Range<u32>) -> Result<(), HistoryClosed> {
-        let recorder = self.market.client.recorder();
-        let gauges = &self.market.gauges;
+        let recorder = self.workload.client.recorder();
+        let gauges = &self.workload.gauges;
         let face_value_idr = i64::from(self.scenario.traffic.series[0].face_value_idr);
         let mut payments = Vec::with_capacity(numbers.len());
         self.until_known(session, self.orders(numbers), |request, outcome| {
@@ -182,12 +182,12 @@ impl BulkLoad {
         requests: Vec<Request>,
         mut on_known: impl FnMut(&Request, &Outcome),
     ) -> Result<(), HistoryClosed> {
-        let market = &*self.market;
-        let recorder = self.market.client.recorder();
-        let nodes: Vec<u16> = market.client.node_ids().collect();
+        let workload = &*self.workload;
+        let recorder = self.workload.client.recorder();
+        let nodes: Vec<u16> = workload.client.node_ids().collect();
         let intended_ns = recorder.now_ns();
-        let mut backoff = Backoff::new(&market.clients, nodes.len(), session);
-        let mut pending = PendingBatch { market, requests };
+        let mut backoff = Backoff::new(&workload.clients, nodes.len(), session);
+        let mut pending = PendingBatch { workload, requests };
         for (nth, &node) in
             (1..).zip(nodes.iter().cycle().skip(self.first_node.load(Ordering::Relaxed)))
         {
@@ -197,7 +197,7 @@ impl BulkLoad {
             let sent = |request: &Request, op, at_ns| {
                 booking(request, at_ns, ProviderStep::NoticeSent { nth, op })
             };
-            let results = market.client.send_batch(call, &sent).await?;
+            let results = workload.client.send_batch(call, &sent).await?;
             let at_ns = recorder.now_ns();
             let mut failure = None;
             for (request, (op, outcome)) in
@@ -213,7 +213,7 @@ impl BulkLoad {
                 if is_known(&outcome) {
                     on_known(&request, &outcome);
                 } else {
-                    market.gauges.unknown.fetch_add(
+                    workload.gauges.unknown.fetch_add(
                         matches!(outcome, Outcome::Unknown { .. }).into(),
                         Ordering::Relaxed,
                     );
@@ -243,13 +243,13 @@ fn booking(request: &Request, at_ns: u64, step: ProviderStep) -> Option<Record> 
 /// Requests without a known outcome. If their sender is cancelled, they are looked up after the
 /// heal.
 struct PendingBatch<'a> {
-    market: &'a Workload,
+    workload: &'a Workload,
     requests: Vec<Request>,
 }
 
 impl Drop for PendingBatch<'_> {
     fn drop(&mut self) {
-        self.market.left_unknown.lock().append(&mut self.requests);
+        self.workload.left_unknown.lock().append(&mut self.requests);
     }
 }
 
@@ -258,14 +258,14 @@ mod tests {
     use super::*;
     use crate::tests::{Recorded, UNUSED_PORT, test_workload};
 
-    fn registration(market: &Arc<Workload>) -> BulkLoad {
-        BulkLoad::new(market, &Scenario::load("casn2024-full").unwrap().0, 1, 0).unwrap()
+    fn registration(workload: &Arc<Workload>) -> BulkLoad {
+        BulkLoad::new(workload, &Scenario::load("casn2024-full").unwrap().0, 1, 0).unwrap()
     }
 
     #[tokio::test]
     async fn batches_cover_every_applicant_once() {
-        let (market, _history) = test_workload(&[UNUSED_PORT], |_| {});
-        let load = registration(&market);
+        let (workload, _history) = test_workload(&[UNUSED_PORT], |_| {});
+        let load = registration(&workload);
         assert!(std::iter::from_fn(|| load.take_batch()).flatten().eq(0..3_963_832));
     }
 
@@ -273,19 +273,19 @@ mod tests {
     async fn retry_repeats_the_batch_and_cancelling_leaves_it_unknown() {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (market, recorded) =
+        let (workload, recorded) =
             test_workload(&[silent.local_addr().unwrap().port(), UNUSED_PORT], |_| {});
-        let load = registration(&market);
+        let load = registration(&workload);
         load.prefer(2);
         let mut buying = Box::pin(load.buy(1, 0..2));
-        while market.client.recorder().ops_so_far() < 4 {
+        while workload.client.recorder().ops_so_far() < 4 {
             assert!(futures_util::poll!(&mut buying).is_pending());
             tokio::task::yield_now().await;
         }
         drop(buying);
         drop((load, silent));
-        let left = market.left_unknown.lock().clone();
-        let Recorded { invokes, outcomes, provider } = recorded.read(market).await;
+        let left = workload.left_unknown.lock().clone();
+        let Recorded { invokes, outcomes, provider } = recorded.read(workload).await;
         assert!(invokes.iter().map(|call| &call.request).eq(left.iter().chain(&left)));
         assert_eq!(
             invokes.iter().map(|call| (call.node, call.batch)).collect::<Vec<_>>(),

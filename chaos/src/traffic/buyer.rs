@@ -19,18 +19,18 @@ use crate::limits;
 /// # Errors
 /// The history can no longer be written.
 pub(crate) async fn buy(
-    market: &Arc<Workload>,
+    workload: &Arc<Workload>,
     plan: Buyer,
     intended_ns: u64,
 ) -> Result<(), HistoryClosed> {
-    let mut visit = BuyerSession { market, calls: 0, plan: &plan, has_left: false };
+    let mut visit = BuyerSession { workload, calls: 0, plan: &plan, has_left: false };
     let placed = visit.write(Purpose::Traffic, plan.place(), Some(intended_ns)).await?;
     let Some(Outcome::Written(_)) = placed else {
         // The order was refused for lack of stock, or the buyer gave up, so there is nothing to
         // pay. Stray payments come only from other buyers.
         return Ok(());
     };
-    market.gauges.order_placed(market.client.recorder().now_ns().saturating_sub(intended_ns));
+    workload.gauges.order_placed(workload.client.recorder().now_ns().saturating_sub(intended_ns));
     if plan.repeats_order {
         visit.write(Purpose::Duplicate, plan.place(), None).await?;
     }
@@ -54,12 +54,12 @@ pub(crate) async fn buy(
     // The incident's futures are boxed, because they are large and few buyers have one.
     let incident = plan.incident.as_deref().filter(|_| !visit.has_left);
     if let Some(incident) = incident {
-        Box::pin(incidents::before_payment(market, &plan, incident)).await?;
+        Box::pin(incidents::before_payment(workload, &plan, incident)).await?;
     }
     let issued = visit.pay().await?;
     visit.after_issue(issued).await?;
     let Some(incident) = incident else { return Ok(()) };
-    Box::pin(incidents::after_use(market, &plan, incident)).await
+    Box::pin(incidents::after_use(workload, &plan, incident)).await
 }
 
 async fn sleep_ms(ms: u64) {
@@ -67,7 +67,7 @@ async fn sleep_ms(ms: u64) {
 }
 
 struct BuyerSession<'a> {
-    market: &'a Arc<Workload>,
+    workload: &'a Arc<Workload>,
     plan: &'a Buyer,
     /// Calls sent so far. Each goes to the next node.
     calls: usize,
@@ -85,7 +85,7 @@ impl BuyerSession<'_> {
             .plan
             .payments
             .iter()
-            .map(|charge| (charge, self.market.provider.charge(self.market, charge.clone())))
+            .map(|charge| (charge, self.workload.provider.charge(self.workload, charge.clone())))
             .collect();
         let mut issued = None;
         for (charge, answered) in charges {
@@ -113,7 +113,7 @@ impl BuyerSession<'_> {
                 }
                 if let Some(charge) = &plan.pays_after_void {
                     // This payment becomes a refund due, and the buyer does not wait for it.
-                    drop(self.market.provider.charge(self.market, charge.clone()));
+                    drop(self.workload.provider.charge(self.workload, charge.clone()));
                 }
                 Ok(())
             }
@@ -124,7 +124,7 @@ impl BuyerSession<'_> {
                     let purpose =
                         if nth < documents.len() { Purpose::Traffic } else { Purpose::Duplicate };
                     let document = *document;
-                    if self.market.records.is_some() {
+                    if self.workload.records.is_some() {
                         tokio::time::sleep(
                             limits::STAMPING_PAUSE_MAX * document[0].into() / u8::MAX.into(),
                         )
@@ -179,7 +179,7 @@ impl BuyerSession<'_> {
         let Outcome::Written(Written { answer, .. }) = answer else { return Ok(None) };
         let is_applied = answer.payment_outcome() == Some(PaymentOutcome::Applied);
         if is_applied {
-            self.market.gauges.issued.fetch_add(1, Ordering::Relaxed);
+            self.workload.gauges.issued.fetch_add(1, Ordering::Relaxed);
         }
         if self.plan.payment_again_with_other_body {
             let way = if let Transport::Webhook(_) = charge.way {
@@ -224,7 +224,7 @@ impl BuyerSession<'_> {
         document: Option<Digest>,
     ) -> Result<(), HistoryClosed> {
         let consistency = consistency(self.plan.asks_stale);
-        let codes = &self.market.codes;
+        let codes = &self.workload.codes;
         for code in [
             codes.code(serials.series, serials.first_number),
             codes.forged(serials.series, serials.first_number),
@@ -273,7 +273,7 @@ impl BuyerSession<'_> {
         if self.has_left {
             return Ok(None);
         }
-        let intended_ns = intended_ns.unwrap_or_else(|| self.market.client.recorder().now_ns());
+        let intended_ns = intended_ns.unwrap_or_else(|| self.workload.client.recorder().now_ns());
         let first_node = self.plan.first_node + self.calls;
         self.calls += 1;
         let wish = RetryableCall {
@@ -285,16 +285,16 @@ impl BuyerSession<'_> {
             way,
         };
         if !self.plan.believes_not_done {
-            return self.market.until_known(wish).await;
+            return self.workload.until_known(wish).await;
         }
-        let outcome = self.market.until_answered(wish).await?;
+        let outcome = self.workload.until_answered(wish).await?;
         self.has_left = matches!(outcome, Some(Outcome::NotDone { .. }));
         Ok(outcome)
     }
 }
 
 impl Workload {
-    /// Sends the buyer of a sealed series to its successor, once that is open.
+    /// Sends the buyer of a retired series to its successor, once that is open.
     pub(crate) fn with_current_series(&self, buyer: Buyer) -> Buyer {
         Buyer {
             series: self
@@ -318,27 +318,27 @@ mod tests {
     /// use.
     #[tokio::test]
     async fn buyer_future_is_a_few_kilobytes() {
-        let (market, _) = test_workload(&[UNUSED_PORT], |_| {});
+        let (workload, _) = test_workload(&[UNUSED_PORT], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
-        let bytes = size_of_val(&buy(&market, plan::buyer(&scenario, 1, 1, 0), 0));
+        let bytes = size_of_val(&buy(&workload, plan::buyer(&scenario, 1, 1, 0), 0));
         assert!(bytes <= 12 << 10, "{bytes} bytes");
     }
 
     #[tokio::test]
     async fn buyer_that_believes_not_done_sends_nothing_more() {
-        let (market, recorded) = test_workload(&[UNUSED_PORT], |_| {});
+        let (workload, recorded) = test_workload(&[UNUSED_PORT], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let plan = Buyer {
             believes_not_done: true,
             through_stream: false,
             ..plan::buyer(&scenario, 1, 1, 0)
         };
-        let mut visit = BuyerSession { market: &market, plan: &plan, calls: 0, has_left: false };
+        let mut visit = BuyerSession { workload: &workload, plan: &plan, calls: 0, has_left: false };
         let outcome = visit.write(Purpose::Traffic, plan.place(), None).await;
         assert!(matches!(outcome, Ok(Some(Outcome::NotDone { .. }))), "{outcome:?}");
         assert_eq!(visit.write(Purpose::Traffic, plan.place(), None).await, Ok(None));
         assert_eq!(visit.pay().await, Ok(None));
-        let Recorded { invokes, provider, .. } = recorded.read(market).await;
+        let Recorded { invokes, provider, .. } = recorded.read(workload).await;
         assert_eq!(
             (invokes.len(), provider.len()),
             (1, 0),

@@ -26,7 +26,7 @@ const FIRST_BUYER: u32 = 1 << 29;
 /// # Errors
 /// None was issued, or the history can no longer be written.
 pub fn measure_capacity<'a>(
-    market: &'a Arc<Workload>,
+    workload: &'a Arc<Workload>,
     scenario: &'a Scenario,
     seed: u64,
     epoch_ms: u64,
@@ -38,24 +38,24 @@ pub fn measure_capacity<'a>(
         let end = Instant::now() + CAPACITY_PROBE_LENGTH;
         let mut buyers = JoinSet::new();
         for _ in 0..concurrency {
-            let market = Arc::clone(market);
+            let workload = Arc::clone(workload);
             let scenario = Arc::clone(&scenario);
             let next = Arc::clone(&next);
             buyers.spawn(async move {
                 while Instant::now() < end {
-                    let now_ns = market.client.recorder().now_ns();
+                    let now_ns = workload.client.recorder().now_ns();
                     let number = next.fetch_add(1, Ordering::Relaxed);
                     let plan = plan::buyer(&scenario, seed, number, epoch_ms + now_ns / 1_000_000);
-                    buyer::buy(&market, plan, now_ns).await?;
+                    buyer::buy(&workload, plan, now_ns).await?;
                 }
                 Ok::<(), HistoryClosed>(())
             });
         }
         sleep(CAPACITY_PROBE_WARM_UP).await;
         let from = Instant::now();
-        let before = market.gauges.issued.load(Ordering::Relaxed);
+        let before = workload.gauges.issued.load(Ordering::Relaxed);
         sleep_until(end).await;
-        let issued = market.gauges.issued.load(Ordering::Relaxed) - before;
+        let issued = workload.gauges.issued.load(Ordering::Relaxed) - before;
         let took_ms = u64::try_from(from.elapsed().as_millis())
             .context("the probe's duration is out of range")?;
         while let Some(left) = buyers.join_next().await {

@@ -51,7 +51,7 @@ enum Stage {
 }
 
 pub struct Clerk {
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
     seed: u64,
     share: Share,
     /// The refunds that are first settled by mistake.
@@ -63,9 +63,9 @@ pub struct Clerk {
 
 impl Clerk {
     #[must_use]
-    pub fn new(market: &Arc<Workload>, seed: u64, share: Share) -> Self {
+    pub fn new(workload: &Arc<Workload>, seed: u64, share: Share) -> Self {
         let (wrong_share, books, unfinished) = Default::default();
-        Self { market: Arc::clone(market), seed, share, wrong_share, books, unfinished }
+        Self { workload: Arc::clone(workload), seed, share, wrong_share, books, unfinished }
     }
 
     /// Settles this share of its refunds without a payout first, and corrects that.
@@ -96,7 +96,7 @@ impl Clerk {
     /// Handles what is unfinished, and every page of refunds due once.
     async fn settle_all_due(&self, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
         let claims =
-            self.market.records.is_none() && self.market.client.finds_refund_service().await;
+            self.workload.records.is_none() && self.workload.client.finds_refund_service().await;
         let unfinished = std::mem::take(&mut *self.unfinished.lock());
         self.settle_each(unfinished.into_values().collect(), claims).await?;
         let mut page_token: Text = "".into();
@@ -137,7 +137,7 @@ impl Clerk {
     }
 
     fn is_before_disaster(&self) -> bool {
-        self.market.records.as_ref().is_none_or(ClientRecords::is_before_disaster)
+        self.workload.records.as_ref().is_none_or(ClientRecords::is_before_disaster)
     }
 
     async fn settle_refund(&self, refund: RefundSeen, claims: bool) -> Result<(), HistoryClosed> {
@@ -145,7 +145,7 @@ impl Clerk {
         let amount_idr = refund.amount_idr;
         let [drawn, drawn_again] = draw(self.seed, payment);
         if drawn % Share::WHOLE >= self.share.ppm()
-            || self.market.provider.is_kept_from_clerk(payment)
+            || self.workload.provider.is_kept_from_clerk(payment)
         {
             return Ok(());
         }
@@ -182,18 +182,18 @@ impl Clerk {
         }
         if is_mistaken
             && let Some(entry) =
-                self.market.enter_wrongly(settlement(payment, amount_idr, "never-paid")).await?
+                self.workload.enter_wrongly(settlement(payment, amount_idr, "never-paid")).await?
         {
-            self.market.correct(payment, entry).await?;
+            self.workload.correct(payment, entry).await?;
         }
         if claims && !self.claim(&refund, mishap == Some(0)).await? {
             return Ok(());
         }
-        if let Some(records) = &self.market.records {
+        if let Some(records) = &self.workload.records {
             reference = records.note_payout(payment, amount_idr, reference);
         }
         self.books.lock().insert(payment.clone(), Stage::Paid(amount_idr, reference.clone()));
-        pay_out(&self.market, &refund, &reference)?;
+        pay_out(&self.workload, &refund, &reference)?;
         let is_settled = self
             .settle(Purpose::Traffic, &refund, settlement(payment, amount_idr, &reference), claims)
             .await?;
@@ -215,11 +215,11 @@ impl Clerk {
         let [own, rival] = [BATCH, "rival"].map(|batch| step(RefundStep::Claim(batch.into())));
         let retry = step(RefundStep::Retry(Retry {}));
         if is_contested {
-            self.market.insist_twice(retry.clone()).await?;
-            self.market.insist(Purpose::Conflict, step(RefundStep::Abandon(1)), UNARY).await?;
-            self.market.insist_twice(rival.clone()).await?;
-            self.market.insist(Purpose::Conflict, own.clone(), UNARY).await?;
-            self.market.insist_twice(step(RefundStep::Unclaim("rival".into()))).await?;
+            self.workload.insist_twice(retry.clone()).await?;
+            self.workload.insist(Purpose::Conflict, step(RefundStep::Abandon(1)), UNARY).await?;
+            self.workload.insist_twice(rival.clone()).await?;
+            self.workload.insist(Purpose::Conflict, own.clone(), UNARY).await?;
+            self.workload.insist_twice(step(RefundStep::Unclaim("rival".into()))).await?;
         }
         let outcome = self.send(Purpose::Traffic, own).await?;
         if outcome.is_none() {
@@ -244,7 +244,7 @@ impl Clerk {
         let outcome = self.send(purpose, request).await?;
         if outcome.is_none() && claims {
             self.unfinished.lock().insert(refund.payment.clone(), refund.clone());
-        } else if outcome.is_some() && self.market.records.is_some() {
+        } else if outcome.is_some() && self.workload.records.is_some() {
             self.books.lock().remove(&refund.payment);
         }
         Ok(matches!(outcome, Some(Outcome::Written(_))))
@@ -252,8 +252,8 @@ impl Clerk {
 
     /// The payout comes back, and a late repeat of its settlement must not hide that.
     async fn bounce(&self, refund: &RefundSeen, reference: Text) -> Result<(), HistoryClosed> {
-        book(&self.market, refund, ProviderStep::TransferFailed { reference: reference.clone() })?;
-        self.market
+        book(&self.workload, refund, ProviderStep::TransferFailed { reference: reference.clone() })?;
+        self.workload
             .insist_twice(Request::refund_step(
                 &refund.payment,
                 RefundStep::FailTransfer(reference.to_string()),
@@ -270,10 +270,10 @@ impl Clerk {
         purpose: Purpose,
         request: Request,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let session = self.market.provider.session();
-        let intended_ns = self.market.client.recorder().now_ns();
+        let session = self.workload.provider.session();
+        let intended_ns = self.workload.client.recorder().now_ns();
         let first_node = usize::try_from(session).unwrap_or_default();
-        self.market
+        self.workload
             .until_known(RetryableCall {
                 session,
                 intended_ns,
@@ -309,15 +309,15 @@ pub(crate) fn draw(seed: u64, payment: &PaymentName) -> [u32; 2] {
 
 /// Enters a payout in the provider's books.
 pub(crate) fn pay_out(
-    market: &Workload,
+    workload: &Workload,
     refund: &RefundSeen,
     reference: &Text,
 ) -> Result<(), HistoryClosed> {
-    book(market, refund, ProviderStep::PaidOut { reference: reference.clone() })
+    book(workload, refund, ProviderStep::PaidOut { reference: reference.clone() })
 }
 
-fn book(market: &Workload, refund: &RefundSeen, step: ProviderStep) -> Result<(), HistoryClosed> {
-    let recorder = market.client.recorder();
+fn book(workload: &Workload, refund: &RefundSeen, step: ProviderStep) -> Result<(), HistoryClosed> {
+    let recorder = workload.client.recorder();
     let payment = refund.payment.clone();
     let order = refund.order;
     let amount_idr = refund.amount_idr;

@@ -87,7 +87,7 @@ impl Workload {
         }
         Arc::new(Self {
             client,
-            provider: Provider::of(scenario),
+            provider: Provider::for_scenario(scenario),
             codes,
             gauges,
             clients: scenario.clients,
@@ -138,7 +138,7 @@ impl Workload {
 
 /// Starts the scenario's buyers on schedule, from now. `epoch_ms` is the Unix time of the start.
 pub fn run_arrivals<'a>(
-    market: &'a Arc<Workload>,
+    workload: &'a Arc<Workload>,
     scenario: &'a Scenario,
     seed: u64,
     epoch_ms: u64,
@@ -152,7 +152,7 @@ pub fn run_arrivals<'a>(
         let mut ticks = tokio::time::interval(limits::ARRIVAL_TICK);
         let mut arrived = 0;
         let mut looked = Duration::ZERO;
-        while arrived < buyers && !market.history_is_closed() {
+        while arrived < buyers && !workload.history_is_closed() {
             ticks.tick().await;
             let now = start.elapsed();
             let due = arrived_by(
@@ -167,36 +167,36 @@ pub fn run_arrivals<'a>(
                 let intended = start + looked + (now - looked) * nth / count;
                 let intended_ms =
                     epoch_ms + u64::try_from((intended - start).as_millis()).unwrap_or_default();
-                spawn_buyer(market, &scenario, seed, arrived + nth, intended, intended_ms);
+                spawn_buyer(workload, &scenario, seed, arrived + nth, intended, intended_ms);
             }
             if count > 0 {
                 arrived = due;
                 looked = now;
             }
         }
-        overtime::run_arrivals(market, &scenario, seed, epoch_ms + length_ms).await;
+        overtime::run_arrivals(workload, &scenario, seed, epoch_ms + length_ms).await;
     })
 }
 
 fn spawn_buyer(
-    market: &Arc<Workload>,
+    workload: &Arc<Workload>,
     scenario: &Arc<Scenario>,
     seed: u64,
     number: u32,
     intended: Instant,
     intended_ms: u64,
 ) {
-    let its_market = Arc::clone(market);
+    let its_workload = Arc::clone(workload);
     let scenario = Arc::clone(scenario);
-    let is_admitted = market.buyers.admit(async move {
+    let is_admitted = workload.buyers.admit(async move {
         let plan =
-            its_market.with_current_series(plan::buyer(&scenario, seed, number, intended_ms));
-        let intended_ns = its_market.client.recorder().clock().ns_of(intended);
-        let bought = buyer::buy(&its_market, plan, intended_ns).await;
-        its_market.note_closed(bought);
+            its_workload.with_current_series(plan::buyer(&scenario, seed, number, intended_ms));
+        let intended_ns = its_workload.client.recorder().clock().ns_of(intended);
+        let bought = buyer::buy(&its_workload, plan, intended_ns).await;
+        its_workload.note_closed(bought);
     });
     if !is_admitted {
-        market.gauges.shed.fetch_add(1, Ordering::Relaxed);
+        workload.gauges.shed.fetch_add(1, Ordering::Relaxed);
     }
 }
 
@@ -246,8 +246,8 @@ mod tests {
         let addresses: Vec<_> = ports.iter().zip(1..).map(address).collect();
         let client =
             Client::new(&addresses, &GatewaySecrets::default(), &recorder, &scenario.clients);
-        let market = Workload::new(client, &scenario, Arc::default(), SerialCodes::new([0; 32]));
-        (market, TestHistory { folder, writer })
+        let workload = Workload::new(client, &scenario, Arc::default(), SerialCodes::new([0; 32]));
+        (workload, TestHistory { folder, writer })
     }
 
     /// Nothing listens on this port, and no test is assigned it by chance.
@@ -256,8 +256,8 @@ mod tests {
     impl TestHistory {
         /// Takes the last reference, because the history is complete only when all writers are
         /// gone.
-        pub(crate) async fn read(self, market: Arc<Workload>) -> Recorded {
-            drop(Arc::into_inner(market).expect("this is the last reference"));
+        pub(crate) async fn read(self, workload: Arc<Workload>) -> Recorded {
+            drop(Arc::into_inner(workload).expect("this is the last reference"));
             let Self { folder, writer } = self;
             tokio::task::spawn_blocking(|| writer.finish()).await.unwrap().unwrap();
             let mut recorded = Recorded::default();
@@ -277,22 +277,22 @@ mod tests {
     async fn close_cancels_waiting_buyers_and_leaves_requests_unknown() {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |_| {});
+        let (workload, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let scenario = Arc::new(scenario);
         let is_unary = |number: &u32| !plan::buyer(&scenario, 1, *number, 0).through_stream;
         for number in (1..).filter(is_unary).take(3) {
-            spawn_buyer(&market, &scenario, 1, number, Instant::now(), 0);
+            spawn_buyer(&workload, &scenario, 1, number, Instant::now(), 0);
         }
-        while market.client.recorder().ops_so_far() < 3 {
+        while workload.client.recorder().ops_so_far() < 3 {
             tokio::task::yield_now().await;
         }
-        assert!(!market.wait_finished(Duration::ZERO).await);
-        market.close().await;
-        assert!(market.wait_finished(Duration::ZERO).await, "all have left");
-        assert_eq!(market.left_unknown.lock().len(), 3);
+        assert!(!workload.wait_finished(Duration::ZERO).await);
+        workload.close().await;
+        assert!(workload.wait_finished(Duration::ZERO).await, "all have left");
+        assert_eq!(workload.left_unknown.lock().len(), 3);
         drop(silent);
-        let Recorded { invokes, outcomes, .. } = recorded.read(market).await;
+        let Recorded { invokes, outcomes, .. } = recorded.read(workload).await;
         assert_eq!(invokes.len(), outcomes.len(), "each call has an outcome");
         assert!(outcomes.iter().all(|outcome| matches!(outcome, Outcome::Unknown { .. })));
     }

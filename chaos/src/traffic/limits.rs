@@ -110,7 +110,7 @@ pub(crate) const PORTAL_CALL_DEADLINE: Duration = Duration::from_secs(60);
 pub(crate) const PORTAL_RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// A flood may send one more batch in each such time, so that it goes on while nothing is decided.
-pub(crate) const FLOOD_FLOOR_INTERVAL: Duration = Duration::from_millis(50);
+pub(crate) const FLOOD_INTERVAL_MAX: Duration = Duration::from_millis(50);
 /// How often the flood looks whether it may send.
 pub(crate) const FLOOD_TICK: Duration = Duration::from_millis(2);
 

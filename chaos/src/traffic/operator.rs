@@ -15,7 +15,7 @@ pub(crate) const SESSION: u32 = 0;
 /// # Errors
 /// The request is refused, or its outcome stays unknown.
 pub async fn open_series(
-    market: &Workload,
+    workload: &Workload,
     series: &Series,
     payment_window: Span,
 ) -> anyhow::Result<()> {
@@ -30,7 +30,7 @@ pub async fn open_series(
         face_value_idr: i64::from(series.face_value_idr),
         payment_window_ms: i64::try_from(payment_window.ms()).context("payment_window")?,
     };
-    match send(market, Purpose::Traffic, request).await? {
+    match send(workload, Purpose::Traffic, request).await? {
         Some(Outcome::Written(_)) => Ok(()),
         Some(Outcome::Refused { reason, .. }) => {
             bail!("series {} was refused: {reason}", series.code)
@@ -44,7 +44,7 @@ pub async fn open_series(
 ///
 /// # Errors
 /// The history can no longer be written.
-pub async fn set_policy(market: &Workload, policy: &Policy) -> Result<(), HistoryClosed> {
+pub async fn set_policy(workload: &Workload, policy: &Policy) -> Result<(), HistoryClosed> {
     let void_window_ms = i64::try_from(policy.void_window.ms()).expect("checked: at most 366 days");
     let percent = policy.void_refund_percent;
     let set = |version, void_refund_percent| Request::SetPolicy {
@@ -53,19 +53,19 @@ pub async fn set_policy(market: &Workload, policy: &Policy) -> Result<(), Histor
         void_window_ms,
     };
     let other_percent = if percent == 100 { 99 } else { percent + 1 };
-    send(market, Purpose::Traffic, Request::GetPolicy).await?;
-    send(market, Purpose::Conflict, set(2, percent)).await?;
-    send(market, Purpose::Traffic, set(1, percent)).await?;
-    send(market, Purpose::Duplicate, set(1, percent)).await?;
-    send(market, Purpose::Conflict, set(1, other_percent)).await?;
-    send(market, Purpose::Traffic, Request::GetPolicy).await.map(drop)
+    send(workload, Purpose::Traffic, Request::GetPolicy).await?;
+    send(workload, Purpose::Conflict, set(2, percent)).await?;
+    send(workload, Purpose::Traffic, set(1, percent)).await?;
+    send(workload, Purpose::Duplicate, set(1, percent)).await?;
+    send(workload, Purpose::Conflict, set(1, other_percent)).await?;
+    send(workload, Purpose::Traffic, Request::GetPolicy).await.map(drop)
 }
 
 /// Sets a refund policy that leaves all refunds to the clerk, between versions that must be
 /// refused.
-pub async fn set_refund_policy(market: &Workload) -> Result<(), HistoryClosed> {
+pub async fn set_refund_policy(workload: &Workload) -> Result<(), HistoryClosed> {
     use Purpose::{Conflict, Duplicate, Traffic};
-    if !market.client.finds_refund_service().await {
+    if !workload.client.finds_refund_service().await {
         return Ok(());
     }
     for (purpose, version, daily_cap_idr) in [
@@ -81,14 +81,14 @@ pub async fn set_refund_policy(market: &Workload) -> Result<(), HistoryClosed> {
             daily_cap_idr,
             ..RefundPolicy::default()
         });
-        market.insist(purpose, set, Transport::Unary { deadline_on_wire: false }).await?;
+        workload.insist(purpose, set, Transport::Unary { deadline_on_wire: false }).await?;
     }
     Ok(())
 }
 
 /// Rotates the serial key and repeats that, and tries to return to the `old` key.
 pub async fn rotate_serial_key(
-    market: &Workload,
+    workload: &Workload,
     old: &str,
     new: &str,
 ) -> Result<(), HistoryClosed> {
@@ -98,19 +98,19 @@ pub async fn rotate_serial_key(
         (Purpose::Conflict, new, old),
     ] {
         let rotate = Request::RotateSerialKey { from: from.into(), to: to.into() };
-        market.insist(purpose, rotate, Transport::Unary { deadline_on_wire: false }).await?;
+        workload.insist(purpose, rotate, Transport::Unary { deadline_on_wire: false }).await?;
     }
     Ok(())
 }
 
 pub(crate) async fn send(
-    market: &Workload,
+    workload: &Workload,
     purpose: Purpose,
     request: Request,
 ) -> Result<Option<Outcome>, HistoryClosed> {
-    let intended_ns = market.client.recorder().now_ns();
+    let intended_ns = workload.client.recorder().now_ns();
     let way = Transport::Unary { deadline_on_wire: false };
-    market
+    workload
         .until_known(RetryableCall {
             session: SESSION,
             intended_ns,

@@ -51,7 +51,7 @@ impl Overtime {
 /// Starts buyers at the scenario's mean rate for as long as overtime lasts. `start_ms` is the Unix
 /// time of the planned end.
 pub(crate) async fn run_arrivals(
-    market: &Arc<Workload>,
+    workload: &Arc<Workload>,
     scenario: &Arc<Scenario>,
     seed: u64,
     start_ms: u64,
@@ -60,17 +60,17 @@ pub(crate) async fn run_arrivals(
     // The fresh orders have the numbers that follow those of the planned buyers.
     let last_number = scenario.buyers() + limits::FRESH_ORDERS;
     let mut nth: u32 = 0;
-    while market.overtime.is_on() && !market.history_is_closed() {
+    while workload.overtime.is_on() && !workload.history_is_closed() {
         nth += 1;
         let after = Duration::from_secs(nth.into()) / scenario.traffic.orders.per_second().max(1);
         let intended = start + after;
         sleep_until(intended.into()).await;
         // The cluster is not idle, and a longer backlog would only delay the end of the run.
-        if market.retry_budget.is_exhausted() {
+        if workload.retry_budget.is_exhausted() {
             continue;
         }
         let intended_ms = start_ms + u64::try_from(after.as_millis()).unwrap_or_default();
-        spawn_buyer(market, scenario, seed, last_number + nth, intended, intended_ms);
+        spawn_buyer(workload, scenario, seed, last_number + nth, intended, intended_ms);
     }
 }
 

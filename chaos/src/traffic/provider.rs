@@ -73,7 +73,7 @@ impl Default for Provider {
 }
 
 impl Provider {
-    pub fn of(scenario: &Scenario) -> Self {
+    pub fn for_scenario(scenario: &Scenario) -> Self {
         Self {
             statement: Statement::new(
                 scenario.traffic.loses_notices() || scenario.disaster.is_some(),
@@ -93,39 +93,39 @@ impl Provider {
 
     /// Takes the money now, and notifies later. The receiver resolves when the first delivery has
     /// its final response, or is lost.
-    pub fn charge(&self, market: &Arc<Workload>, charge: Charge) -> oneshot::Receiver<Outcome> {
+    pub fn charge(&self, workload: &Arc<Workload>, charge: Charge) -> oneshot::Receiver<Outcome> {
         let (answered, first_answer) = oneshot::channel();
-        let charged_ns = market.client.recorder().now_ns();
-        let mut recorded = market.client.recorder().record(event(
+        let charged_ns = workload.client.recorder().now_ns();
+        let mut recorded = workload.client.recorder().record(event(
             charged_ns,
             &charge,
             ProviderStep::ChargeAccepted,
         ));
         if charge.fee_idr > 0 {
             recorded = recorded
-                .and_then(|()| market.book(&charge, charge.fee_idr, ProviderStep::FeeAdded));
+                .and_then(|()| workload.book(&charge, charge.fee_idr, ProviderStep::FeeAdded));
         }
         self.statement.note_charge(&charge, charged_ns);
         self.accounts.open(&charge);
         let may_notify = recorded.is_ok();
-        market.note_closed(recorded);
+        workload.note_closed(recorded);
         if may_notify {
             let delivery = Delivery {
                 charge: Arc::new(charge),
                 sent: Arc::default(),
-                market: Arc::clone(market),
+                workload: Arc::clone(workload),
             };
             if let Some(forged) = delivery.charge.forged_notice() {
                 let delivery = delivery.clone();
                 let _is_admitted = self.deliveries.admit(async move {
                     let refused =
                         delivery.deliver(&forged, Purpose::Forged, 0, charged_ns).await.map(drop);
-                    delivery.market.note_closed(refused);
+                    delivery.workload.note_closed(refused);
                 });
             }
             let is_admitted = self.deliveries.admit(async move {
                 let delivered = delivery.clone().notify(charged_ns, answered).await;
-                delivery.market.note_closed(delivered);
+                delivery.workload.note_closed(delivered);
             });
             assert!(is_admitted, "more than {DELIVERIES_MAX} concurrent deliveries");
         }
@@ -197,7 +197,7 @@ struct Delivery {
     charge: Arc<Charge>,
     /// Notifications sent so far, including repeats.
     sent: Arc<AtomicU32>,
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
 }
 
 impl Delivery {
@@ -211,11 +211,11 @@ impl Delivery {
         if let Some(reversal) = &self.charge.overtaken_by {
             // A node records the payment together with a reversal that it cannot place.
             let _recorded_by_node = self
-                .market
+                .workload
                 .client
-                .expect_indirect(self.market.provider.session(), notice.clone())?;
-            Box::pin(self.market.reverse(&self.charge, reversal)).await?;
-            due_ns = self.market.client.recorder().now_ns();
+                .expect_indirect(self.workload.provider.session(), notice.clone())?;
+            Box::pin(self.workload.reverse(&self.charge, reversal)).await?;
+            due_ns = self.workload.client.recorder().now_ns();
         }
         let first = self.deliver(&notice, Purpose::Traffic, 0, due_ns);
         let outcome = if self.charge.concurrent {
@@ -226,15 +226,15 @@ impl Delivery {
             first.await?
         };
         let Some(outcome) = outcome else {
-            self.market.book(&self.charge, self.charge.amount_idr, ProviderStep::NoticeLost)?;
-            self.market.provider.statement.note_loss(&self.charge);
+            self.workload.book(&self.charge, self.charge.amount_idr, ProviderStep::NoticeLost)?;
+            self.workload.provider.statement.note_loss(&self.charge);
             drop(answered.send(Outcome::Unknown { why: "the notification was lost".into() }));
             return Ok(());
         };
         // The buyer may have left.
         drop(answered.send(outcome));
         if let Some(after_ms) = self.charge.repeat_after_ms {
-            let answered_ns = self.market.client.recorder().now_ns();
+            let answered_ns = self.workload.client.recorder().now_ns();
             let due_ns = self.wait_until_due(answered_ns, after_ms).await;
             self.deliver(&notice, Purpose::Duplicate, 2, due_ns).await?;
         }
@@ -245,8 +245,8 @@ impl Delivery {
     async fn wait_until_due(&self, from_ns: u64, delay_ms: u64) -> u64 {
         tokio::time::sleep(Duration::from_millis(delay_ms)).await;
         // A provider fault does not count as latency of the cluster.
-        if self.market.provider.wait_while_withheld().await {
-            self.market.client.recorder().now_ns()
+        if self.workload.provider.wait_while_withheld().await {
+            self.workload.client.recorder().now_ns()
         } else {
             from_ns + delay_ms * 1_000_000
         }
@@ -261,11 +261,11 @@ impl Delivery {
         repetition: usize,
         due_ns: u64,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let nodes: Vec<u16> = self.market.client.node_ids().collect();
-        let session = self.market.provider.session();
-        let recorder = self.market.client.recorder();
-        let mut pause = Backoff::new(&self.market.clients, nodes.len(), session);
-        let mut open = PendingRequest::new(&self.market, notice.clone());
+        let nodes: Vec<u16> = self.workload.client.node_ids().collect();
+        let session = self.workload.provider.session();
+        let recorder = self.workload.client.recorder();
+        let mut pause = Backoff::new(&self.workload.clients, nodes.len(), session);
+        let mut open = PendingRequest::new(&self.workload, notice.clone());
         let mut purpose = purpose;
         let is_ours = purpose != Purpose::Forged;
         let started = Instant::now();
@@ -318,19 +318,19 @@ mod tests {
         // Accepts connections and never responds, so every attempt times out.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = stampede_chaos_scenario::Span::from_millis(5);
-        let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |clients| {
+        let (workload, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |clients| {
             clients.attempt_deadline = attempt
         });
         let payment = PaymentName { gateway: "gateway-a".into(), payment_id: "p-1".into() };
         let charge = Charge { notice_delay_ms: 7, ..Charge::plain(payment, [1; 16], 10_000) };
-        drop(market.provider.charge(&market, charge));
-        while market.gauges.unknown.load(Ordering::Relaxed) < 3 {
+        drop(workload.provider.charge(&workload, charge));
+        while workload.gauges.unknown.load(Ordering::Relaxed) < 3 {
             tokio::task::yield_now().await;
         }
-        market.provider.give_up().await;
-        assert_eq!(market.left_unknown.lock().len(), 1, "it is asked about after the heal");
+        workload.provider.give_up().await;
+        assert_eq!(workload.left_unknown.lock().len(), 1, "it is asked about after the heal");
         drop(silent);
-        let Recorded { invokes, provider, .. } = recorded.read(market).await;
+        let Recorded { invokes, provider, .. } = recorded.read(workload).await;
         let due_ns = provider[0].at_ns + 7_000_000;
         assert!(
             invokes.len() >= 3 && invokes.iter().all(|call| call.intended_ns == due_ns),

@@ -198,7 +198,7 @@ impl RetryBudget {
         self.0.iter().any(|permits| permits.available_permits() == 0)
     }
 
-    fn of(&self, request: &Request) -> &Semaphore {
+    fn for_request(&self, request: &Request) -> &Semaphore {
         &self.0[usize::from(matches!(request, Request::RecordPayment { .. }))]
     }
 }
@@ -206,7 +206,7 @@ impl RetryBudget {
 /// A request between its first attempt and its outcome. If it is dropped while its effect is
 /// unknown, because its sender gave up or was cancelled, it is queued for a look-up after the heal.
 pub(crate) struct PendingRequest<'a> {
-    market: &'a Workload,
+    workload: &'a Workload,
     request: Option<Request>,
     attempts: u32,
     in_flight: bool,
@@ -217,12 +217,12 @@ pub(crate) struct PendingRequest<'a> {
 }
 
 impl<'a> PendingRequest<'a> {
-    pub(crate) fn new(market: &'a Workload, request: Request) -> Self {
-        if let Some(records) = &market.records {
+    pub(crate) fn new(workload: &'a Workload, request: Request) -> Self {
+        if let Some(records) = &workload.records {
             records.note_request(&request);
         }
         Self {
-            market,
+            workload,
             request: Some(request),
             attempts: 0,
             in_flight: false,
@@ -241,33 +241,33 @@ impl<'a> PendingRequest<'a> {
         // The operator's steps end an outage, so they must not wait behind the buyers' retries.
         let is_urgent = self.is_urgent || call.session == operator::SESSION;
         let _permit = if self.unknowns > 0 && !is_urgent {
-            self.market.retry_budget.of(&call.request).acquire().await.ok()
+            self.workload.retry_budget.for_request(&call.request).acquire().await.ok()
         } else {
             None
         };
         let purpose = call.purpose;
         let way = call.way;
         let call =
-            Call { way: self.market.client.rest_share.transport(&call, self.attempts), ..call };
+            Call { way: self.workload.client.rest_share.transport(&call, self.attempts), ..call };
         self.attempts += 1;
         self.in_flight = true;
-        let answer = self.market.client.send_after(self.unknowns, call, beside).await;
+        let answer = self.workload.client.send_after(self.unknowns, call, beside).await;
         self.in_flight = false;
         if let (Some(records), Some(request), Ok(CallResult::Sent(_, outcome))) =
-            (&self.market.records, &self.request, &answer)
+            (&self.workload.records, &self.request, &answer)
         {
-            records.note_response(request, outcome, self.market.client.receipts.of(outcome));
+            records.note_response(request, outcome, self.workload.client.receipts.for_outcome(outcome));
         }
         if let (Some(old), Some(request), Ok(CallResult::Sent(_, outcome))) =
-            (&self.market.old_requests, &self.request, &answer)
+            (&self.workload.old_requests, &self.request, &answer)
         {
             old.note(purpose, request, way, outcome);
         }
         if matches!(answer, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))) {
-            self.market.gauges.unknown.fetch_add(1, Ordering::Relaxed);
+            self.workload.gauges.unknown.fetch_add(1, Ordering::Relaxed);
             self.unknowns += 1;
             if self.unknowns == 1 {
-                self.market.gauges.unknown_now.fetch_add(1, Ordering::Relaxed);
+                self.workload.gauges.unknown_now.fetch_add(1, Ordering::Relaxed);
             }
         }
         answer
@@ -277,7 +277,7 @@ impl<'a> PendingRequest<'a> {
     pub(crate) fn mark_known(&mut self) {
         // A restore may lose this response, so the outcome is looked up again in the end.
         let may_be_lost =
-            self.market.records.as_ref().is_some_and(ClientRecords::is_before_disaster);
+            self.workload.records.as_ref().is_some_and(ClientRecords::is_before_disaster);
         if !may_be_lost {
             self.request = None;
         }
@@ -287,11 +287,11 @@ impl<'a> PendingRequest<'a> {
 impl Drop for PendingRequest<'_> {
     fn drop(&mut self) {
         if self.unknowns > 0 {
-            self.market.gauges.unknown_now.fetch_sub(1, Ordering::Relaxed);
+            self.workload.gauges.unknown_now.fetch_sub(1, Ordering::Relaxed);
         }
         let may_have_happened = self.unknowns > 0 || self.in_flight;
         if let Some(request) = self.request.take().filter(|_| may_have_happened) {
-            self.market.left_unknown.lock().push(request);
+            self.workload.left_unknown.lock().push(request);
         }
     }
 }
@@ -374,42 +374,42 @@ mod tests {
     #[tokio::test]
     async fn every_attempt_counts_from_intended_time() {
         // Nothing listens there, so each attempt is known not to have been sent.
-        let (market, recorded) = test_workload(&[UNUSED_PORT], |clients| clients.attempts_max = 4);
+        let (workload, recorded) = test_workload(&[UNUSED_PORT], |clients| clients.attempts_max = 4);
         let wish = cancel_call(123);
-        assert_eq!(market.until_known(wish).await, Ok(None));
-        let Recorded { invokes: calls, .. } = recorded.read(market).await;
+        assert_eq!(workload.until_known(wish).await, Ok(None));
+        let Recorded { invokes: calls, .. } = recorded.read(workload).await;
         assert_eq!(calls.iter().map(|call| call.intended_ns).collect::<Vec<_>>(), [123; 4]);
         assert!(calls.is_sorted_by(|a, b| a.at_ns < b.at_ns), "they were sent one after the other");
     }
 
     #[tokio::test]
     async fn pinned_request_stays_on_one_node_and_outlasts_buyer_attempts() {
-        let (market, recorded) =
+        let (workload, recorded) =
             test_workload(&[UNUSED_PORT; 3], |clients| clients.attempts_max = 1);
-        let mut sending = Box::pin(market.until_known_there(
+        let mut sending = Box::pin(workload.until_known_there(
             RetryableCall { first_node: 4, ..cancel_call(1) },
             Duration::from_secs(60),
         ));
-        while market.client.recorder().ops_so_far() < 3 {
+        while workload.client.recorder().ops_so_far() < 3 {
             assert!(futures_util::poll!(&mut sending).is_pending());
             tokio::task::yield_now().await;
         }
         drop(sending);
         assert_eq!(
-            recorded.read(market).await.invokes.iter().map(|call| call.node).collect::<Vec<_>>(),
+            recorded.read(workload).await.invokes.iter().map(|call| call.node).collect::<Vec<_>>(),
             [2; 3]
         );
     }
 
     #[tokio::test]
     async fn not_done_is_final_for_until_answered() {
-        let (market, recorded) = test_workload(&[UNUSED_PORT], |_| {});
+        let (workload, recorded) = test_workload(&[UNUSED_PORT], |_| {});
         assert!(matches!(
-            market.until_answered(cancel_call(1)).await,
+            workload.until_answered(cancel_call(1)).await,
             Ok(Some(Outcome::NotDone { .. }))
         ));
-        assert!(market.left_unknown.lock().is_empty());
-        assert_eq!(recorded.read(market).await.invokes.len(), 1);
+        assert!(workload.left_unknown.lock().is_empty());
+        assert_eq!(recorded.read(workload).await.invokes.len(), 1);
     }
 
     #[tokio::test]
@@ -418,30 +418,30 @@ mod tests {
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = Span::from_millis(5);
         let ports = [silent.local_addr().unwrap().port(), UNUSED_PORT];
-        let (market, _history) =
+        let (workload, _history) =
             test_workload(&ports, |clients| clients.attempt_deadline = attempt);
         assert!(matches!(
-            market.until_answered(cancel_call(1)).await,
+            workload.until_answered(cancel_call(1)).await,
             Ok(Some(Outcome::NotDone { .. }))
         ));
-        assert_eq!(market.left_unknown.lock().len(), 1);
+        assert_eq!(workload.left_unknown.lock().len(), 1);
     }
 
     #[tokio::test]
     async fn cancelled_request_is_unknown_and_queued_for_lookup() {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |_| {});
-        let mut sending = Box::pin(market.until_known(cancel_call(1)));
-        while market.client.recorder().ops_so_far() == 0 {
+        let (workload, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |_| {});
+        let mut sending = Box::pin(workload.until_known(cancel_call(1)));
+        while workload.client.recorder().ops_so_far() == 0 {
             assert!(futures_util::poll!(&mut sending).is_pending());
             tokio::task::yield_now().await;
         }
         drop(sending);
-        let left = market.left_unknown.lock().clone();
+        let left = workload.left_unknown.lock().clone();
         assert_eq!(left, [Request::CancelOrder { order: [1; 16] }]);
         drop(silent);
-        let Recorded { outcomes, .. } = recorded.read(market).await;
+        let Recorded { outcomes, .. } = recorded.read(workload).await;
         assert!(matches!(outcomes[..], [Outcome::Unknown { .. }]), "{outcomes:?}");
     }
 
@@ -450,17 +450,17 @@ mod tests {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = Span::from_millis(5);
-        let (market, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| {
+        let (workload, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| {
             it.attempt_deadline = attempt
         });
-        let budget = market.retry_budget.of(&cancel_call(1).request);
+        let budget = workload.retry_budget.for_request(&cancel_call(1).request);
         let all =
             budget.try_acquire_many(u32::try_from(limits::RETRIES_IN_FLIGHT_MAX).unwrap()).unwrap();
-        let mut sending = Box::pin(market.until_known(cancel_call(1)));
+        let mut sending = Box::pin(workload.until_known(cancel_call(1)));
         assert!(tokio::time::timeout(Duration::from_millis(200), &mut sending).await.is_err());
-        assert_eq!(market.client.recorder().ops_so_far(), 1, "only the first attempt is free");
+        assert_eq!(workload.client.recorder().ops_so_far(), 1, "only the first attempt is free");
         drop(all);
-        while market.client.recorder().ops_so_far() < 2 {
+        while workload.client.recorder().ops_so_far() < 2 {
             assert!(futures_util::poll!(&mut sending).is_pending());
             tokio::task::yield_now().await;
         }
@@ -470,21 +470,21 @@ mod tests {
     async fn operator_and_recovery_retry_without_the_budget() {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (market, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| {
+        let (workload, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| {
             it.attempt_deadline = Span::from_millis(5);
             it.attempts_max = 2;
         });
         let call = RetryableCall { session: operator::SESSION, ..cancel_call(1) };
-        assert!(!market.retry_budget.is_exhausted());
-        market.retry_budget.of(&call.request).forget_permits(limits::RETRIES_IN_FLIGHT_MAX);
-        assert!(market.retry_budget.is_exhausted());
-        let sent = tokio::time::timeout(Duration::from_secs(60), market.until_known(call)).await;
+        assert!(!workload.retry_budget.is_exhausted());
+        workload.retry_budget.for_request(&call.request).forget_permits(limits::RETRIES_IN_FLIGHT_MAX);
+        assert!(workload.retry_budget.is_exhausted());
+        let sent = tokio::time::timeout(Duration::from_secs(60), workload.until_known(call)).await;
         assert_eq!(sent.unwrap(), Ok(None));
-        assert_eq!(market.client.recorder().ops_so_far(), 2);
+        assert_eq!(workload.client.recorder().ops_so_far(), 2);
 
-        let step = market.until_known_urgently(cancel_call(1));
+        let step = workload.until_known_urgently(cancel_call(1));
         assert_eq!(tokio::time::timeout(Duration::from_secs(60), step).await.unwrap(), Ok(None));
-        assert_eq!(market.client.recorder().ops_so_far(), 4);
+        assert_eq!(workload.client.recorder().ops_so_far(), 4);
     }
 
     fn cancel_call(intended_ns: u64) -> RetryableCall {

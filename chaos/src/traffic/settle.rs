@@ -19,11 +19,11 @@ const FIRST_SESSION: u32 = 1 << 30;
 
 /// Waits until no node can still be processing an abandoned call. A call that is absent after one
 /// more write then never takes effect.
-pub async fn wait_out_abandoned_calls(market: &Workload) {
-    market.client.wait_silent().await;
-    let is_any_left = !market.left_unknown.lock().is_empty();
+pub async fn wait_out_abandoned_calls(workload: &Workload) {
+    workload.client.wait_silent().await;
+    let is_any_left = !workload.left_unknown.lock().is_empty();
     if is_any_left {
-        tokio::time::sleep(server_deadline(&market.clients)).await;
+        tokio::time::sleep(server_deadline(&workload.clients)).await;
     }
 }
 
@@ -41,19 +41,19 @@ fn server_deadline(clients: &Clients) -> Duration {
 /// # Errors
 /// The history can no longer be written.
 pub fn resolve_unknowns(
-    market: &Workload,
+    workload: &Workload,
     bound: Duration,
 ) -> BoxFuture<'_, Result<(), HistoryClosed>> {
     Box::pin(async move {
-        let left = std::mem::take(&mut *market.left_unknown.lock());
+        let left = std::mem::take(&mut *workload.left_unknown.lock());
         let questions =
             left.into_iter().filter_map(|request| lookup_for(&request)).zip(FIRST_SESSION..);
         let asking = futures_util::stream::iter(questions)
             .map(|(request, session)| async move {
                 let first_node = usize::try_from(session).unwrap_or_default();
                 let way = Transport::Unary { deadline_on_wire: false };
-                let intended_ns = market.client.recorder().now_ns();
-                market
+                let intended_ns = workload.client.recorder().now_ns();
+                workload
                     .until_known(RetryableCall {
                         session,
                         intended_ns,
@@ -111,20 +111,20 @@ fn lookup_for(request: &Request) -> Option<Request> {
 /// Places new orders through each node in turn, and pays them. A node must accept its own orders,
 /// because failing over would hide a node that never recovers.
 pub async fn place_fresh_orders(
-    market: &Arc<Workload>,
+    workload: &Arc<Workload>,
     scenario: &Scenario,
     seed: u64,
     epoch_ms: u64,
 ) -> anyhow::Result<()> {
-    let nodes = market.client.node_ids().count();
+    let nodes = workload.client.node_ids().count();
     let mut turns: VecDeque<usize> = (0..nodes).collect();
     for number in (scenario.buyers() + 1..).take(limits::FRESH_ORDERS as usize) {
-        let elapsed_ms = market.client.recorder().now_ns() / 1_000_000;
+        let elapsed_ms = workload.client.recorder().now_ns() / 1_000_000;
         let buyer =
-            market.with_current_series(plan::buyer(scenario, seed, number, epoch_ms + elapsed_ms));
+            workload.with_current_series(plan::buyer(scenario, seed, number, epoch_ms + elapsed_ms));
         let place = RetryableCall {
             session: number,
-            intended_ns: market.client.recorder().now_ns(),
+            intended_ns: workload.client.recorder().now_ns(),
             purpose: Purpose::FreshWrite,
             request: buyer.place(),
             first_node: 0,
@@ -132,7 +132,7 @@ pub async fn place_fresh_orders(
         };
         // A healthy cluster refuses the order if the series is sold out.
         if matches!(
-            place_in_turn(market, &mut turns, place, scenario.bounds.known.get()).await?,
+            place_in_turn(workload, &mut turns, place, scenario.bounds.known.get()).await?,
             Outcome::Refused { .. }
         ) {
             continue;
@@ -144,7 +144,7 @@ pub async fn place_fresh_orders(
         charge.overtaken_by = None;
         let answer = tokio::time::timeout(
             scenario.bounds.known.get(),
-            market.provider.charge(market, charge),
+            workload.provider.charge(workload, charge),
         )
         .await;
         ensure!(
@@ -163,14 +163,14 @@ pub async fn place_fresh_orders(
 /// A node that does not accept the order `within` the time loses its turns, and the next node gets
 /// the same order. The lookups must follow a fresh write, and this order must not stay unknown.
 async fn place_in_turn(
-    market: &Workload,
+    workload: &Workload,
     turns: &mut VecDeque<usize>,
     place: RetryableCall,
     within: Duration,
 ) -> anyhow::Result<Outcome> {
     while let Some(first_node) = turns.pop_front() {
         if let Some(outcome) =
-            market.until_known_there(RetryableCall { first_node, ..place.clone() }, within).await?
+            workload.until_known_there(RetryableCall { first_node, ..place.clone() }, within).await?
         {
             turns.push_back(first_node);
             return Ok(outcome);
@@ -188,13 +188,13 @@ mod tests {
 
     #[tokio::test]
     async fn fresh_order_fails_over_to_every_node() {
-        let (market, recorded) = test_workload(&[UNUSED_PORT; 3], |_| {});
+        let (workload, recorded) = test_workload(&[UNUSED_PORT; 3], |_| {});
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         scenario.bounds.known = Span::from_millis(100);
-        let error = place_fresh_orders(&market, &scenario, 1, 0).await.unwrap_err();
+        let error = place_fresh_orders(&workload, &scenario, 1, 0).await.unwrap_err();
         assert_eq!(error.to_string(), "no node accepted a fresh order after the heal");
         let mut calls: Vec<_> = recorded
-            .read(market)
+            .read(workload)
             .await
             .invokes
             .into_iter()

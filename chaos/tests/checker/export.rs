@@ -13,7 +13,7 @@ use stampede_chaos_proto::v1::{PresentOrder, PresentStamp, PresentState};
 use crate::fixtures::{Rehearsal, Run, Shape, clean, restored};
 
 const MANUAL: &str = include_str!("../../../docs/drills/export.md");
-const END_MARK: Record = Record::Phase { at_ns: 9_000, phase: Phase::End };
+const END_RECORD: Record = Record::Phase { at_ns: 9_000, phase: Phase::End };
 
 fn tool(run: &Path) -> Command {
     let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
@@ -42,7 +42,7 @@ impl Export {
         }
     }
 
-    fn of(run: &Run) -> Self {
+    fn from_run(run: &Run) -> Self {
         Self::after(run, |_| {})
     }
 
@@ -127,7 +127,7 @@ fn answer(op: u64, outcome: Outcome) -> Record {
 #[test]
 fn call_is_exported_as_the_manual_shows_it() {
     let example = MANUAL.split("```json").nth(1).unwrap().split("```").next().unwrap();
-    let export = Export::of(&run_with([invoke(7, pay()), answer(7, paid()), END_MARK]));
+    let export = Export::from_run(&run_with([invoke(7, pay()), answer(7, paid()), END_RECORD]));
     let expected = [
         serde_json::from_str(example).unwrap(),
         json!({"type": "phase", "at_ns": 9_000, "phase": "end"}),
@@ -149,7 +149,7 @@ fn only_a_response_that_rules_out_an_effect_is_a_failure() {
     let invokes = (1..=4).rev().map(|op| invoke(op, pay()));
     let answers = (1..).zip(outcomes).map(|(op, outcome)| answer(op, outcome));
     let late = Record::LateReturn(Return { op: OpId(4), at_ns: 7_000, outcome: paid() });
-    let export = Export::of(&run_with(invokes.chain(answers).chain([late, END_MARK])));
+    let export = Export::from_run(&run_with(invokes.chain(answers).chain([late, END_RECORD])));
 
     let calls: Vec<Value> = export
         .all("call")
@@ -201,7 +201,7 @@ fn digests_lists_and_protocol_messages_are_readable() {
     };
     let calls =
         (1..).zip(requests).flat_map(|(op, request)| [invoke(op, request), answer(op, paid())]);
-    let export = Export::of(&run_with(calls.chain([present, END_MARK])));
+    let export = Export::from_run(&run_with(calls.chain([present, END_RECORD])));
 
     let [verify, list, approve, claim] = [1, 2, 3, 4].map(|line| &export.lines[line]["request"]);
     assert_eq!(
@@ -224,7 +224,7 @@ fn digests_lists_and_protocol_messages_are_readable() {
 #[test]
 fn every_record_is_exported_under_a_documented_type() {
     let run = clean(7, 600, 12);
-    let export = Export::of(&run);
+    let export = Export::from_run(&run);
     let header = json!({
         "type": "run", "format": 1, "scenario": "synthetic", "seed": 7, "nodes": [1, 2, 3],
         "started_at_ms": 1_700_000_000_000_u64, "restore": null, "omitted": [],
@@ -291,7 +291,7 @@ fn violations(export: &Export) -> BTreeSet<&'static str> {
 
 #[test]
 fn another_checker_finds_violations_in_the_lines_alone() {
-    assert_eq!(violations(&Export::of(&clean(7, 600, 12))), BTreeSet::new());
+    assert_eq!(violations(&Export::from_run(&clean(7, 600, 12))), BTreeSet::new());
 
     let with_outcomes = |change: fn(&mut Outcome)| {
         let mut run = clean(7, 600, 12);
@@ -300,7 +300,7 @@ fn another_checker_finds_violations_in_the_lines_alone() {
                 change(&mut answer.outcome);
             }
         }
-        Vec::from_iter(violations(&Export::of(&run)))
+        Vec::from_iter(violations(&Export::from_run(&run)))
     };
     let repeat_serials = |outcome: &mut Outcome| {
         if let Outcome::Written(Written {
@@ -366,22 +366,22 @@ fn damaged_history_is_exported_up_to_the_damage() {
 #[test]
 fn history_that_lacks_a_record_is_incomplete() {
     for (records, why) in [
-        (vec![invoke(1, pay()), answer(1, paid())], "no end mark"),
-        (vec![invoke(1, pay()), END_MARK], "lack their counterpart in the history: 1"),
-        (vec![answer(1, paid()), END_MARK], "lack their counterpart in the history: 1"),
+        (vec![invoke(1, pay()), answer(1, paid())], "no end record"),
+        (vec![invoke(1, pay()), END_RECORD], "lack their counterpart in the history: 1"),
+        (vec![answer(1, paid()), END_RECORD], "lack their counterpart in the history: 1"),
         (
-            vec![invoke(1, pay()), invoke(1, pay()), answer(1, paid()), END_MARK],
+            vec![invoke(1, pay()), invoke(1, pay()), answer(1, paid()), END_RECORD],
             "lack their counterpart in the history: 1",
         ),
     ] {
-        Export::of(&run_with(records)).assert_incomplete(why);
+        Export::from_run(&run_with(records)).assert_incomplete(why);
     }
 }
 
 #[test]
 fn run_is_found_by_name_and_nothing_is_written_without_a_history() {
     let place = tempfile::tempdir().unwrap();
-    let folder = run_with([END_MARK]).write(&place.path().join("target/drills/monday"));
+    let folder = run_with([END_RECORD]).write(&place.path().join("target/drills/monday"));
     let export = |name: &str| Export::from_tool(tool(Path::new(name)).current_dir(place.path()));
     assert_eq!(export("monday").code, 0);
 
@@ -399,7 +399,7 @@ fn run_is_found_by_name_and_nothing_is_written_without_a_history() {
 fn closed_pipe_ends_the_export_quietly_and_a_full_disk_fails_it() {
     let drills = tempfile::tempdir().unwrap();
     // The first export fails within a line, and the second only when it is flushed.
-    for (name, run) in [("long", clean(7, 600, 12)), ("short", run_with([END_MARK]))] {
+    for (name, run) in [("long", clean(7, 600, 12)), ("short", run_with([END_RECORD]))] {
         let folder = run.write(&drills.path().join(name));
         let (reader, closed_pipe) = std::io::pipe().unwrap();
         drop(reader);

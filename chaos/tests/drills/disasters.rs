@@ -89,7 +89,7 @@ fn second_restore_continues_above_the_first() {
 }
 
 #[test]
-fn cluster_on_reverted_disks_halts_and_is_restored_with_sealed_series() {
+fn cluster_on_reverted_disks_halts_and_is_restored_with_retired_series() {
     let restore = rehearse("revert-all-disks", "");
     assert!(restore["bases"]["EM1"] == "sealed" && restore["spare"]["halted"] == true, "{restore}");
 }

@@ -54,7 +54,7 @@ impl<'a> Case<'a> {
         let revocable = revocations(&shard.ops).into_iter().map(|(order, _)| order).collect();
         let mistakes = Mistakes::of(shard);
         let nothing = ScanRecords::default();
-        let transfers = Transfers::of(shard, log_is_short);
+        let transfers = Transfers::from_shard(shard, log_is_short);
         let mut case = Self {
             evidence,
             reach,

@@ -27,7 +27,7 @@ pub struct Sighting {
 }
 
 impl Sighting {
-    fn of(serials: &SerialsSeen, order: OrderId, op: u64) -> Self {
+    fn from_serials(serials: &SerialsSeen, order: OrderId, op: u64) -> Self {
         let SerialsSeen { series, first_number: first, quantity, codes } = *serials;
         Self {
             series,
@@ -41,10 +41,10 @@ impl Sighting {
     }
 
     fn without_codes(serials: &SerialsSeen, order: OrderId, op: u64) -> Self {
-        Self { codes: None, ..Self::of(serials, order, op) }
+        Self { codes: None, ..Self::from_serials(serials, order, op) }
     }
 
-    pub(crate) fn of_one(series: SeriesCode, first: u64, order: OrderId, op: u64) -> Self {
+    pub(crate) fn for_one_serial(series: SeriesCode, first: u64, order: OrderId, op: u64) -> Self {
         Self { series, first, quantity: 1, order, op, codes: None, single: true }
     }
 
@@ -65,12 +65,12 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
             match (&op.invoke.request, &answer.outcome) {
                 (Request::RecordPayment { order, .. }, Outcome::Written(written)) => {
                     if let WriteAnswer::Recorded { serials: Some(serials), .. } = &written.answer {
-                        found.push(Sighting::of(serials, *order, op.id()));
+                        found.push(Sighting::from_serials(serials, *order, op.id()));
                     }
                 }
                 (Request::StampDocument { order, .. }, Outcome::Written(written)) => {
                     if let WriteAnswer::Stamped { series, number, .. } = &written.answer {
-                        found.push(Sighting::of_one(*series, *number, *order, op.id()));
+                        found.push(Sighting::for_one_serial(*series, *number, *order, op.id()));
                     }
                 }
                 (_, Outcome::Read(read)) => match (&op.invoke.request, &read.answer) {
@@ -78,7 +78,7 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
                         found.extend(
                             seen.serials
                                 .iter()
-                                .map(|serials| Sighting::of(serials, seen.order, op.id())),
+                                .map(|serials| Sighting::from_serials(serials, seen.order, op.id())),
                         );
                     }
                     (
@@ -90,7 +90,7 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
                     ) => {
                         let stamp = case.codes.read(code);
                         found.extend(stamp.map(|(series, number)| {
-                            Sighting::of_one(series, number, *order, op.id())
+                            Sighting::for_one_serial(series, number, *order, op.id())
                         }));
                     }
                     (
@@ -130,7 +130,7 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
             );
         }
         for ((order, _), seen) in &records.stampings {
-            found.push(Sighting::of_one(seen.series, seen.number, *order, IN_A_SCAN));
+            found.push(Sighting::for_one_serial(seen.series, seen.number, *order, IN_A_SCAN));
         }
     }
     found.sort_unstable();

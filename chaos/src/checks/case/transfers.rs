@@ -33,7 +33,7 @@ fn failed_reference(request: &Request) -> Option<(&PaymentName, &str)> {
 
 impl<'a> Transfers<'a> {
     /// If the log is short, any failure that was reported may be in its missing part.
-    pub(super) fn of(shard: &'a Shard, log_is_short: bool) -> Self {
+    pub(super) fn from_shard(shard: &'a Shard, log_is_short: bool) -> Self {
         let mut transfers = Self::default();
         for command in &shard.commands {
             let Answer::TransferFailed(failed) = &command.reply.answer else { continue };

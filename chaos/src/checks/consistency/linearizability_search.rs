@@ -9,7 +9,7 @@
 
 mod recovery;
 
-use stampede_chaos_history::wire::uploads::ACCOUNT_MARK;
+use stampede_chaos_history::wire::uploads::ACCOUNT_TAG;
 use stampede_chaos_history::{
     Consistency, OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Place, Purpose,
     ReadAnswer, Request, WriteAnswer, read_requests,
@@ -123,7 +123,7 @@ fn select_orders(ops: &[Op]) -> Map<OrderId, Vec<&Op>> {
     let in_sample =
         |order: OrderId| u16::from_be_bytes([order[14], order[15]]).is_multiple_of(SAMPLE_ONE_IN);
     let of_account = |op: &Op| match &op.invoke.request {
-        Request::PlaceOrder { order, account, .. } if account.contains(ACCOUNT_MARK) => {
+        Request::PlaceOrder { order, account, .. } if account.contains(ACCOUNT_TAG) => {
             Some(*order)
         }
         _ => None,

@@ -8,7 +8,7 @@
 //! A refusal must also give a reason that the protocol lists, and a log position: only the ledger
 //! refuses a valid request, and it does so at a position in the log.
 
-use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, is_direct};
+use stampede_chaos_history::wire::uploads::{ACCOUNT_TAG, is_direct};
 use stampede_chaos_history::{
     DocumentCall, Invoke, Outcome, Place, Purpose, RefundStep, Request, read_requests,
 };
@@ -141,7 +141,7 @@ fn is_of_paying_provider(case: &Case, request: &Request) -> bool {
 fn is_of_document_buyer(case: &Case, request: &Request) -> bool {
     let Request::StampDocument { order, .. } = request else { return false };
     let mut placings = case.groups.get(&NaturalId::Order(*order)).into_iter().flatten();
-    placings.any(|op| matches!(&op.invoke.request, Request::PlaceOrder { account, .. } if account.contains(ACCOUNT_MARK)))
+    placings.any(|op| matches!(&op.invoke.request, Request::PlaceOrder { account, .. } if account.contains(ACCOUNT_TAG)))
 }
 
 /// Whether the ledger forgets where the request took effect, so that a replay names its own

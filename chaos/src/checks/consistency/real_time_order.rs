@@ -8,7 +8,7 @@ use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::{Evidence, Finding};
 
 /// The highest index so far and the op whose response reported it, or (0, 0) if there is none.
-type Floor = (u64, u32);
+type IndexLowerBound = (u64, u32);
 
 /// Returns the findings for V10 (within each session) and V11 (across the run).
 #[must_use]
@@ -17,23 +17,23 @@ pub fn check_real_time_order(evidence: &Evidence) -> [Finding; 2] {
     let mut of_sessions = sessions::finding();
     let (calls, answers) = sorted_by_time(&evidence.moments);
     let mut answers = answers.into_iter().peekable();
-    let mut floor: Floor = (0, 0);
-    let mut floors: Map<u32, Floor> = Map::default();
+    let mut lower_bound: IndexLowerBound = (0, 0);
+    let mut session_bounds: Map<u32, IndexLowerBound> = Map::default();
     for call in calls {
         // At equal times the call comes first: the two overlap.
         while let Some(answer) = answers.next_if(|answer| answer.known_ns < call.invoked_ns) {
             let reached = (answer.index, answer.op);
-            floor = floor.max(reached);
+            lower_bound = lower_bound.max(reached);
             if answer.is_written() || is_linearizable_read(answer) {
-                let of_session = floors.entry(answer.session).or_default();
+                let of_session = session_bounds.entry(answer.session).or_default();
                 *of_session = reached.max(*of_session);
             }
         }
-        follows_completed_calls(call, floor, &mut of_run);
+        follows_completed_calls(call, lower_bound, &mut of_run);
         if is_linearizable_read(call) {
             session_is_monotonic(
                 call,
-                floors.get(&call.session).copied().unwrap_or_default(),
+                session_bounds.get(&call.session).copied().unwrap_or_default(),
                 &mut of_sessions,
             );
         }
@@ -63,8 +63,8 @@ fn is_linearizable_read(summary: &CallSummary) -> bool {
         && matches!(summary.asked, RequestKind::Read | RequestKind::RefundsDue)
 }
 
-fn follows_completed_calls(call: &CallSummary, floor: Floor, finding: &mut Finding) {
-    let (index, op) = floor;
+fn follows_completed_calls(call: &CallSummary, lower_bound: IndexLowerBound, finding: &mut Finding) {
+    let (index, op) = lower_bound;
     let is_first = matches!(call.known, Known::Executed | Known::Issued | Known::RefusedThere);
     // A replay or a weaker read only shows that its index exists.
     if op == 0 || !(is_first || is_linearizable_read(call)) {
@@ -86,7 +86,7 @@ fn follows_completed_calls(call: &CallSummary, floor: Floor, finding: &mut Findi
 }
 
 /// A linearizable read reflects every response that its session had already received.
-fn session_is_monotonic(call: &CallSummary, (index, op): Floor, finding: &mut Finding) {
+fn session_is_monotonic(call: &CallSummary, (index, op): IndexLowerBound, finding: &mut Finding) {
     finding.checked += 1;
     if call.index < index {
         finding.violated(&[op.into(), call.op.into()], Some(call.index), || {
@@ -139,7 +139,7 @@ mod tests {
         ([of_sessions.checked, of_sessions.violations], [of_run.checked, of_run.violations])
     }
 
-    fn of_another_session(mut op: Op) -> Op {
+    fn in_another_session(mut op: Op) -> Op {
         op.invoke.session = 2;
         op
     }
@@ -159,7 +159,7 @@ mod tests {
             (read(2, [21, 30], 9, Consistency::Stale), [0, 0]),
             (replay(2, [21, 30], 9), [0, 0]),
         ] {
-            assert_eq!(behind(of_another_session(second.clone())).1, expected, "{second:?}");
+            assert_eq!(behind(in_another_session(second.clone())).1, expected, "{second:?}");
         }
     }
 
@@ -170,7 +170,7 @@ mod tests {
             (read(2, [21, 30], 10, now), [1, 0]),
             (read(2, [21, 30], 9, now), [1, 1]),
             (read(2, [21, 30], 9, Consistency::Stale), [0, 0]),
-            (of_another_session(read(2, [21, 30], 9, now)), [1, 0]),
+            (in_another_session(read(2, [21, 30], 9, now)), [1, 0]),
             (write(2, [21, 30], 9), [0, 0]),
         ] {
             assert_eq!(behind(second.clone()).0, expected, "{second:?}");
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn floor_is_the_highest_index_not_the_latest() {
+    fn lower_bound_is_the_highest_index_not_the_latest() {
         let of_run = |ops: &[Op]| {
             let summaries = ops.iter().map(CallSummary::of).collect();
             let [of_sessions, of_run] =
@@ -187,7 +187,7 @@ mod tests {
         };
         // The third call is sent after the first (index 12) and the second (index 10) completed.
         // The history lists them in another order.
-        let first = of_another_session(write(1, [1, 20], 12));
+        let first = in_another_session(write(1, [1, 20], 12));
         let second = write(2, [2, 22], 10);
         for (third, expected) in [
             (read(3, [25, 30], 11, Consistency::Linearizable), (0, 1)),

@@ -41,7 +41,7 @@ pub(crate) fn documents_are_stamped_once(
         Some(&evidence.facts.required_documents).filter(|required| !required.is_empty())?;
     Some(match read(folder, evidence) {
         Ok(seen) => {
-            let results = DocumentResults::of(&seen, &timeline::windows(evidence));
+            let results = DocumentResults::from_observed(&seen, &timeline::windows(evidence));
             (check(&seen, &CommitProgress::of(&evidence.shown), &results, required), Some(results))
         }
         Err(cause) => {
@@ -73,7 +73,7 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Observed> {
     let items = DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(*node))?
         .filter_map(|it| it.map(|it| it.item).transpose());
     let calls = calls.map(|call| call.map_err(in_file("uploads.bin")));
-    let mut seen = Observed::of(calls, items, &codes, &public_key)?;
+    let mut seen = Observed::new(calls, items, &codes, &public_key)?;
     if let Some(loss) = &evidence.loss {
         // V20 reports a history that cannot be read to its end.
         let history = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
@@ -121,7 +121,7 @@ fn check(
                 );
                 finding.violated_as_cause(at_ns, &[], text(&fault));
             } else if let Some(fault) = wrong_file(seen, account, attempt)
-                .or_else(|| wrong_verdict(seen, attempt, &mut finding))
+                .or_else(|| wrong_verification_result(seen, attempt, &mut finding))
             {
                 finding.violated(&[], None, || text(&fault));
             }
@@ -281,7 +281,7 @@ fn wrong_file(seen: &Observed, account: &Account, attempt: &Attempt) -> Option<S
     }
 }
 
-fn wrong_verdict(seen: &Observed, attempt: &Attempt, finding: &mut Finding) -> Option<String> {
+fn wrong_verification_result(seen: &Observed, attempt: &Attempt, finding: &mut Finding) -> Option<String> {
     if !attempt.has_stamped_file() {
         return None;
     }

@@ -7,7 +7,7 @@ use std::io;
 use std::ops::Range;
 
 use stampede_chaos_history::wire::uploads::{
-    ACCOUNT_MARK, Call, Check, Ending, Upload, is_direct, sha256,
+    ACCOUNT_TAG, Call, Check, Ending, Upload, is_direct, sha256,
 };
 use stampede_chaos_history::{Digest, Place, series_code, wire};
 use stampede_chaos_model::serial_code::SerialCodes;
@@ -63,7 +63,7 @@ pub(super) struct Stamp {
 }
 
 impl Attempt {
-    fn of(mut upload: Upload, public_key: &[u8]) -> Self {
+    fn from_upload(mut upload: Upload, public_key: &[u8]) -> Self {
         let document = sha256(&upload.original);
         let file = sha256(&upload.response.file);
         let flaw = if upload.response.ending() == Ending::Served {
@@ -121,7 +121,7 @@ fn examine(
 }
 
 impl Observed {
-    pub(super) fn of(
+    pub(super) fn new(
         calls: impl Iterator<Item = io::Result<Call>>,
         scan: impl Iterator<Item = io::Result<Item>>,
         codes: &SerialCodes,
@@ -131,7 +131,7 @@ impl Observed {
         for call in calls {
             match call? {
                 Call::Upload(upload) => {
-                    let mut attempt = Attempt::of(*upload, public_key);
+                    let mut attempt = Attempt::from_upload(*upload, public_key);
                     attempt.earlier_checks = seen.file_checks(&attempt).len();
                     seen.account(&attempt.upload.account).attempts.push(attempt);
                 }
@@ -180,7 +180,7 @@ impl Observed {
         let mut seals = BTreeMap::<_, Vec<_>>::new();
         for item in scan {
             match item? {
-                Item::Order(order) if order.account_id.contains(ACCOUNT_MARK) => {
+                Item::Order(order) if order.account_id.contains(ACCOUNT_TAG) => {
                     orders.insert(order.order_id, (order.account_id, place(order.placed)));
                 }
                 Item::Stamping(stamping) if !is_direct(&stamping.document_sha256) => {

@@ -1,6 +1,6 @@
 //! The evidence of V31 about a restore: whose orders it may have lost, and which receipts it got.
 
-use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, Check, Upload};
+use stampede_chaos_history::wire::uploads::{ACCOUNT_TAG, Check, Upload};
 use stampede_chaos_history::{Outcome, Record, Request};
 use stampede_chaos_proto::v1::SerialStatus;
 use stampede_chaos_util::hash::{Map, Set};
@@ -36,7 +36,7 @@ impl Restore {
                 }
                 if let Request::PlaceOrder { account, .. } = &invoke.request
                     && invoke.at_ns < restored_ns
-                    && account.contains(ACCOUNT_MARK)
+                    && account.contains(ACCOUNT_TAG)
                 {
                     restore.old_accounts.insert(account.to_string());
                 }

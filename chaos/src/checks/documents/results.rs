@@ -22,7 +22,7 @@ pub struct DocumentResults {
 
 impl DocumentResults {
     /// `faults` are those that took effect.
-    pub(super) fn of(seen: &Observed, faults: &[Window]) -> Self {
+    pub(super) fn from_observed(seen: &Observed, faults: &[Window]) -> Self {
         let kills = || faults.iter().filter(|fault| *fault.kind == *FaultKind::KillSealer.name());
         let is_interrupted = |Attempt { upload, .. }: &&Attempt| {
             upload.response.reason == CONNECTION_BROKEN

@@ -290,7 +290,7 @@ fn checked(alter: impl FnOnce(&mut Run)) -> (Finding, DocumentResults) {
     let uploads = run.uploads.into_iter().map(|upload| Call::Upload(Box::new(upload)));
     let calls = uploads.chain(run.checks.into_iter().map(Call::Check));
     let calls = calls.chain(run.later_calls).chain([listing]);
-    let mut seen = Observed::of(
+    let mut seen = Observed::new(
         calls.map(Ok),
         scan.into_iter().map(Ok),
         &CODES,
@@ -298,7 +298,7 @@ fn checked(alter: impl FnOnce(&mut Run)) -> (Finding, DocumentResults) {
     )
     .unwrap();
     seen.restore = run.restore;
-    let results = DocumentResults::of(&seen, &run.faults);
+    let results = DocumentResults::from_observed(&seen, &run.faults);
     let required = ["plain", "stamps", "interrupted", "retried", "leader_kills"]
         .map(|name| (name.to_owned(), 1))
         .into();

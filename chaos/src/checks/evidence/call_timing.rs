@@ -87,7 +87,7 @@ impl CallSummary {
         let invoke = &op.invoke;
         let known = op.known();
         let (standing, index) =
-            known.map_or((Known::Nothing, 0), |answer| Known::of(&answer.outcome));
+            known.map_or((Known::Nothing, 0), |answer| Known::from_outcome(&answer.outcome));
         Self {
             invoked_ns: invoke.at_ns,
             intended_ns: invoke.intended_ns,
@@ -97,9 +97,9 @@ impl CallSummary {
             op: u32::try_from(op.id()).expect("checked when it was read"),
             session: invoke.session,
             node: invoke.node,
-            asked: RequestKind::of(&invoke.request),
+            asked: RequestKind::from_request(&invoke.request),
             purpose: invoke.purpose,
-            ended: op.answers.first().map_or(OutcomeKind::Unknown, OutcomeKind::of),
+            ended: op.answers.first().map_or(OutcomeKind::Unknown, OutcomeKind::from_answer),
             known: standing,
             in_batch: invoke.batch != 0,
             through_rest: invoke.through_rest,
@@ -119,7 +119,7 @@ impl CallSummary {
 }
 
 impl RequestKind {
-    fn of(request: &Request) -> Self {
+    fn from_request(request: &Request) -> Self {
         match request {
             Request::PlaceOrder { .. } => Self::NewOrder,
             Request::RecordPayment { .. } => Self::Payment,
@@ -132,7 +132,7 @@ impl RequestKind {
 }
 
 impl OutcomeKind {
-    const fn of(answer: &Answered) -> Self {
+    const fn from_answer(answer: &Answered) -> Self {
         match &answer.outcome {
             Outcome::Written(_) => Self::Written,
             Outcome::Read(_) => Self::Read,
@@ -146,7 +146,7 @@ impl OutcomeKind {
 
 impl Known {
     /// Also returns the log index in the response, or 0.
-    fn of(outcome: &Outcome) -> (Self, u64) {
+    fn from_outcome(outcome: &Outcome) -> (Self, u64) {
         match outcome {
             Outcome::Written(written) => {
                 let is_issue = written.answer.payment_outcome() == Some(PaymentOutcome::Applied);

@@ -80,7 +80,7 @@ pub struct Evidence {
     pub scans: BTreeMap<u16, Scan>,
     /// Descriptions of missing or corrupt evidence.
     pub gaps: Vec<String>,
-    /// The history is truncated: it has no end mark, or a corrupt record hides the rest.
+    /// The history is truncated: it has no end record, or a corrupt record hides the rest.
     pub history_is_cut: bool,
     /// A response has no call, so an unknown number of calls are missing.
     pub lacks_calls: bool,

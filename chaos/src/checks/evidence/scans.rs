@@ -239,9 +239,9 @@ impl Common {
                 if stamping.origin != 0 || !stamping.other_serials.is_empty() =>
             {
                 self.unusual_stampings.push(stamping.clone());
-                return Scanned::of(Item::Stamping(stamping)).map(Some);
+                return Scanned::from_item(Item::Stamping(stamping)).map(Some);
             }
-            item => return Scanned::of(item).map(Some),
+            item => return Scanned::from_item(item).map(Some),
         }
         Ok(None)
     }
@@ -258,7 +258,7 @@ fn head(folder: &RunFolder, node: u16) -> io::Result<Scan> {
 }
 
 impl Scanned {
-    fn of(item: Item) -> io::Result<Self> {
+    fn from_item(item: Item) -> io::Result<Self> {
         Ok(match item {
             Item::Header(_) => return Err(unreadable("second header", "")),
             Item::Series(series) => return Err(unreadable("series", &series.series_code)),

@@ -58,16 +58,16 @@ impl ShardKeys {
 
     #[must_use]
     pub fn of_order(&self, order: OrderId) -> usize {
-        self.of_hash(hash(&order))
+        self.shard_for_hash(hash(&order))
     }
 
     /// The shard of a payment. If no call named the payment, `order` decides.
     #[must_use]
     pub fn of_payment(&self, payment: &PaymentName, order: Option<OrderId>) -> usize {
         match (self.orders.get(&hash(payment)), order) {
-            (Some(linked), _) => self.of_hash(*linked),
+            (Some(linked), _) => self.shard_for_hash(*linked),
             (None, Some(order)) => self.of_order(order),
-            (None, None) => self.of_hash(hash(payment)),
+            (None, None) => self.shard_for_hash(hash(payment)),
         }
     }
 
@@ -127,7 +127,7 @@ impl ShardKeys {
         }
     }
 
-    fn of_hash(&self, order: u64) -> usize {
+    fn shard_for_hash(&self, order: u64) -> usize {
         if self.entangled.contains(&order) {
             return 0;
         }

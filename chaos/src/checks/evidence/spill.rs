@@ -72,7 +72,7 @@ struct Run {
 
 impl Run {
     /// The byte range of these buckets within the run.
-    fn of(&self, buckets: &Range<usize>) -> Range<usize> {
+    fn byte_range(&self, buckets: &Range<usize>) -> Range<usize> {
         self.bounds[buckets.start] as usize..self.bounds[buckets.end] as usize
     }
 }
@@ -184,7 +184,7 @@ impl<T: Coded> Sorted<T> {
     /// Asks the kernel to read these buckets ahead.
     pub fn announce(&self, buckets: &Range<usize>) {
         for run in &self.runs {
-            let bytes = run.of(buckets);
+            let bytes = run.byte_range(buckets);
             will_need(&self.file, run.at_byte + bytes.start as u64, bytes.len());
         }
     }
@@ -193,7 +193,7 @@ impl<T: Coded> Sorted<T> {
     /// The file cannot be read.
     pub fn load(&self, buckets: &Range<usize>) -> io::Result<Loaded<'_, T>> {
         let of_run = |run: &Run| {
-            let at = run.of(buckets);
+            let at = run.byte_range(buckets);
             let mut bytes = vec![0; at.len()];
             self.file
                 .read_exact_at(&mut bytes, run.at_byte + at.start as u64)
@@ -230,7 +230,7 @@ impl<T: Coded> Loaded<'_, T> {
     /// The file is corrupt.
     pub fn read(&self, bucket: usize, mut take: impl FnMut(T)) -> io::Result<()> {
         for (run, (from, bytes)) in self.sorted.runs.iter().zip(&self.parts) {
-            let at = run.of(&(bucket..bucket + 1));
+            let at = run.byte_range(&(bucket..bucket + 1));
             let mut rest = &bytes[at.start - from..at.end - from];
             while !rest.is_empty() {
                 take(T::get(&mut rest).map_err(|malformed| {

@@ -35,7 +35,7 @@ impl From<&LostSerials> for Claim {
 
 impl Claim {
     /// Returns `None` if the sale's order id or series code is malformed.
-    pub(super) fn of_spare_sale(sale: &SpareSale) -> Option<Self> {
+    pub(super) fn from_spare_sale(sale: &SpareSale) -> Option<Self> {
         let series = series_code(&sale.series)?;
         let order = order_id(&sale.order)?;
         // Like a scan, it is no call of the history.
@@ -244,7 +244,7 @@ fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
 #[must_use]
 pub fn no_phantom_serial(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::NoPhantomSerials);
-    let known = Requested::of(case);
+    let known = Requested::from_case(case);
     let mut folded: Option<((SeriesCode, u64, u32), CodesSeen)> = None;
     let evidence = case.evidence;
     let lacks_calls = evidence.history_is_cut || evidence.lacks_calls;
@@ -378,7 +378,7 @@ struct Requested<'a> {
 }
 
 impl<'a> Requested<'a> {
-    fn of(case: &Case<'a>) -> Self {
+    fn from_case(case: &Case<'a>) -> Self {
         let mut orders: Map<OrderId, SmallVec<[u32; 2]>> = case.lot.map();
         for op in &case.lot.ops {
             if let Request::PlaceOrder { order, quantity, .. } = op.invoke.request {
@@ -448,7 +448,7 @@ mod tests {
     fn nested_claim_of_the_same_order_is_omitted() {
         let sighting = |first, quantity, order: u8| Sighting {
             quantity,
-            ..Sighting::of_one(*b"A24", first, [order; 16], 1)
+            ..Sighting::for_one_serial(*b"A24", first, [order; 16], 1)
         };
         let claims = claims_of(&[
             sighting(0, 3, 1),

@@ -27,7 +27,7 @@ pub struct BulkIssues {
 }
 
 impl BulkIssues {
-    pub(crate) fn of(case: &Case) -> Self {
+    pub(crate) fn from_case(case: &Case) -> Self {
         let Some(bulk) = &case.evidence.facts.bulk else { return Self::default() };
         let mut orders = Set::<OrderId>::default();
         let mut stamped = Set::<u64>::default();

@@ -77,7 +77,7 @@ struct Steps {
 #[must_use]
 pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTimes> {
     let steps = steps(evidence);
-    let impact = Impact::of(evidence, writes);
+    let impact = Impact::new(evidence, writes);
     let healthy: BTreeMap<u32, u64> = timeline::windows(evidence)
         .iter()
         .filter_map(|window| Some((window.fault, window.healthy_ns?)))
@@ -147,7 +147,7 @@ struct Impact<'a> {
 }
 
 impl<'a> Impact<'a> {
-    fn of(evidence: &'a Evidence, writes: &'a [Acknowledged]) -> Self {
+    fn new(evidence: &'a Evidence, writes: &'a [Acknowledged]) -> Self {
         let calls = || evidence.moments.iter().filter(|call| call.ended_ns != u64::MAX);
         let broken = calls()
             .filter(|call| matches!(call.ended, OutcomeKind::Unknown | OutcomeKind::NotDone));

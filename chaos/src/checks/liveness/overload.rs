@@ -246,7 +246,7 @@ mod tests {
 
     /// Counts violations, and says whether the miss was excused, for a run that issues half of the
     /// required 90 orders a second in the 15 s that count.
-    fn of_half(alter: impl Fn(&mut Evidence)) -> (u64, bool) {
+    fn check_half_goodput(alter: impl Fn(&mut Evidence)) -> (u64, bool) {
         let mut evidence = run(|second| if second < 12 { 100 } else { 45 });
         alter(&mut evidence);
         let (violations, inconclusive) = check(&evidence);
@@ -256,7 +256,7 @@ mod tests {
     #[test]
     fn late_tool_excuses_only_its_share_of_late_calls() {
         let late = |seconds: Range<u64>| {
-            of_half(|evidence| {
+            check_half_goodput(|evidence| {
                 let calls = evidence
                     .moments
                     .iter_mut()
@@ -266,7 +266,7 @@ mod tests {
         };
         assert_eq!([late(20..27), late(20..28)], [(1, false), (0, true)]);
         assert_eq!(
-            of_half(|evidence| evidence.moments.retain(|call| call.invoked_ns < 15 * S)),
+            check_half_goodput(|evidence| evidence.moments.retain(|call| call.invoked_ns < 15 * S)),
             (0, true),
             "it sent nothing"
         );
@@ -279,7 +279,7 @@ mod tests {
                 at_ns: at_ms * MS,
                 took_ns: took_ms * MS,
             };
-            of_half(|evidence| evidence.machine_syncs = times_ms.iter().map(sync).collect())
+            check_half_goodput(|evidence| evidence.machine_syncs = times_ms.iter().map(sync).collect())
         };
         assert_eq!(
             [7_499, 7_500].map(|took_ms| syncs(&[(20_000, took_ms)])),

@@ -45,7 +45,7 @@ impl Resource {
         matches!(self, Self::MemoryKib | Self::Descriptors)
     }
 
-    fn of(self, taken: &Footprint, orders_issued: impl FnOnce() -> Option<u64>) -> Option<u64> {
+    fn usage(self, taken: &Footprint, orders_issued: impl FnOnce() -> Option<u64>) -> Option<u64> {
         match self {
             Self::MemoryKib => Some(taken.resident_bytes >> 10),
             Self::Descriptors => Some(taken.descriptors),
@@ -151,7 +151,7 @@ fn growth(evidence: &Evidence, node: u16, resource: Resource) -> Option<Growth> 
         let within = samples.iter().filter(|(at_ns, _)| third.contains(at_ns));
         let mut values: Vec<u64> = within
             .filter_map(|(at_ns, taken)| {
-                resource.of(taken, || orders_issued(evidence, node, *at_ns))
+                resource.usage(taken, || orders_issued(evidence, node, *at_ns))
             })
             .collect();
         values.sort_unstable();

@@ -41,7 +41,7 @@ pub(crate) fn payments_are_admitted(evidence: &Evidence, is_overload: bool, find
     let is_rejected =
         |call: &&CallSummary| call.known == Known::Shed || is_overload && timed_out(call);
     if calls().any(|call| is_rejected(&call)) {
-        let orders = AdmittedOrders::of(&evidence.moments);
+        let orders = AdmittedOrders::from_summaries(&evidence.moments);
         for call in calls().filter(is_rejected) {
             if has_portals && timed_out(call) {
                 check_slow_payment(call, &orders, finding);
@@ -122,7 +122,7 @@ fn check_shed_metrics(evidence: &Evidence, finding: &mut Finding) {
 struct AdmittedOrders<'a>(Vec<&'a CallSummary>);
 
 impl<'a> AdmittedOrders<'a> {
-    fn of(summaries: &'a [CallSummary]) -> Self {
+    fn from_summaries(summaries: &'a [CallSummary]) -> Self {
         let is_admitted = |call: &&CallSummary| {
             call.asked == RequestKind::NewOrder
                 && !call.in_batch

@@ -53,7 +53,7 @@ pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> F
     // The tool may not have waited for the responses to later calls.
     let until_ns = arrivals_end(evidence).saturating_sub(quick_ns);
     for (asked, what) in [(RequestKind::NewOrder, "orders"), (RequestKind::Payment, "payments")] {
-        let served = |came| Served::of(evidence, asked, came, quick_ns);
+        let served = |came| Served::from_evidence(evidence, asked, came, quick_ns);
         compare(
             evidence,
             &served(arrivals_start(evidence)..first_ns),
@@ -107,7 +107,7 @@ struct Served {
 impl Served {
     const LATE_SHOWN_MAX: usize = 10;
 
-    fn of(evidence: &Evidence, asked: RequestKind, came: Range<u64>, quick_ns: u64) -> Self {
+    fn from_evidence(evidence: &Evidence, asked: RequestKind, came: Range<u64>, quick_ns: u64) -> Self {
         let is_wanted = |call: &&CallSummary| {
             call.asked == asked
                 && matches!(call.purpose, Purpose::Traffic | Purpose::Retry)

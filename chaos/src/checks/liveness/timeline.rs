@@ -166,7 +166,7 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
             FaultStage::Planned => {}
         }
     }
-    let health = Health::of(evidence);
+    let health = Health::from_evidence(evidence);
     let windows = windows.into_values().filter(|window| effective.contains(&window.fault));
     let mut windows: Vec<Window> = windows
         .map(|window| Window { healthy_ns: health.from(window.fired_ns), ..window })
@@ -179,12 +179,12 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
 #[must_use]
 pub fn partial_outages(evidence: &Evidence) -> Vec<Range<u64>> {
     let partial = evidence.facts.majority()..evidence.facts.nodes.len();
-    Health::of(evidence).times_with(&partial, evidence.last_ns)
+    Health::from_evidence(evidence).times_with(&partial, evidence.last_ns)
 }
 
 /// The periods in which no majority was up.
 pub(crate) fn without_majority(evidence: &Evidence) -> Vec<Range<u64>> {
-    Health::of(evidence).times_with(&(0..evidence.facts.majority()), u64::MAX)
+    Health::from_evidence(evidence).times_with(&(0..evidence.facts.majority()), u64::MAX)
 }
 
 /// The number of nodes that were up and reachable, after each change.
@@ -207,7 +207,7 @@ enum Change {
 }
 
 impl Health {
-    fn of(evidence: &Evidence) -> Self {
+    fn from_evidence(evidence: &Evidence) -> Self {
         let mut up: BTreeSet<u16> = BTreeSet::new();
         let mut held: BTreeSet<(u16, u32)> = BTreeSet::new();
         let mut in_repair: BTreeSet<u16> = BTreeSet::new();

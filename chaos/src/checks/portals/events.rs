@@ -54,7 +54,7 @@ pub(super) fn check(
     results: &mut PortalResults,
     finding: &mut Finding,
 ) {
-    let mut check = EventCheck::of(expected);
+    let mut check = EventCheck::new(expected);
     let mut secrets: BTreeMap<&str, Vec<&Secret>> = BTreeMap::new();
     for seen in seen {
         if let Seen::Secret(secret) = seen {
@@ -126,7 +126,7 @@ pub(super) fn check_delays(
 }
 
 impl<'a> EventCheck<'a> {
-    fn of(expected: &'a Expected) -> Self {
+    fn new(expected: &'a Expected) -> Self {
         let mut by_index: Map<u64, Vec<Known>> = Map::default();
         for (portal, events) in &expected.events {
             events.iter().enumerate().for_each(|(at, event)| {

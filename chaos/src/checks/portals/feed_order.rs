@@ -34,7 +34,7 @@ fn sequences(seen: &[Seen]) -> impl Iterator<Item = u32> {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::wire::portals::Page;
+    use stampede_chaos_history::wire::portals::PortalFeedPage;
 
     use super::*;
 
@@ -43,7 +43,7 @@ mod tests {
         let paid = |sequence| Event { r#type: "order.paid".into(), sequence, ..Event::default() };
         let cancelled = Event { r#type: "order.cancelled".into(), ..paid(1) };
         let feed = |sequence| {
-            let page = Page { portal: "a".into(), events: vec![paid(sequence)] };
+            let page = PortalFeedPage { portal: "a".into(), events: vec![paid(sequence)] };
             let mut events = vec![cancelled.clone(), paid(1)];
             arrange(&mut events, &[Seen::Page(page)]);
             events

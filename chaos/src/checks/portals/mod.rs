@@ -61,7 +61,7 @@ struct Expected {
 }
 
 impl Expected {
-    fn of(
+    fn new(
         entries: impl Iterator<Item = io::Result<(u64, model::Entry)>>,
         seen: &[Seen],
     ) -> io::Result<Self> {
@@ -183,7 +183,7 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Vec<Seen>> {
 }
 
 fn replay(log: &Log, evidence: &Evidence, seen: &[Seen]) -> io::Result<Expected> {
-    let mut expected = Expected::of(log.read_entries()?, seen)?;
+    let mut expected = Expected::new(log.read_entries()?, seen)?;
     expected.wrong_clocks_ms = wrong_clocks_ms(evidence);
     let faults = timeline::windows(evidence);
     let first = |kind: FaultKind| faults.iter().find(|fault| *fault.kind == *kind.name());

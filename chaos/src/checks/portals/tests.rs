@@ -1,7 +1,7 @@
 //! Tests of V32 and V33: a clean record holds, and each alteration of it is reported by name.
 
 use serde_json::json;
-use stampede_chaos_history::wire::portals::{Delivery, Page, Progress, QuotaSet, Reaction, Secret};
+use stampede_chaos_history::wire::portals::{Delivery, PortalFeedPage, Progress, QuotaSet, Reaction, Secret};
 use stampede_chaos_history::{Outcome, Phase, Purpose, Request, WriteAnswer};
 use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
 use stampede_chaos_proto::admin::quota_limit::Limit;
@@ -71,7 +71,7 @@ fn expected(seen: &[Seen]) -> Expected {
             model::Entry { term: 1, proposed_at_ms: STEP_MS * index.cast_signed(), commands },
         ))
     };
-    Expected::of((1..).zip(log).map(entry), seen).unwrap()
+    Expected::new((1..).zip(log).map(entry), seen).unwrap()
 }
 
 fn events_of(portal: &str) -> Vec<Event> {
@@ -154,7 +154,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     ];
     seen.extend(
         [("a", record.feed), ("b", events_of("b"))]
-            .map(|(portal, events)| Seen::Page(Page { portal: portal.into(), events })),
+            .map(|(portal, events)| Seen::Page(PortalFeedPage { portal: portal.into(), events })),
     );
     seen.extend(record.deliveries.into_iter().map(Seen::Delivery));
     let late = Delivery {
@@ -533,7 +533,7 @@ fn only_newer_types_may_be_missing_and_only_before_the_level_rises() {
 }
 
 fn page(events: &[Event]) -> Seen {
-    Seen::Page(Page { portal: "a".into(), events: events.to_vec() })
+    Seen::Page(PortalFeedPage { portal: "a".into(), events: events.to_vec() })
 }
 
 /// The restore keeps the log through index 7, and so only the first event.

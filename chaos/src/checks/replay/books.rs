@@ -63,8 +63,8 @@ fn mismatch(model: &Books, ledger: &Ledger, report: &GetBooksResponse) -> Option
     let days = first..=last;
     let gateways: Vec<&Book> = report.all_gateways.iter().chain(&report.gateways).collect();
     let series: Vec<&Book> = report.all_series.iter().chain(&report.series).collect();
-    difference(&model.of_gateways(&days), &gateways)
-        .or_else(|| difference(&model.of_series(&days), &series))
+    difference(&model.gateway_books(&days), &gateways)
+        .or_else(|| difference(&model.series_books(&days), &series))
         .or_else(|| (!report.matches_totals).then(|| "differ from the node's totals".to_owned()))
 }
 

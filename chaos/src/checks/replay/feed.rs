@@ -18,7 +18,7 @@ use crate::Finding;
 use crate::case::CommitProgress;
 use crate::evidence::reads::FeedPage;
 
-struct Page {
+struct PendingPage {
     op: u64,
     start_time_ms: i64,
     has_newer_types: bool,
@@ -35,9 +35,9 @@ fn is_compared(kind: &str, account: &str) -> bool {
 #[derive(Default)]
 pub(super) struct FeedCheck {
     /// Latest start first.
-    waiting: Vec<Page>,
+    waiting: Vec<PendingPage>,
     /// Those whose start has passed.
-    open: Vec<Page>,
+    open: Vec<PendingPage>,
     finding: Finding,
 }
 
@@ -51,7 +51,7 @@ impl FeedCheck {
         let mut waiting = Vec::new();
         for FeedPage { op, invoked_ns, start_time_ms, mut events, has_more } in pages {
             let complete_through = (!has_more).then(|| progress.before(invoked_ns));
-            let page = |has_newer_types, events| Page {
+            let page = |has_newer_types, events| PendingPage {
                 op,
                 start_time_ms,
                 has_newer_types,
@@ -115,7 +115,7 @@ impl FeedCheck {
 
     /// `last_index` is that of the exported log.
     pub(super) fn finish(mut self, last_index: u64) -> Finding {
-        for Page { op, events, .. } in self.open.into_iter().chain(self.waiting) {
+        for PendingPage { op, events, .. } in self.open.into_iter().chain(self.waiting) {
             match events.front() {
                 Some(event) if event.place.log_index > last_index => {
                     self.finding.doubt(1, "events are beyond the exported log")

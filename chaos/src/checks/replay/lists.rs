@@ -29,7 +29,7 @@ pub(crate) fn orders_mismatch(
     let behind = placed.iter().filter(|(id, _)| list.after.is_none_or(|after| **id > after));
     let wanted = behind.filter(|(_, order)| is_wanted(order)).map(|(id, _)| *id);
     let shown_ids = shown.iter().map(|seen| seen.order).collect();
-    let page = Page::new(wanted, shown_ids, list.page_size, has_more);
+    let page = PageComparison::new(wanted, shown_ids, list.page_size, has_more);
     page.mismatch(|id| format!("order {}", order_text(*id))).or_else(|| {
         let difference =
             |seen: &OrderSeen| order_difference(seen.order, &ledger.orders[&seen.order], seen);
@@ -64,14 +64,14 @@ pub(crate) fn payments_mismatch(
         let wanted = recorded
             .iter()
             .filter(|(name, payment)| is_wanted(name, payment, ledger.refunds.get(*name)));
-        Page::new(wanted.map(|(name, _)| name), shown_names, list.page_size, has_more)
+        PageComparison::new(wanted.map(|(name, _)| name), shown_names, list.page_size, has_more)
     } else {
         let behind = ledger
             .refunds
             .range::<PaymentName, _>((list.after.as_ref().map_or(Unbounded, Excluded), Unbounded));
         let wanted =
             behind.filter(|(name, refund)| is_wanted(name, &ledger.payments[*name], Some(refund)));
-        Page::new(
+        PageComparison::new(
             wanted.map(|(name, _)| name).take(shown.len() + 1),
             shown_names,
             list.page_size,
@@ -122,7 +122,7 @@ fn within<K, V>(rows: &Slice<K, V>, period: Period, at_ms: impl Fn(&V) -> i64) -
     rows.get_range(from..until.max(from)).expect("the range is within the rows")
 }
 
-struct Page<T> {
+struct PageComparison<T> {
     /// The model's next records after the previous pages, up to one more than this page shows.
     wanted: Vec<T>,
     shown: Vec<T>,
@@ -130,7 +130,7 @@ struct Page<T> {
     has_more: bool,
 }
 
-impl<T: Ord> Page<T> {
+impl<T: Ord> PageComparison<T> {
     fn new(wanted: impl Iterator<Item = T>, shown: Vec<T>, size: u32, has_more: bool) -> Self {
         let mut first: BinaryHeap<T> = BinaryHeap::new();
         for one in wanted {

@@ -53,7 +53,7 @@ impl PresentCheck {
         for (command, reply) in commands {
             match self.firsts.get_mut(&reply.place) {
                 Some(first) if reply.replayed => first.is_repeated = true,
-                Some(first) => first.subject = Subject::of(command, reply),
+                Some(first) => first.subject = Subject::from_command(command, reply),
                 None => {}
             }
         }
@@ -89,7 +89,7 @@ impl PresentCheck {
 }
 
 impl Subject {
-    fn of(command: &LoggedCommand, reply: &Reply) -> Option<Self> {
+    fn from_command(command: &LoggedCommand, reply: &Reply) -> Option<Self> {
         if let Answer::StampUsed { order, serial } = reply.answer {
             return Some(Self::Order(order, Some(serial)));
         }

@@ -28,7 +28,7 @@ pub(crate) struct Losses(Vec<Loss>);
 
 impl Losses {
     /// Includes only losses after which the node was started again.
-    pub(crate) fn of(evidence: &Evidence) -> Self {
+    pub(crate) fn from_evidence(evidence: &Evidence) -> Self {
         let is_loss = |kind: &str| {
             FaultKind::named(kind).is_some_and(|kind| kind.effect() == FaultEffect::LosesDisks)
         };
@@ -70,7 +70,7 @@ impl Losses {
 #[must_use]
 pub fn wiped_nodes_rejoin(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
-    let losses = Losses::of(evidence);
+    let losses = Losses::from_evidence(evidence);
     for loss in &losses.0 {
         let next =
             losses.0.iter().filter(|other| other.node == loss.node && other.lost_ns > loss.lost_ns);
@@ -319,7 +319,7 @@ mod tests {
             .insert(1, ProcessEvent { at_ns: 110, node: 2, step: ProcessStep::Started { pid: 8 } });
         assert_eq!(wiped_nodes_rejoin(&evidence).violations, 0);
         let at = |at_ns| status(at_ns, 4, NodeRole::Learner, 5);
-        let losses = Losses::of(&evidence);
+        let losses = Losses::from_evidence(&evidence);
         assert!(losses.lie_between(&at(149), &at(150)));
         assert!(!losses.lie_between(&at(150), &at(151)));
     }

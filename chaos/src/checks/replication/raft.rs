@@ -27,7 +27,7 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     let mut finding = finding();
     one_leader_per_term(evidence, &mut finding);
     let starts_and_exits = starts_and_exits(&evidence.processes);
-    let losses = Losses::of(evidence);
+    let losses = Losses::from_evidence(evidence);
     let damaged_starts = starts_after_losses(evidence);
     let periods_with =
         |mistake: Mistake| fault_periods(evidence, |kind| kind.mistake() == Some(mistake));

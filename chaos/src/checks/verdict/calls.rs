@@ -18,7 +18,7 @@ pub struct Calls {
 }
 
 impl Calls {
-    pub(super) fn of<'a>(summaries: impl Iterator<Item = &'a CallSummary>) -> Self {
+    pub(super) fn from_summaries<'a>(summaries: impl Iterator<Item = &'a CallSummary>) -> Self {
         let mut calls = Self::default();
         for call in summaries {
             calls.total += 1;

@@ -52,7 +52,7 @@ impl Objectives {
         }
     }
 
-    pub(super) fn of(findings: &[Finding]) -> Self {
+    pub(super) fn from_findings(findings: &[Finding]) -> Self {
         if findings.iter().any(|finding| finding.objectives.violations > 0) {
             Self::Missed
         } else if findings.iter().any(|finding| !finding.objectives.inconclusive.is_empty()) {
@@ -163,7 +163,7 @@ mod tests {
         let mut finding = Finding::new("V14", "");
         record(&mut finding);
         let findings = [Finding::new("V1", ""), finding];
-        (safety(&findings), Objectives::of(&findings))
+        (safety(&findings), Objectives::from_findings(&findings))
     }
 
     #[test]

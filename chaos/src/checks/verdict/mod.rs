@@ -296,7 +296,7 @@ impl Verdict {
             schema: VERDICT_SCHEMA,
             verdict: overall_ruling(&findings),
             safety: Some(gate::safety(&findings)),
-            objectives: Some(Objectives::of(&findings)),
+            objectives: Some(Objectives::from_findings(&findings)),
             explanation: None,
             notes: Vec::new(),
             scenario: facts.scenario.clone(),
@@ -326,10 +326,10 @@ impl Verdict {
             failures_2024,
             goodput: goodput(evidence),
             footprints: growths(evidence),
-            calls: Calls::of(evidence.moments.iter()),
+            calls: Calls::from_summaries(evidence.moments.iter()),
             rest_calls: facts
                 .requires_rest
-                .then(|| Calls::of(evidence.moments.iter().filter(|call| call.through_rest))),
+                .then(|| Calls::from_summaries(evidence.moments.iter().filter(|call| call.through_rest))),
             latency_ms: latency(writes, timeline::arrivals_start(evidence)),
             machine_sync_ms: Spread::of(evidence.machine_syncs.iter().map(|sync| ms(sync.took_ns))),
             fault_times: fault_times(evidence, writes),

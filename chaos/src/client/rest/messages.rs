@@ -14,7 +14,7 @@ type Parsed<T> = Result<T, String>;
 pub(super) struct Object<'a>(&'a Map<String, Value>);
 
 impl<'a> Object<'a> {
-    pub(super) fn of(value: &'a Value) -> Parsed<Self> {
+    pub(super) fn from_value(value: &'a Value) -> Parsed<Self> {
         value.as_object().map(Self).ok_or_else(|| "not an object".to_owned())
     }
 
@@ -55,13 +55,13 @@ impl<'a> Object<'a> {
     }
 
     fn nested<T>(key: &str, value: &'a Value, parse: fn(Self) -> Parsed<T>) -> Parsed<T> {
-        Self::of(value).and_then(parse).map_err(|why| format!("{key}: {why}"))
+        Self::from_value(value).and_then(parse).map_err(|why| format!("{key}: {why}"))
     }
 }
 
 pub(super) fn placed(json: Object) -> Parsed<v1::PlaceOrderResponse> {
     Ok(v1::PlaceOrderResponse {
-        receipt: json.message("receipt", receipt)?,
+        receipt: json.message("receipt", commit_info)?,
         amount_idr: json.get("amount_idr")?,
         expires_at_ms: json.get("expires_at_ms")?,
         ..Default::default()
@@ -70,7 +70,7 @@ pub(super) fn placed(json: Object) -> Parsed<v1::PlaceOrderResponse> {
 
 pub(super) fn recorded(json: Object) -> Parsed<v1::RecordPaymentResponse> {
     Ok(v1::RecordPaymentResponse {
-        receipt: json.message("receipt", receipt)?,
+        receipt: json.message("receipt", commit_info)?,
         outcome: payment_outcome(json)?,
         serials: json.message("serials", serials)?,
         ..Default::default()
@@ -78,12 +78,12 @@ pub(super) fn recorded(json: Object) -> Parsed<v1::RecordPaymentResponse> {
 }
 
 pub(super) fn cancelled(json: Object) -> Parsed<v1::CancelOrderResponse> {
-    Ok(v1::CancelOrderResponse { receipt: json.message("receipt", receipt)?, ..Default::default() })
+    Ok(v1::CancelOrderResponse { receipt: json.message("receipt", commit_info)?, ..Default::default() })
 }
 
 pub(super) fn voided(json: Object) -> Parsed<v1::VoidOrderResponse> {
     Ok(v1::VoidOrderResponse {
-        receipt: json.message("receipt", receipt)?,
+        receipt: json.message("receipt", commit_info)?,
         refund_idr: json.get("refund_idr")?,
         ..Default::default()
     })
@@ -91,7 +91,7 @@ pub(super) fn voided(json: Object) -> Parsed<v1::VoidOrderResponse> {
 
 pub(super) fn stamped(json: Object) -> Parsed<v1::StampDocumentResponse> {
     Ok(v1::StampDocumentResponse {
-        receipt: json.message("receipt", receipt)?,
+        receipt: json.message("receipt", commit_info)?,
         series_code: json.get("series_code")?,
         number: json.get("number")?,
         code: json.get("code")?,
@@ -116,7 +116,7 @@ pub(super) fn balance(json: Object) -> Parsed<v1::GetBalanceResponse> {
         Ok(v1::SeriesBalance { series_code: it.get("series_code")?, unused: it.get("unused")? })
     })?;
     Ok(v1::GetBalanceResponse {
-        mark: json.message("mark", mark)?,
+        mark: json.message("mark", read_position)?,
         unused: json.get("unused")?,
         series,
     })
@@ -131,12 +131,12 @@ pub(super) fn stock(json: Object) -> Parsed<v1::GetStockResponse> {
             payment_window_ms: it.get("payment_window_ms")?,
         })
     })?;
-    Ok(v1::GetStockResponse { mark: json.message("mark", mark)?, series })
+    Ok(v1::GetStockResponse { mark: json.message("mark", read_position)?, series })
 }
 
 pub(super) fn order_read(json: Object) -> Parsed<v1::GetOrderResponse> {
     Ok(v1::GetOrderResponse {
-        mark: json.message("mark", mark)?,
+        mark: json.message("mark", read_position)?,
         order: json.message("order", order)?,
         ..Default::default()
     })
@@ -144,14 +144,14 @@ pub(super) fn order_read(json: Object) -> Parsed<v1::GetOrderResponse> {
 
 pub(super) fn payment_read(json: Object) -> Parsed<v1::GetPaymentResponse> {
     Ok(v1::GetPaymentResponse {
-        mark: json.message("mark", mark)?,
+        mark: json.message("mark", read_position)?,
         payment: json.message("payment", payment)?,
     })
 }
 
 pub(super) fn serial_read(json: Object) -> Parsed<v1::VerifySerialResponse> {
     Ok(v1::VerifySerialResponse {
-        mark: json.message("mark", mark)?,
+        mark: json.message("mark", read_position)?,
         status: json.variant("status", "SERIAL_STATUS", v1::SerialStatus::from_str_name)?,
         order_id: json.get("order_id")?,
         issued_at_ms: json.get("issued_at_ms")?,
@@ -199,7 +199,7 @@ fn position(json: Object) -> Parsed<v1::Position> {
     Ok(v1::Position { log_index: json.get("log_index")?, offset: json.get("offset")? })
 }
 
-fn receipt(json: Object) -> Parsed<v1::Receipt> {
+fn commit_info(json: Object) -> Parsed<v1::Receipt> {
     Ok(v1::Receipt {
         position: json.message("position", position)?,
         replayed: json.get("replayed")?,
@@ -207,7 +207,7 @@ fn receipt(json: Object) -> Parsed<v1::Receipt> {
     })
 }
 
-fn mark(json: Object) -> Parsed<v1::ReadMark> {
+fn read_position(json: Object) -> Parsed<v1::ReadMark> {
     Ok(v1::ReadMark {
         read_index: json.get("read_index")?,
         ledger_time_ms: json.get("ledger_time_ms")?,

@@ -80,7 +80,7 @@ impl Response {
             return Ok(None);
         }
         let json: Value = serde_json::from_slice(&self.body).unwrap_or_default();
-        Object::of(&json).and_then(messages::present_in).map_err(Malformed)
+        Object::from_value(&json).and_then(messages::present_in).map_err(Malformed)
     }
 
     fn problem(&self, is_read: bool) -> Result<Outcome, String> {
@@ -107,7 +107,7 @@ impl Response {
 
 fn result(request: &Request, body: &[u8]) -> Result<Outcome, String> {
     let json: Value = serde_json::from_slice(body).map_err(|error| error.to_string())?;
-    let json = Object::of(&json)?;
+    let json = Object::from_value(&json)?;
     let outcome = match request {
         Request::PlaceOrder { .. } => convert::placed(messages::placed(json)?),
         Request::RecordPayment { .. } => convert::recorded(messages::recorded(json)?),

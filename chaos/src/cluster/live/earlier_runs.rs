@@ -33,7 +33,7 @@ type Issuance = IssuanceServiceClient<Channel>;
 /// # Errors
 /// The cluster does not serve a call in time.
 pub async fn retry(cluster: &Cluster, seed: u64) -> anyhow::Result<Vec<EarlierRun>> {
-    let register = Ledger::of(cluster, REGISTER_DRILL_ID)
+    let register = Ledger::for_drill(cluster, REGISTER_DRILL_ID)
         .first_payments(limits::EARLIER_RUNS_LISTED_MAX)
         .await?;
     let names = register
@@ -46,7 +46,7 @@ pub async fn retry(cluster: &Cluster, seed: u64) -> anyhow::Result<Vec<EarlierRu
         usize::try_from(seed).ok().and_then(|seed| older.get(seed.checked_rem(older.len())?));
     let mut runs = Vec::new();
     for (drill_id, registered) in [newest].into_iter().chain(other) {
-        let ledger = Ledger::of(cluster, *drill_id);
+        let ledger = Ledger::for_drill(cluster, *drill_id);
         let requests = ledger
             .first_requests()
             .await
@@ -75,7 +75,7 @@ pub async fn retry(cluster: &Cluster, seed: u64) -> anyhow::Result<Vec<EarlierRu
 /// # Errors
 /// The cluster does not serve a call in time.
 pub async fn register(cluster: &Cluster, live: LiveFacts) -> anyhow::Result<()> {
-    let requests = Ledger::of(cluster, live.drill_id).first_requests().await?;
+    let requests = Ledger::for_drill(cluster, live.drill_id).first_requests().await?;
     let entry = RecordPaymentRequest {
         gateway: REGISTER_GATEWAY.to_owned(),
         payment_id: entry_id(live, &fingerprint(&requests)),
@@ -87,7 +87,7 @@ pub async fn register(cluster: &Cluster, live: LiveFacts) -> anyhow::Result<()> 
     };
     let entry = &entry;
     let record = |mut client: Issuance| async move { client.record_payment(entry.clone()).await };
-    until_served(&Ledger::of(cluster, REGISTER_DRILL_ID).clients, record).await.map(drop)
+    until_served(&Ledger::for_drill(cluster, REGISTER_DRILL_ID).clients, record).await.map(drop)
 }
 
 /// Payments are listed by id, so the index is inverted to put the newest run first.
@@ -141,7 +141,7 @@ impl Body {
 }
 
 impl AnsweredRequest {
-    fn of_order(order: Order) -> Self {
+    fn from_order(order: Order) -> Self {
         let answer = placed_text(order.placed, order.amount_idr, order.expires_at_ms);
         let Order { order_id, account_id, series_code, quantity, .. } = order;
         Self {
@@ -150,7 +150,7 @@ impl AnsweredRequest {
         }
     }
 
-    fn of_payment(payment: Payment, order: Option<&Order>) -> Self {
+    fn from_payment(payment: Payment, order: Option<&Order>) -> Self {
         let serials = order
             .and_then(|order| order.serials.as_ref())
             .filter(|_| payment.outcome() == PaymentOutcome::Applied);
@@ -214,7 +214,7 @@ struct Ledger {
 }
 
 impl Ledger {
-    fn of(cluster: &Cluster, drill_id: u64) -> Self {
+    fn for_drill(cluster: &Cluster, drill_id: u64) -> Self {
         let nodes = cluster.addresses().into_iter().map(|node| in_drill(&node, drill_id));
         let (clients, admins) = nodes
             .map(|node| {
@@ -264,8 +264,8 @@ impl Ledger {
         let mut requests = Vec::new();
         for payment in self.first_payments(limits::EARLIER_PAYMENTS_MAX).await? {
             let order = self.order(&payment.order_id).await?;
-            let payment = AnsweredRequest::of_payment(payment, order.as_ref());
-            requests.extend(order.map(AnsweredRequest::of_order).into_iter().chain([payment]));
+            let payment = AnsweredRequest::from_payment(payment, order.as_ref());
+            requests.extend(order.map(AnsweredRequest::from_order).into_iter().chain([payment]));
         }
         Ok(requests)
     }
@@ -347,11 +347,11 @@ mod tests {
             recorded: at(5),
             ..Payment::default()
         };
-        let payment = AnsweredRequest::of_payment(payment, Some(&order));
+        let payment = AnsweredRequest::from_payment(payment, Some(&order));
         let text = "order o of a for 2 of EM1: placed at 4.1 for 20 IDR until 77\npayment g/p of \
                     20 IDR for order o: PAYMENT_OUTCOME_APPLIED at 5.1 with 2 of EM1 from 9";
         assert_eq!(
-            fingerprint(&[AnsweredRequest::of_order(order), payment]),
+            fingerprint(&[AnsweredRequest::from_order(order), payment]),
             blake3::hash(text.as_bytes()).to_hex()[..16]
         );
     }

@@ -96,14 +96,14 @@ impl Spare {
     }
 
     /// The spare node that has the id and the peer address of `node`.
-    pub fn of(&self, node: &Node) -> &Node {
+    pub fn counterpart(&self, node: &Node) -> &Node {
         self.nodes.iter().find(|spare| spare.id() == node.id()).expect("every node has a spare one")
     }
 
     /// Gives its spare node a copy of the data of a running node, like a snapshot of its volume.
     pub async fn copy_disk(&self, node: &Node) -> anyhow::Result<()> {
         let from = node.data()?;
-        let to = self.of(node).data()?;
+        let to = self.counterpart(node).data()?;
         node.pause().await?;
         let copied =
             Command::new("cp").arg("-a").arg(from).arg(to).kill_on_drop(true).status().await;
@@ -116,7 +116,7 @@ impl Spare {
     /// Moves the data of a node that is down to its spare node, which keeps the old backup target.
     pub fn take_disk(&self, node: &Node) -> anyhow::Result<()> {
         let data = node.data()?;
-        let spare = self.of(node);
+        let spare = self.counterpart(node);
         spare.lose_disk()?;
         std::fs::rename(data, spare.data()?)
             .with_context(|| format!("moving {}", data.display()))?;

@@ -20,13 +20,13 @@ use crate::limits::{self, READ_BACK_PAGE_RECORDS};
 const STALE: i32 = v1::ReadConsistency::Stale as i32;
 
 #[derive(Default)]
-struct Page {
+struct RowPage {
     rows: Vec<Row>,
     /// Empty on the last page.
     next_token: String,
 }
 
-impl Page {
+impl RowPage {
     fn new(rows: impl IntoIterator<Item = Row>, next_token: String) -> Self {
         Self { rows: rows.into_iter().collect(), next_token }
     }
@@ -65,18 +65,18 @@ impl Reader {
     }
 
     /// A list needs a leader, so the call is repeated through an election.
-    async fn page(&self, lookup: &Lookup, token: &str) -> Result<Page, Status> {
+    async fn page(&self, lookup: &Lookup, token: &str) -> Result<RowPage, Status> {
         loop {
             match self.call(lookup, token.to_owned()).await {
                 Err(status) if is_temporary(&status) => {}
-                Err(status) if status.code() == Code::NotFound => return Ok(Page::default()),
+                Err(status) if status.code() == Code::NotFound => return Ok(RowPage::default()),
                 result => return result,
             }
             tokio::time::sleep(limits::READ_RETRY_PAUSE).await;
         }
     }
 
-    async fn call(&self, lookup: &Lookup, token: String) -> Result<Page, Status> {
+    async fn call(&self, lookup: &Lookup, token: String) -> Result<RowPage, Status> {
         match lookup.clone() {
             Lookup::Orders => self.orders(token).await,
             Lookup::Payments => self.payments(None, token).await,
@@ -105,16 +105,16 @@ impl Reader {
         }
     }
 
-    async fn orders(&self, page_token: String) -> Result<Page, Status> {
+    async fn orders(&self, page_token: String) -> Result<RowPage, Status> {
         let page_size = READ_BACK_PAGE_RECORDS;
         let request = admin::ListOrdersRequest { page_size, page_token, ..Default::default() };
         let mut service = AdminServiceClient::new(self.admin.clone());
         let page = service.list_orders(request).await?.into_inner();
-        Ok(Page::new(page.orders.iter().map(rows::order), page.next_page_token))
+        Ok(RowPage::new(page.orders.iter().map(rows::order), page.next_page_token))
     }
 
     /// With an `order`, it returns only the payments that issued nothing.
-    async fn payments(&self, order: Option<String>, page_token: String) -> Result<Page, Status> {
+    async fn payments(&self, order: Option<String>, page_token: String) -> Result<RowPage, Status> {
         let request = admin::ListPaymentsRequest {
             order_id: order.clone().unwrap_or_default(),
             page_size: READ_BACK_PAGE_RECORDS,
@@ -126,53 +126,53 @@ impl Reader {
         if order.is_some() {
             page.payments.retain(|payment| payment.outcome() != v1::PaymentOutcome::Applied);
         }
-        Ok(Page::new(page.payments.iter().map(rows::payment), page.next_page_token))
+        Ok(RowPage::new(page.payments.iter().map(rows::payment), page.next_page_token))
     }
 
-    async fn unpaid_refunds(&self, page_token: String) -> Result<Page, Status> {
+    async fn unpaid_refunds(&self, page_token: String) -> Result<RowPage, Status> {
         let page_size = READ_BACK_PAGE_RECORDS;
         let request = admin::ListRefundsRequest { page_size, page_token, ..Default::default() };
         let mut service = RefundServiceClient::new(self.admin.clone());
         let page = service.list_refunds(request).await?.into_inner();
-        Ok(Page::new(page.refunds.iter().map(rows::refund), page.next_page_token))
+        Ok(RowPage::new(page.refunds.iter().map(rows::refund), page.next_page_token))
     }
 
-    async fn refunds_due(&self, page_token: String) -> Result<Page, Status> {
+    async fn refunds_due(&self, page_token: String) -> Result<RowPage, Status> {
         let request =
             admin::ListRefundsDueRequest { page_size: READ_BACK_PAGE_RECORDS, page_token };
         let mut service = AdminServiceClient::new(self.admin.clone());
         let page = service.list_refunds_due(request).await?.into_inner();
         let count = page.refunds.len() as u64 + page.refunds_skipped + page.refunds_held;
-        Ok(Page::new([rows::refunds_due(count)], page.next_page_token))
+        Ok(RowPage::new([rows::refunds_due(count)], page.next_page_token))
     }
 
-    async fn newest_orders(&self, token: String) -> Result<Page, Status> {
+    async fn newest_orders(&self, token: String) -> Result<RowPage, Status> {
         let mut service = ReportServiceClient::new(self.admin.clone());
         let page = service.list_newest_orders(newest_request(token)).await?.into_inner();
         let orders = page.records.iter().filter_map(|record| record.order.as_ref());
-        Ok(Page::new(orders.map(rows::order), page.next_page_token))
+        Ok(RowPage::new(orders.map(rows::order), page.next_page_token))
     }
 
-    async fn newest_payments(&self, token: String) -> Result<Page, Status> {
+    async fn newest_payments(&self, token: String) -> Result<RowPage, Status> {
         let mut service = ReportServiceClient::new(self.admin.clone());
         let page = service.list_newest_payments(newest_request(token)).await?.into_inner();
         let payments = page.records.iter().filter_map(|record| record.payment.as_ref());
-        Ok(Page::new(payments.map(rows::payment), page.next_page_token))
+        Ok(RowPage::new(payments.map(rows::payment), page.next_page_token))
     }
 
-    async fn newest_refunds(&self, token: String) -> Result<Page, Status> {
+    async fn newest_refunds(&self, token: String) -> Result<RowPage, Status> {
         let mut service = ReportServiceClient::new(self.admin.clone());
         let page = service.list_newest_refunds(newest_request(token)).await?.into_inner();
         let payments = page.records.iter().filter_map(|record| record.payment.as_ref());
         let refunds = payments.filter_map(|payment| payment.refund.as_ref());
-        Ok(Page::new(refunds.map(rows::refund), page.next_page_token))
+        Ok(RowPage::new(refunds.map(rows::refund), page.next_page_token))
     }
 
     async fn movements(
         &self,
         kind: admin::MovementKind,
         page_token: String,
-    ) -> Result<Page, Status> {
+    ) -> Result<RowPage, Status> {
         let request = admin::ListMovementsRequest {
             kind: kind.into(),
             page_size: READ_BACK_PAGE_RECORDS,
@@ -189,14 +189,14 @@ impl Reader {
                 found.push(rows::movements(&movement.series_code, 1));
             }
         }
-        Ok(Page::new(found, page.next_page_token))
+        Ok(RowPage::new(found, page.next_page_token))
     }
 
     fn issuance(&self) -> IssuanceServiceClient<Channel> {
         IssuanceServiceClient::new(self.client.clone())
     }
 
-    async fn account_orders(&self, account_id: String, page_token: String) -> Result<Page, Status> {
+    async fn account_orders(&self, account_id: String, page_token: String) -> Result<RowPage, Status> {
         let request = v1::ListAccountOrdersRequest {
             account_id,
             states: Vec::new(),
@@ -205,24 +205,24 @@ impl Reader {
             consistency: STALE,
         };
         let page = self.issuance().list_account_orders(request).await?.into_inner();
-        Ok(Page::new(page.orders.iter().map(rows::order), page.next_page_token))
+        Ok(RowPage::new(page.orders.iter().map(rows::order), page.next_page_token))
     }
 
-    async fn balance(&self, account_id: String) -> Result<Page, Status> {
+    async fn balance(&self, account_id: String) -> Result<RowPage, Status> {
         let request = v1::GetBalanceRequest { account_id, consistency: STALE };
         let balance = self.issuance().get_balance(request).await?.into_inner();
         let unused =
             balance.series.iter().map(|it| rows::unused_stamps(&it.series_code, it.unused));
-        Ok(Page::new(unused, String::new()))
+        Ok(RowPage::new(unused, String::new()))
     }
 
-    async fn payment(&self, gateway: String, payment_id: String) -> Result<Page, Status> {
+    async fn payment(&self, gateway: String, payment_id: String) -> Result<RowPage, Status> {
         let request = v1::GetPaymentRequest { gateway, payment_id, consistency: STALE };
         let found = self.issuance().get_payment(request).await?.into_inner();
-        Ok(Page::new(found.payment.as_ref().map(rows::payment), String::new()))
+        Ok(RowPage::new(found.payment.as_ref().map(rows::payment), String::new()))
     }
 
-    async fn holder(&self, order_id: String) -> Result<Page, Status> {
+    async fn holder(&self, order_id: String) -> Result<RowPage, Status> {
         let request = v1::GetOrderRequest { order_id, consistency: STALE };
         let response = self.issuance().get_order(request).await?.into_inner();
         let order = response.order.unwrap_or_default();
@@ -234,11 +234,11 @@ impl Reader {
         {
             found.push((format!("another holder, or none, for code {code}"), 1));
         }
-        Ok(Page::new(found, String::new()))
+        Ok(RowPage::new(found, String::new()))
     }
 
     /// If the request names a document, it also verifies each stamp on that.
-    async fn stamps(&self, request: v1::ListAccountStampsRequest) -> Result<Page, Status> {
+    async fn stamps(&self, request: v1::ListAccountStampsRequest) -> Result<RowPage, Status> {
         let document = request.document_sha256.clone();
         let mut service = DocumentServiceClient::new(self.client.clone());
         let page = service.list_account_stamps(request).await?.into_inner();
@@ -257,7 +257,7 @@ impl Reader {
                 }
             }
         }
-        Ok(Page::new(found, page.next_page_token))
+        Ok(RowPage::new(found, page.next_page_token))
     }
 
     async fn verify(&self, code: &str, file: &[u8]) -> Result<v1::VerifySerialResponse, Status> {

@@ -265,7 +265,7 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
     },
     PlantedBug {
         number: 42,
-        what: "ignores a restore's mark",
+        what: "ignores a restore record",
         scenario: "restore-beside-old",
         breaks: &[Restore.id()],
     },
@@ -423,7 +423,7 @@ pub fn run(options: &Options, interrupt: &Interrupt, revision: &str) -> anyhow::
     for bug in
         all_bugs().filter(|bug| options.only.is_empty() || options.only.contains(&bug.number))
     {
-        let mut row = Row::of(bug);
+        let mut row = Row::for_bug(bug);
         for find in 0..options.finds {
             match search_for_bug(options, bug, find * options.seeds + 1, interrupt, revision)? {
                 SearchResult::Found { by, seconds } => row.add(&by, seconds),

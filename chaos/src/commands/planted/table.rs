@@ -23,7 +23,7 @@ pub(super) struct Row {
 }
 
 impl Row {
-    pub(super) fn of(bug: &PlantedBug) -> Self {
+    pub(super) fn for_bug(bug: &PlantedBug) -> Self {
         let PlantedBug { number, what, scenario, .. } = *bug;
         Self { number, what, scenario, by: BTreeMap::new(), seconds: Vec::new() }
     }
@@ -97,7 +97,7 @@ mod tests {
 
     fn row(number: u8, finds: &[(&[&str], u64)]) -> Row {
         let bug = PlantedBug { number, what: "forgets", scenario: "smoke", breaks: &[] };
-        let mut row = Row::of(&bug);
+        let mut row = Row::for_bug(&bug);
         for (by, seconds) in finds {
             row.add(&by.iter().map(|id| (*id).to_owned()).collect::<Vec<_>>(), *seconds);
         }

@@ -83,7 +83,7 @@ mod tests {
     #[test]
     fn phase_is_halved_until_faults_and_recovery_just_fit() {
         let (smoke, _) = Scenario::load("smoke").unwrap();
-        let pieces = Pieces::of(&smoke, &plan(&smoke, 1));
+        let pieces = Pieces::from_plan(&smoke, &plan(&smoke, 1));
         assert_eq!(phases(pieces.keep(&[0])), [5, 3], "0.2 s + 0.5 s, and 2 s to write again");
         assert_eq!(phases(pieces.keep(&[2])), [8], "5.2 s and 2 s");
         assert_eq!(phases(pieces.keep(&[])), [5, 3, 2, 1]);

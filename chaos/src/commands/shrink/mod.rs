@@ -166,7 +166,7 @@ pub(crate) fn shrink_printing(
     std::fs::create_dir_all(folder.parent().unwrap_or(Path::new(".")))
         .context("creating the parent of the output folder")?;
     std::fs::create_dir(&folder).with_context(|| format!("creating {}", folder.display()))?;
-    let pieces = Pieces::of(&failed.scenario, &failed.plan);
+    let pieces = Pieces::from_plan(&failed.scenario, &failed.plan);
     let count = pieces.len();
     let violated = failed.violated.join(" ");
     print(&format!(
@@ -377,7 +377,7 @@ mod tests {
 
     fn seen_to_fail(stopped: Option<Stopped>) -> Tally {
         let failed = failed();
-        let scenario = Pieces::of(&failed.scenario, &failed.plan).keep(&[1]);
+        let scenario = Pieces::from_plan(&failed.scenario, &failed.plan).keep(&[1]);
         let smallest = Smallest { scenario, runs: 2, violated: vec!["V11".into()] };
         Tally {
             candidates: 4,

@@ -31,7 +31,7 @@ pub(super) struct Pieces {
 impl Pieces {
     /// `plan` is the run's resolved plan.
     #[must_use]
-    pub(super) fn of(scenario: &Scenario, plan: &Plan) -> Self {
+    pub(super) fn from_plan(scenario: &Scenario, plan: &Plan) -> Self {
         let timed = plan.faults.iter().map(|fault| Piece::At(fault_at(fault)));
         let conditional = scenario.faults.when.iter().enumerate().flat_map(|(condition, when)| {
             (0..when.faults.len()).map(move |fault| Piece::When { condition, fault })
@@ -136,7 +136,7 @@ mod tests {
         for (name, _) in BUILT_IN {
             let (scenario, _) = Scenario::load(name).unwrap();
             let planned = plan(&scenario, 7);
-            let pieces = Pieces::of(&scenario, &planned);
+            let pieces = Pieces::from_plan(&scenario, &planned);
             let all: Vec<usize> = (0..pieces.len()).collect();
             let kept = Scenario::parse(&to_toml(&pieces.keep(&all)).unwrap()).unwrap();
             let again = plan(&kept, 8);
@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn kept_faults_keep_their_times_and_are_required() {
         let (scenario, _) = Scenario::load("smoke").unwrap();
-        let pieces = Pieces::of(&scenario, &plan(&scenario, 1));
+        let pieces = Pieces::from_plan(&scenario, &plan(&scenario, 1));
         let kept = pieces.keep(&[0, 2]);
         let kinds: Vec<FaultKind> = kept.faults.at.iter().map(|one| one.kind).collect();
         assert_eq!(kinds, [FaultKind::KillLeader, FaultKind::KillAll]);
@@ -180,7 +180,7 @@ mod tests {
     #[test]
     fn kept_conditional_faults_keep_their_times() {
         let (scenario, _) = Scenario::load("paid-and-paused").unwrap();
-        let pieces = Pieces::of(&scenario, &plan(&scenario, 1));
+        let pieces = Pieces::from_plan(&scenario, &plan(&scenario, 1));
         assert_eq!(pieces.len(), 2);
         let kept = pieces.keep(&[1]);
         let [when] = &kept.faults.when[..] else { panic!("one condition") };
@@ -197,7 +197,7 @@ mod tests {
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         scenario.required.snapshot_installs = 2;
         assert_eq!(
-            Pieces::of(&scenario, &plan(&scenario, 1)).keep(&[0]).required.snapshot_installs,
+            Pieces::from_plan(&scenario, &plan(&scenario, 1)).keep(&[0]).required.snapshot_installs,
             0
         );
     }

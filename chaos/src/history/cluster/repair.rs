@@ -31,13 +31,13 @@ pub struct ListedRepair {
 }
 
 impl RepairSample {
-    pub fn of(status: &GetStatusResponse) -> Self {
+    pub fn from_status(status: &GetStatusResponse) -> Self {
         let current = status.repair.clone().unwrap_or_default();
         Self {
             cause: current.cause.into(),
             waits_for: current.waits_for,
             is_history_lost: current.history_lost,
-            listed: status.repairs.iter().map(ListedRepair::of).collect(),
+            listed: status.repairs.iter().map(ListedRepair::from_repair).collect(),
             fork: status.fork.map(|fork| (fork.node_id, fork.other_node_id, fork.log_index)),
             is_logged: false,
         }
@@ -69,7 +69,7 @@ impl RepairSample {
 }
 
 impl ListedRepair {
-    fn of(repair: &Repair) -> Self {
+    fn from_repair(repair: &Repair) -> Self {
         let number = repair.number;
         let started_at_ms = repair.started_at_ms;
         Self {

@@ -41,7 +41,7 @@ pub enum Seen {
     #[prost(message, tag = "4")]
     Delivery(Delivery),
     #[prost(message, tag = "5")]
-    Page(Page),
+    Page(PortalFeedPage),
     #[prost(message, tag = "6")]
     Progress(Progress),
     /// Every feed was read to its end after this log index was committed.
@@ -133,7 +133,7 @@ impl Reaction {
 
 /// A page of a portal's feed that has events. Each page continues the previous one.
 #[derive(Clone, PartialEq, Message)]
-pub struct Page {
+pub struct PortalFeedPage {
     #[prost(string, tag = "1")]
     pub portal: String,
     #[prost(message, repeated, tag = "2")]

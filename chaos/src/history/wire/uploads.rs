@@ -9,24 +9,24 @@ use stampede_chaos_proto::v1::{UsedStamp, VerifySerialResponse};
 use crate::values::Digest;
 
 /// Part of the id of each account that sends documents, and of no other.
-pub const ACCOUNT_MARK: &str = "documents-";
+pub const ACCOUNT_TAG: &str = "documents-";
 /// The reason of an upload whose connection ended before its response did.
 pub const CONNECTION_BROKEN: &str = "CONNECTION_BROKEN";
 /// The end of each digest that an account buyer sends directly to the nodes. No file has it.
-const DIRECT_MARK: [u8; 8] = *b"no-file!";
+const DIRECT_SUFFIX: [u8; 8] = *b"no-file!";
 
 /// Marks a made-up digest, so that the checker can tell its commands from those of a sealer.
 #[must_use]
 pub fn mark_direct(mut digest: Digest) -> Digest {
-    let start = digest.len() - DIRECT_MARK.len();
-    digest[start..].copy_from_slice(&DIRECT_MARK);
+    let start = digest.len() - DIRECT_SUFFIX.len();
+    digest[start..].copy_from_slice(&DIRECT_SUFFIX);
     digest
 }
 
 /// Whether the calls about this digest are in the history, and not in `uploads.bin`.
 #[must_use]
 pub fn is_direct(digest: &[u8]) -> bool {
-    digest.ends_with(&DIRECT_MARK)
+    digest.ends_with(&DIRECT_SUFFIX)
 }
 
 #[derive(Clone, PartialEq, Message)]

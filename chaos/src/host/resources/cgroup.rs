@@ -123,16 +123,16 @@ fn tree(kind: String, at: PathBuf, root: PathBuf, options: &str) -> Option<Tree>
 mod tests {
     use super::*;
 
-    fn of(kind: &str, at: &str, root: &str, options: &str) -> Tree {
+    fn mounted_tree(kind: &str, at: &str, root: &str, options: &str) -> Tree {
         tree(kind.into(), at.into(), root.into(), options).unwrap()
     }
 
     #[test]
     fn version_1_uses_own_group_in_each_hierarchy() {
         let trees = [
-            of("cgroup2", "/sys/fs/cgroup/unified", "/", "rw"),
-            of("cgroup", "/sys/fs/cgroup/cpu,cpuacct", "/", "rw,cpu,cpuacct"),
-            of("cgroup", "/sys/fs/cgroup/memory", "/docker/7", "rw,memory"),
+            mounted_tree("cgroup2", "/sys/fs/cgroup/unified", "/", "rw"),
+            mounted_tree("cgroup", "/sys/fs/cgroup/cpu,cpuacct", "/", "rw,cpu,cpuacct"),
+            mounted_tree("cgroup", "/sys/fs/cgroup/memory", "/docker/7", "rw,memory"),
         ];
         let own = "9:name=systemd:/\n4:memory:/docker/7/job\n2:cpu,cpuacct:/jobs/1\n0::/user\n";
         let places = find(&trees, own, |_| "cpu memory".into()).unwrap();
@@ -143,7 +143,7 @@ mod tests {
 
     #[test]
     fn version_2_uses_nearest_ancestor_with_both_controllers() {
-        let trees = [of("cgroup2", "/sys/fs/cgroup", "/", "rw,nsdelegate")];
+        let trees = [mounted_tree("cgroup2", "/sys/fs/cgroup", "/", "rw,nsdelegate")];
         let own = "0::/user.slice/user-0.slice/session-1.scope\n";
         let passed_on = |group: &Path| match group.to_str() {
             Some("/sys/fs/cgroup/user.slice/user-0.slice") => "pids memory\n".to_owned(),

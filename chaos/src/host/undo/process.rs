@@ -80,7 +80,7 @@ enum Ownership {
 }
 
 impl Ownership {
-    fn of(process: &ProcessIdentity, folder: &Path) -> Self {
+    fn for_process(process: &ProcessIdentity, folder: &Path) -> Self {
         if process.started.is_some() && scan::belongs_to_run(folder, process.pid) {
             Self::Ours
         } else if scan::command_line(process.pid).is_empty() {
@@ -106,7 +106,7 @@ pub(super) fn kill(
     let mut was_there = false;
     while is_running(process) {
         was_there = true;
-        let (why, timeout) = match Ownership::of(process, folder) {
+        let (why, timeout) = match Ownership::for_process(process, folder) {
             Ownership::Ours => {
                 // It may have ended in this moment.
                 let _gone = signal(pid_of(process)?, Signal::SIGKILL);
@@ -169,11 +169,11 @@ mod tests {
             .spawn()
             .unwrap();
         let process = ProcessIdentity::of(child.id()).unwrap();
-        while Ownership::of(&process, folder.path()) == Ownership::Ours {
+        while Ownership::for_process(&process, folder.path()) == Ownership::Ours {
             std::thread::yield_now();
         }
         assert!(is_running(&process), "its files are open");
-        assert_eq!(Ownership::of(&process, folder.path()), Ownership::Exiting);
+        assert_eq!(Ownership::for_process(&process, folder.path()), Ownership::Exiting);
         drop(child.stdin.take());
         assert!(kill(&process, folder.path(), Duration::ZERO).is_ok());
         child.wait().unwrap();

@@ -209,7 +209,7 @@ impl Ledger {
     ) {
         let numbers = first..first + u64::from(quantity);
         let series = self.series.get_mut(&code).expect("looked up by the caller");
-        series.seal_if_reached(numbers.end - 1);
+        series.retire_if_reached(numbers.end - 1);
         series.recovery.restored += u64::from(quantity);
         series.issued += u64::from(quantity);
         self.recovery.restored.extend(numbers.map(|number| ((code, number), id)));

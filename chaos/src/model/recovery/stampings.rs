@@ -141,7 +141,7 @@ impl Ledger {
             self.add_stamping(id, document, serial, stamped, origin);
         }
         self.note_reference(digest, &lost.document_ref);
-        self.series.get_mut(&code).expect("found above").seal_if_reached(number);
+        self.series.get_mut(&code).expect("found above").retire_if_reached(number);
         let steps = vec![(
             Request::StampDocument { order: id, document },
             Answer::Stamped { series: code, number },

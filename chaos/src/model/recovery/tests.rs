@@ -154,7 +154,7 @@ fn receipt_of_a_sale_turns_its_refund_into_the_lost_serials() {
 }
 
 #[test]
-fn receipt_above_the_gap_seals_the_series() {
+fn receipt_above_the_gap_retires_the_series() {
     check(&[
         (skip_to(101), "skipped"),
         (begin(), "done"),

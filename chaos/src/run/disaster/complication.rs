@@ -42,7 +42,7 @@ impl Rehearsal<'_> {
         let RestoreSource::Backup(target) = source else {
             bail!("a complication needs a backup target")
         };
-        let node = self.cluster.spare()?.of(self.first_node());
+        let node = self.cluster.spare()?.counterpart(self.first_node());
         node.use_new_storage(Storage::Spare)?;
         let restored = node.restore_unless_refused(target).await?;
         notes.facts.refused_beside_old = Some(restored.is_none());
@@ -98,7 +98,7 @@ impl Rehearsal<'_> {
     ) -> anyhow::Result<()> {
         let spare = self.cluster.spare()?;
         let nodes = spare.nodes();
-        let first = spare.of(self.first_node());
+        let first = spare.counterpart(self.first_node());
         nodes.iter().try_for_each(|node| node.use_new_storage(Storage::Spare))?;
         self.cluster.restore(first, source, &RestoreTerms::default()).await?;
         form_restored(nodes, first).await?;

@@ -57,7 +57,7 @@ pub(crate) struct Rehearsal<'a> {
     pub(crate) scenario: &'a Scenario,
     pub(crate) folder: &'a RunFolder,
     pub(crate) cluster: &'a Arc<Cluster>,
-    pub(crate) market: &'a Workload,
+    pub(crate) workload: &'a Workload,
     pub(crate) portals: Option<&'a PortalTraffic>,
 }
 
@@ -198,7 +198,7 @@ impl Rehearsal<'_> {
     }
 
     fn recorder(&self) -> &Recorder {
-        self.market.client.recorder()
+        self.workload.client.recorder()
     }
 
     /// All nodes, starting with the one that the seed chooses for the backup and the restore.
@@ -335,7 +335,7 @@ impl Rehearsal<'_> {
             .filter(|series| self.disaster.floors.contains(&series.code));
         series
             .filter_map(|series| {
-                Some((series.code.clone(), self.market.records.as_ref()?.proven_floor(series)))
+                Some((series.code.clone(), self.workload.records.as_ref()?.proven_floor(series)))
             })
             .collect()
     }
@@ -343,7 +343,7 @@ impl Rehearsal<'_> {
     /// Also lets a call that was admitted just before the mark fail, while no node listens.
     async fn wait_out_old_responses(&self) {
         sleep(scaled(limits::RESTORE_QUIET / 2)).await;
-        if let Some(records) = &self.market.records {
+        if let Some(records) = &self.workload.records {
             records.mark_cluster_lost();
         }
         if let Some(portals) = self.portals {

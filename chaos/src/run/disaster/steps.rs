@@ -25,7 +25,7 @@ impl Rehearsal<'_> {
         kept_through: u64,
         steps: &mut Vec<RecoveryStep>,
     ) -> anyhow::Result<()> {
-        let market = self.market;
+        let workload = self.workload;
         let root = self.folder.root().canonicalize()?;
         let commands = self
             .cluster
@@ -39,49 +39,49 @@ impl Rehearsal<'_> {
             portals.enable_endpoints().await.context("enabling the portals' endpoints")?;
         }
         self.open_successors().await?;
-        restore::verify_lost_serials(market, kept_through).await?;
+        restore::verify_lost_serials(workload, kept_through).await?;
         operator.recover(&["status"]).await?;
-        restore::redeem_receipts(market, kept_through, self.seed).await?;
-        restore::redeem_file_receipts(market).await?;
+        restore::redeem_receipts(workload, kept_through, self.seed).await?;
+        restore::redeem_file_receipts(workload).await?;
         let payouts = root.join("payouts.csv");
         // The row of a payout link is compared with its payment, which the client port serves.
         let servers: Vec<_> = self.cluster.addresses().iter().map(|it| it.client.clone()).collect();
         let servers = format!("--server={}", servers.join(","));
         if self.disaster.hold {
-            if restore::write_payouts(market, &payouts)? {
+            if restore::write_payouts(workload, &payouts)? {
                 operator.record_payouts_during_hold(&servers).await?;
             }
             operator.recover(&["resume"]).await?;
         }
-        restore::catch_up(market, kept_through, self.seed).await?;
+        restore::catch_up(workload, kept_through, self.seed).await?;
         // Ahead of its receipt, the repeat of a lost upload would get another code.
         self.cluster.launch_sealers().await.context("starting the sealers")?;
 
         let statement = self.folder.statement();
-        let recorded_by_command = restore::write_statement(market, &statement, self.epoch_ms)?;
+        let recorded_by_command = restore::write_statement(workload, &statement, self.epoch_ms)?;
         let output =
             commands.reconcile(&statement.canonicalize()?, &self.cluster.addresses()).await?;
         drop(recorded_by_command);
         operator.note(RecoveryStep::RECONCILE.to_owned(), &output)?;
 
         if let Some(refunds) = &self.scenario.refunds {
-            restore::await_payout_results(market, refunds.stall_max.get()).await?;
+            restore::await_payout_results(workload, refunds.stall_max.get()).await?;
         }
-        let has_payouts = restore::write_payouts(market, &payouts)?;
+        let has_payouts = restore::write_payouts(workload, &payouts)?;
         let payouts = if has_payouts { "--payouts=payouts.csv" } else { "--no-payouts" };
         // The traffic has payments for orders that nobody ever places.
         operator.recover(&["finish", payouts, "--refund-waiting", &servers]).await?;
         let status = operator.recover(&["status"]).await?;
         std::fs::write(self.folder.recovery_status(), status)
             .context("writing the recovery's status")?;
-        restore::close_recovery(market, kept_through).await
+        restore::close_recovery(workload, kept_through).await
     }
 
     async fn open_successors(&self) -> anyhow::Result<()> {
         let traffic = &self.scenario.traffic;
-        for sealed in &traffic.series {
-            if let Some(code) = self.disaster.successors.get(&sealed.code) {
-                restore::open_successor(self.market, sealed, code, traffic.payment_window).await?;
+        for retired in &traffic.series {
+            if let Some(code) = self.disaster.successors.get(&retired.code) {
+                restore::open_successor(self.workload, retired, code, traffic.payment_window).await?;
             }
         }
         Ok(())

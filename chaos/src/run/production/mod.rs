@@ -42,11 +42,11 @@ impl NotStarted {
 
     #[must_use]
     pub fn usage(error: anyhow::Error) -> Self {
-        Self::of(&error, Exit::Usage)
+        Self::from_error(&error, Exit::Usage)
     }
 
     /// Another drill's lease counts as a guard, at whichever step it is found.
-    fn of(error: &anyhow::Error, exit: Exit) -> Self {
+    fn from_error(error: &anyhow::Error, exit: Exit) -> Self {
         Self {
             exit: if error.is::<LeaseHeld>() { Exit::Guarded } else { exit },
             reason: format!("{error:#}"),
@@ -62,7 +62,7 @@ impl NotStarted {
 
 impl<E: Into<anyhow::Error>> From<E> for NotStarted {
     fn from(error: E) -> Self {
-        Self::of(&error.into(), Exit::ToolFailed)
+        Self::from_error(&error.into(), Exit::ToolFailed)
     }
 }
 

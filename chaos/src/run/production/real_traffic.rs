@@ -37,7 +37,7 @@ pub(crate) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
                     .await
                     .ok()?
                     .ok()?;
-            Some((*node, Calls::of(&metrics.get_ref().page)))
+            Some((*node, Calls::parse(&metrics.get_ref().page)))
         });
         let counted = join_all(read).await.into_iter().flatten().collect::<Vec<_>>();
         let now = Instant::now();
@@ -65,7 +65,7 @@ struct Calls {
 }
 
 impl Calls {
-    fn of(page: &str) -> Self {
+    fn parse(page: &str) -> Self {
         let mut calls = Self::default();
         let mut timed = 0;
         let mut fast = 0;
@@ -168,7 +168,7 @@ mod tests {
              1\nstampede_stock_exhausted_refusals_total 1\nstampede_quota_exceeded_refusals_total \
              1\n"
         );
-        assert_eq!(Calls::of(&page), Calls { all: 101, failed: 6, slow: 4 });
+        assert_eq!(Calls::parse(&page), Calls { all: 101, failed: 6, slow: 4 });
     }
 
     /// Returns the second at which the guard trips, given each second's failed calls out of 10.

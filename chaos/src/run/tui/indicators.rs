@@ -259,7 +259,7 @@ mod tests {
         Duration::from_secs(s)
     }
 
-    fn of<'a>(lights: &'a [Indicator], invariant: &str) -> &'a IndicatorState {
+    fn indicator_state<'a>(lights: &'a [Indicator], invariant: &str) -> &'a IndicatorState {
         &lights.iter().find(|light| light.invariant == invariant).unwrap().shows
     }
 
@@ -269,7 +269,7 @@ mod tests {
         for (second, statuses) in (0..).zip(looks) {
             lights.observe(at(second), statuses, NO_WRITES);
         }
-        of(&lights.current(), invariant).clone()
+        indicator_state(&lights.current(), invariant).clone()
     }
 
     fn broken(at_s: u64, seen: &str) -> IndicatorState {
@@ -397,7 +397,7 @@ mod tests {
         for &(second, are_due, acknowledged) in looks {
             lights.observe(at(second), &[], Writes { are_due, acknowledged });
         }
-        of(&lights.current(), "V14").clone()
+        indicator_state(&lights.current(), "V14").clone()
     }
 
     #[test]

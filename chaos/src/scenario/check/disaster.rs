@@ -38,10 +38,10 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     for code in disaster.floors.iter().chain(disaster.successors.keys()) {
         ensure!(codes.contains(code), "disaster: {code} is not in traffic.series");
     }
-    for (sealed, successor) in &disaster.successors {
+    for (retired, successor) in &disaster.successors {
         ensure!(
-            !disaster.floors.contains(sealed),
-            "disaster.successors: {sealed} has a floor, so it is not sealed"
+            !disaster.floors.contains(retired),
+            "disaster.successors: {retired} has a floor, so it is not retired"
         );
         check_series_code("disaster.successors", successor)?;
         ensure!(

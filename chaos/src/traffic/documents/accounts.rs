@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_chaos_client::{BatchCall, Gateway, Transport, consistency};
-use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, mark_direct};
+use stampede_chaos_history::wire::uploads::{ACCOUNT_TAG, mark_direct};
 use stampede_chaos_history::{
     Consistency, Digest, DocumentCall, HistoryClosed, OrderId, OrderState, Outcome, Purpose, Query,
     Read, ReadAnswer, Report, Request, Text, WriteAnswer, Written,
@@ -46,7 +46,7 @@ impl OpenReports {
 
 /// Starts the account buyers on schedule, from now. They count among those of the traffic.
 pub fn run_arrivals<'a>(
-    market: &'a Arc<Workload>,
+    workload: &'a Arc<Workload>,
     scenario: &'a Scenario,
     seed: u64,
     epoch_ms: u64,
@@ -57,28 +57,28 @@ pub fn run_arrivals<'a>(
         for nth in 0.. {
             let after = Duration::from_secs(nth.into()) / rate.per_second();
             sleep_until(start + after).await;
-            if after >= scenario.traffic_length() && !market.overtime.is_on() {
+            if after >= scenario.traffic_length() && !workload.overtime.is_on() {
                 return;
             }
             let buyer = AccountBuyer::new(
-                market,
+                workload,
                 scenario,
                 (seed, epoch_ms),
                 limits::OLD_ACCOUNT_BUYERS + nth,
             );
-            let its_market = Arc::clone(market);
-            if !market
+            let its_workload = Arc::clone(workload);
+            if !workload
                 .buyers
-                .admit(async move { its_market.note_closed(Box::pin(buyer.run()).await) })
+                .admit(async move { its_workload.note_closed(Box::pin(buyer.run()).await) })
             {
-                market.gauges.shed.fetch_add(1, Ordering::Relaxed);
+                workload.gauges.shed.fetch_add(1, Ordering::Relaxed);
             }
         }
     })
 }
 
 pub(crate) struct AccountBuyer {
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
     number: u32,
     rng: ChaCha8Rng,
     account: Text,
@@ -88,7 +88,7 @@ pub(crate) struct AccountBuyer {
 
 impl AccountBuyer {
     pub(crate) fn new(
-        market: &Arc<Workload>,
+        workload: &Arc<Workload>,
         scenario: &Scenario,
         (seed, epoch_ms): (u64, u64),
         nth: u32,
@@ -97,8 +97,8 @@ impl AccountBuyer {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(number.into());
         let account: Text =
-            format!("{}{ACCOUNT_MARK}{number}", scenario.account_prefix_of(nth)).into();
-        let now_ms = epoch_ms + market.client.recorder().now_ns() / 1_000_000;
+            format!("{}{ACCOUNT_TAG}{number}", scenario.account_prefix_of(nth)).into();
+        let now_ms = epoch_ms + workload.client.recorder().now_ns() / 1_000_000;
         let first = &scenario.traffic.series[0];
         let series = first.code.as_bytes().try_into().expect("checked: three characters");
         let purchases = [1, 2].map(|charge: u32| {
@@ -118,13 +118,13 @@ impl AccountBuyer {
             let charge = Charge { has_second_id: true, first_node: number as usize, ..charge };
             (Request::PlaceOrder { order, account: account.clone(), series, quantity }, charge)
         });
-        Self { market: Arc::clone(market), number, rng, account, purchases }
+        Self { workload: Arc::clone(workload), number, rng, account, purchases }
     }
 
     pub(crate) async fn run(self) -> Result<(), HistoryClosed> {
-        let market = Arc::clone(&self.market);
-        let cluster_lost = market.loss_of_this_cluster();
-        if !market.client.finds_refund_service().await || !self.place_orders().await? {
+        let workload = Arc::clone(&self.workload);
+        let cluster_lost = workload.loss_of_this_cluster();
+        if !workload.client.finds_refund_service().await || !self.place_orders().await? {
             return Ok(());
         }
         // Its page tokens and codes may be from a history that a restore loses.
@@ -141,14 +141,14 @@ impl AccountBuyer {
         // The order that is placed last is paid first, so its stamp is the account's oldest.
         for (_, charge) in self.purchases.iter().rev() {
             // The provider drops the sender only if the history is closed.
-            self.market
+            self.workload
                 .provider
-                .charge(&self.market, charge.clone())
+                .charge(&self.workload, charge.clone())
                 .await
                 .map_err(|_| HistoryClosed)?;
         }
         // After a restore that lost the payment, these would record another one.
-        if self.market.records.is_none() {
+        if self.workload.records.is_none() {
             for (purpose, request) in self.purchases[0].1.calls_by_second_id() {
                 self.send(purpose, request).await?;
             }
@@ -172,9 +172,9 @@ impl AccountBuyer {
 
     /// Places both orders in one batch, and repeats each alone. Returns whether both are placed.
     async fn place_orders(&self) -> Result<bool, HistoryClosed> {
-        let client = &self.market.client;
+        let client = &self.workload.client;
         let requests = self.purchases.clone().map(|(place, _)| place);
-        let session = self.market.provider.session();
+        let session = self.workload.provider.session();
         let intended_ns = client.recorder().now_ns();
         let node = client
             .node_ids()
@@ -216,7 +216,7 @@ impl AccountBuyer {
         self.send(Purpose::Duplicate, from_order(large, document, "copy-1")).await?;
         self.send(Purpose::Conflict, from_order(small, document, "copy-1")).await?;
         self.send(Purpose::Conflict, from_order(large, other, "copy-1")).await?;
-        self.market.insist_twice(from_order(large, document, "copy-2")).await?;
+        self.workload.insist_twice(from_order(large, document, "copy-2")).await?;
         self.stamp(Purpose::Duplicate, document, "").await?;
         self.send(Purpose::Conflict, from_order(large, other, "copy-3")).await?;
         self.stamp(Purpose::Conflict, other, "").await.map(drop)
@@ -272,7 +272,7 @@ impl AccountBuyer {
 
     /// The buyers take turns at these reads, because each costs a node as much as many orders.
     async fn read_console(&mut self) -> Result<(), HistoryClosed> {
-        if !self.market.client.has_every_role {
+        if !self.workload.client.has_every_role {
             return Ok(());
         }
         let account = self.account.clone();
@@ -297,7 +297,7 @@ impl AccountBuyer {
         ];
         let only_contested: bool = self.rng.random();
         let kind = self.number as usize % REPORTS;
-        let Some(_open) = self.market.open_reports.open(kind) else { return Ok(()) };
+        let Some(_open) = self.workload.open_reports.open(kind) else { return Ok(()) };
         let mut read = reads[kind].clone();
         for _ in 0..limits::CONSOLE_READS_MAX {
             let Some(answer) = self.query(read.clone()).await? else { break };
@@ -345,12 +345,12 @@ impl AccountBuyer {
             })
             .await?;
         }
-        if !self.market.client.is_local {
+        if !self.workload.client.is_local {
             return Ok(());
         }
         let file = mark_direct(self.rng.random());
         let mut places = vec![receipt.place];
-        if self.market.client.has_every_role {
+        if self.workload.client.has_every_role {
             let seal = |document, file| {
                 Request::Document(Box::new(DocumentCall::RecordSeal {
                     code: code.clone(),
@@ -370,7 +370,7 @@ impl AccountBuyer {
         self.query(Query::CheckStamp { code: code.clone(), document: digest, order }).await?;
         self.query(Query::GetStampQr { code: code.clone() }).await?;
         for receipt in
-            places.into_iter().filter_map(|place| self.market.client.receipts.of_document(place))
+            places.into_iter().filter_map(|place| self.workload.client.receipts.for_document(place))
         {
             let stamping = Some(Box::new((document, *series, *number)));
             let account = self.account.clone();
@@ -396,7 +396,7 @@ impl AccountBuyer {
             reference: reference.into(),
         };
         let way = if self.rng.random_ratio(1, 3) { Transport::Stream } else { UNARY };
-        self.market.insist(purpose, Request::Document(Box::new(call)), way).await
+        self.workload.insist(purpose, Request::Document(Box::new(call)), way).await
     }
 
     async fn query(&self, query: Query) -> Result<Option<ReadAnswer>, HistoryClosed> {
@@ -405,7 +405,7 @@ impl AccountBuyer {
     }
 
     async fn send(&self, purpose: Purpose, request: Request) -> Result<Outcome, HistoryClosed> {
-        self.market.insist(purpose, request, UNARY).await
+        self.workload.insist(purpose, request, UNARY).await
     }
 }
 

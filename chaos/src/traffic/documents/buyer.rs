@@ -8,7 +8,7 @@ use std::sync::Arc;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_chaos_client::Transport;
-use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, Upload};
+use stampede_chaos_history::wire::uploads::{ACCOUNT_TAG, Upload};
 use stampede_chaos_history::{
     HistoryClosed, OrderId, Outcome, PaymentOutcome, Purpose, Request, WriteAnswer, Written,
     order_text,
@@ -34,7 +34,7 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
     rng.set_stream(number.into());
     let use_case = use_case(&traffic.terms, nth, &mut rng);
     let shares = traffic.terms.shares;
-    let account = format!("{}{ACCOUNT_MARK}{number}", account_prefix(&traffic, nth));
+    let account = format!("{}{ACCOUNT_TAG}{number}", account_prefix(&traffic, nth));
     let mut orders = Vec::new();
     for (quantity, charge) in QUANTITIES.into_iter().zip(1..) {
         let Some(order) =
@@ -95,14 +95,14 @@ async fn pay_for_order(
     (buyer, nth): (u32, u32),
     quantity: u32,
 ) -> Result<Option<OrderId>, HistoryClosed> {
-    let DocumentTraffic { market, scenario, epoch_ms, .. } = traffic;
-    let now_ms = epoch_ms + market.client.recorder().now_ns() / 1_000_000;
+    let DocumentTraffic { workload, scenario, epoch_ms, .. } = traffic;
+    let now_ms = epoch_ms + workload.client.recorder().now_ns() / 1_000_000;
     let order =
         uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random()).into_uuid().into_bytes();
     let series =
         scenario.traffic.series[0].code.as_bytes().try_into().expect("checked: three characters");
     let place = Request::PlaceOrder { order, account: account.into(), series, quantity };
-    let placed = market
+    let placed = workload
         .insist(Purpose::Traffic, place, Transport::Unary { deadline_on_wire: false })
         .await?;
     let Outcome::Written(Written { answer: WriteAnswer::Placed { amount_idr, .. }, .. }) = placed
@@ -114,7 +114,7 @@ async fn pay_for_order(
         refundable::draw_method(&mut charge, rng);
     }
     // The provider drops the sender only if the history is closed.
-    let paid = market.provider.charge(market, charge).await.map_err(|_| HistoryClosed)?;
+    let paid = workload.provider.charge(workload, charge).await.map_err(|_| HistoryClosed)?;
     let is_issued = matches!(paid, Outcome::Written(it) if it.answer.payment_outcome() == Some(PaymentOutcome::Applied));
     Ok(is_issued.then_some(order))
 }

@@ -43,7 +43,7 @@ pub struct Endpoints {
 }
 
 pub struct DocumentTraffic {
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
     scenario: Scenario,
     terms: Documents,
     seed: u64,
@@ -73,7 +73,7 @@ impl Drop for Attempt<'_> {
 
 impl DocumentTraffic {
     pub fn new(
-        market: &Arc<Workload>,
+        workload: &Arc<Workload>,
         scenario: &Scenario,
         Endpoints { nodes, sealers, key }: Endpoints,
         folder: &RunFolder,
@@ -84,7 +84,7 @@ impl DocumentTraffic {
             channel(client, &dialer.in_role(Role::Portal))
         };
         Ok(Arc::new(Self {
-            market: Arc::clone(market),
+            workload: Arc::clone(workload),
             scenario: scenario.clone(),
             terms: scenario.documents.context("the scenario has no documents")?,
             seed,
@@ -108,13 +108,13 @@ impl DocumentTraffic {
                     start + Duration::from_secs(nth.into()) / self.terms.buyers.per_second(),
                 )
                 .await;
-                if nth >= self.scenario.document_buyers() && !self.market.overtime.is_on() {
+                if nth >= self.scenario.document_buyers() && !self.workload.overtime.is_on() {
                     return;
                 }
-                let market = Arc::clone(&self.market);
+                let workload = Arc::clone(&self.workload);
                 let session = buyer::buy(Arc::clone(&self), nth);
-                if !self.market.buyers.admit(async move { market.note_closed(session.await) }) {
-                    self.market.gauges.shed.fetch_add(1, Ordering::Relaxed);
+                if !self.workload.buyers.admit(async move { workload.note_closed(session.await) }) {
+                    self.workload.gauges.shed.fetch_add(1, Ordering::Relaxed);
                 }
             }
         })
@@ -141,7 +141,7 @@ impl DocumentTraffic {
             return None;
         }
         if !upload.is_preview {
-            self.market.keep_file_receipt(&upload, &response);
+            self.workload.keep_file_receipt(&upload, &response);
             let file = sha256(&response.file);
             let changed = sha256(&[&response.file[..], b"\n"].concat());
             self.files.lock().insert((response.code.clone(), file), changed);
@@ -262,11 +262,11 @@ impl DocumentTraffic {
     }
 
     fn backoff(&self, jitter: usize) -> Backoff {
-        Backoff::new(&self.market.clients, 1, u32::try_from(jitter).unwrap_or_default())
+        Backoff::new(&self.workload.clients, 1, u32::try_from(jitter).unwrap_or_default())
     }
 
     fn now_ns(&self) -> u64 {
-        self.market.client.recorder().now_ns()
+        self.workload.client.recorder().now_ns()
     }
 
     fn record(&self, call: Call) {

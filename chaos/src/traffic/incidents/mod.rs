@@ -123,7 +123,7 @@ impl Workload {
 
 /// Plays the part of an incident that comes before the buyer's payment.
 pub(crate) async fn before_payment(
-    market: &Workload,
+    workload: &Workload,
     buyer: &Buyer,
     incident: &Incident,
 ) -> Result<(), HistoryClosed> {
@@ -133,7 +133,7 @@ pub(crate) async fn before_payment(
     let (payment, amount_idr, document) = match incident {
         Incident::SellerFault => return Ok(()),
         Incident::Reversed { .. } => {
-            market.provider.keep_from_clerk(&charge.payment);
+            workload.provider.keep_from_clerk(&charge.payment);
             return Ok(());
         }
         // One zero too many.
@@ -147,19 +147,19 @@ pub(crate) async fn before_payment(
             *document,
         ),
     };
-    market.provider.keep_from_clerk(&payment);
+    workload.provider.keep_from_clerk(&payment);
     let wrong =
         Request::RecordPayment { payment: payment.clone(), order, amount_idr, details: None };
-    let Some(entry) = market.enter_wrongly(wrong).await? else { return Ok(()) };
+    let Some(entry) = workload.enter_wrongly(wrong).await? else { return Ok(()) };
     if let Some(document) = document {
-        market.insist(Purpose::Traffic, Request::StampDocument { order, document }, UNARY).await?;
+        workload.insist(Purpose::Traffic, Request::StampDocument { order, document }, UNARY).await?;
     }
-    market.correct(&payment, entry).await
+    workload.correct(&payment, entry).await
 }
 
 /// Plays the rest of an incident, once the buyer has paid and used the stamps.
 pub(crate) async fn after_use(
-    market: &Workload,
+    workload: &Workload,
     buyer: &Buyer,
     incident: &Incident,
 ) -> Result<(), HistoryClosed> {
@@ -168,30 +168,30 @@ pub(crate) async fn after_use(
     let consistency = Consistency::Linearizable;
     match incident {
         Incident::Reversed { after_payout, reversals, then } => {
-            let is_paid = *after_payout && market.pay_if_due(&charge.payment).await?;
+            let is_paid = *after_payout && workload.pay_if_due(&charge.payment).await?;
             // The ledger takes a settlement and a later refund for one payout. Here they are two.
-            if market.reverse_all(charge, reversals, !is_paid).await? && *after_payout {
-                market.pay_if_due(&charge.payment).await?;
+            if workload.reverse_all(charge, reversals, !is_paid).await? && *after_payout {
+                workload.pay_if_due(&charge.payment).await?;
             }
             if let Some(void) = then {
-                market.insist(Purpose::Traffic, void.clone(), UNARY).await?;
+                workload.insist(Purpose::Traffic, void.clone(), UNARY).await?;
             }
         }
-        Incident::SellerFault => market.insist_twice(Request::VoidForSellerFault { order }).await?,
+        Incident::SellerFault => workload.insist_twice(Request::VoidForSellerFault { order }).await?,
         Incident::WrongAmount | Incident::WrongOrder { .. } => {}
     }
-    market.look_up(Request::GetPayment { payment: charge.payment.clone(), consistency }).await?;
+    workload.look_up(Request::GetPayment { payment: charge.payment.clone(), consistency }).await?;
     // Stamps are used from the first, and revoked from the last.
     let Some(ReadAnswer::Order(seen)) =
-        market.look_up(Request::GetOrder { order, consistency }).await?
+        workload.look_up(Request::GetOrder { order, consistency }).await?
     else {
         return Ok(());
     };
     let Some(serials) = seen.serials else { return Ok(()) };
     for offset in [0, serials.quantity.saturating_sub(1)] {
         let code =
-            market.codes.code(serials.series, serials.first_number + u64::from(offset)).into();
-        market.look_up(Request::VerifySerial { code, consistency, document: None }).await?;
+            workload.codes.code(serials.series, serials.first_number + u64::from(offset)).into();
+        workload.look_up(Request::VerifySerial { code, consistency, document: None }).await?;
     }
     Ok(())
 }

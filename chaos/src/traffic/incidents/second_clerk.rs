@@ -19,8 +19,8 @@ const ORDER: OrderId = uuid::uuid!("00000000-0001-7000-8000-000000000001").into_
 ///
 /// # Errors
 /// The history can no longer be written.
-pub async fn enter_with_approval(market: &Workload) -> Result<(), HistoryClosed> {
-    if !market.client.has_second_clerk || !market.client.finds_refund_service().await {
+pub async fn enter_with_approval(workload: &Workload) -> Result<(), HistoryClosed> {
+    if !workload.client.has_second_clerk || !workload.client.finds_refund_service().await {
         return Ok(());
     }
     let policy = RefundPolicy {
@@ -28,12 +28,12 @@ pub async fn enter_with_approval(market: &Workload) -> Result<(), HistoryClosed>
         second_clerk_above_idr: Some(THRESHOLD_IDR),
         ..RefundPolicy::default()
     };
-    market.insist_twice(Request::SetRefundPolicy(policy)).await?;
+    workload.insist_twice(Request::SetRefundPolicy(policy)).await?;
     let payment = PaymentName { gateway: "manual".into(), payment_id: "m-large".into() };
-    market.provider.keep_from_clerk(&payment);
+    workload.provider.keep_from_clerk(&payment);
     let approve = |request: &Request| {
         let (payment, entry) = manual_entry(request).expect("it is a manual entry");
-        market.insist_twice(Request::refund_step(payment, RefundStep::Approve(entry)))
+        workload.insist_twice(Request::refund_step(payment, RefundStep::Approve(entry)))
     };
 
     let wrong = Request::RecordPayment {
@@ -42,13 +42,13 @@ pub async fn enter_with_approval(market: &Workload) -> Result<(), HistoryClosed>
         amount_idr: AMOUNT_IDR,
         details: None,
     };
-    market.enter_wrongly(wrong.clone()).await?;
+    workload.enter_wrongly(wrong.clone()).await?;
     approve(&wrong).await?;
-    let Some(entry) = market.enter_wrongly(wrong).await? else { return Ok(()) };
+    let Some(entry) = workload.enter_wrongly(wrong).await? else { return Ok(()) };
 
     let correction =
         Request::CorrectEntry { payment: payment.clone(), entry, reason: "mistyped".into() };
-    market.insist(Purpose::Conflict, correction.clone(), UNARY).await?;
+    workload.insist(Purpose::Conflict, correction.clone(), UNARY).await?;
     approve(&correction).await?;
-    market.correct(&payment, entry).await
+    workload.correct(&payment, entry).await
 }

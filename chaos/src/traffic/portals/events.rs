@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::{Context, ensure};
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
-use stampede_chaos_history::wire::portals::{Page, Progress, Secret, Seen, portal_name};
+use stampede_chaos_history::wire::portals::{PortalFeedPage, Progress, Secret, Seen, portal_name};
 use stampede_chaos_proto::admin::change_endpoint_request::Change;
 use stampede_chaos_proto::admin::endpoint_service_client::EndpointServiceClient;
 use stampede_chaos_proto::admin::{
@@ -140,7 +140,7 @@ impl PortalTraffic {
                 ListEventsRequest { cursor, page_size, wait_ms, ..ListEventsRequest::default() };
             async move { EventServiceClient::new(node).list_events(request).await }
         };
-        let nodes = self.market.client.channels_of(&feed.portal);
+        let nodes = self.workload.client.channels_of(&feed.portal);
         let page = match self.until_answered(&nodes, call).await? {
             Ok(page) => page,
             Err(refusal) => return self.resume_feed(feed, &refusal).map(|()| true),
@@ -158,7 +158,7 @@ impl PortalTraffic {
             feed.latest.fetch_max(last.position.unwrap_or_default().log_index, Ordering::Relaxed);
         }
         if !page.events.is_empty() {
-            self.record(Seen::Page(Page { portal: feed.portal.clone(), events: page.events }));
+            self.record(Seen::Page(PortalFeedPage { portal: feed.portal.clone(), events: page.events }));
         }
         Ok(page.has_more)
     }
@@ -221,7 +221,7 @@ impl PortalTraffic {
         Ok(changed
             .receipt
             .and_then(|receipt| receipt.position)
-            .context("the response has no receipt")?
+            .context("the response has no commit info")?
             .log_index)
     }
 

@@ -24,9 +24,9 @@ const FIRST_ORDER: u64 = 1 << 32;
 /// The orders that a flood may have offered after `elapsed`, if the cluster has decided so many.
 fn allowance(flood: Flood, elapsed: std::time::Duration, decided: u64) -> u64 {
     let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
-    let floor = 1 + u64::try_from(elapsed.as_millis() / limits::FLOOD_FLOOR_INTERVAL.as_millis())
+    let batches_min = 1 + u64::try_from(elapsed.as_millis() / limits::FLOOD_INTERVAL_MAX.as_millis())
         .unwrap_or_default();
-    let wanted = decided * u64::from(flood.times_capacity) + floor * u64::from(flood.batch);
+    let wanted = decided * u64::from(flood.times_capacity) + batches_min * u64::from(flood.batch);
     wanted.min(elapsed_ms * u64::from(flood.orders.per_second()) / 1_000)
 }
 
@@ -38,10 +38,10 @@ impl PortalTraffic {
         time: Range<Instant>,
     ) -> Result<(), HistoryClosed> {
         sleep_until(time.start).await;
-        let market = &self.market;
-        let session = self.market.provider.session();
-        let nodes: Vec<u16> = market.client.node_ids().collect();
-        let placed_before = market.gauges.placed.load(Ordering::Relaxed);
+        let workload = &self.workload;
+        let session = self.workload.provider.session();
+        let nodes: Vec<u16> = workload.client.node_ids().collect();
+        let placed_before = workload.gauges.placed.load(Ordering::Relaxed);
         let mut nodes = nodes.into_iter().cycle();
         let mut ticks = interval(limits::FLOOD_TICK);
         let mut in_flight = FuturesUnordered::new();
@@ -50,7 +50,7 @@ impl PortalTraffic {
         let mut decided = 0;
         let mut next_order = FIRST_ORDER;
         while Instant::now() < time.end {
-            let of_others = market.gauges.placed.load(Ordering::Relaxed) - placed_before;
+            let of_others = workload.gauges.placed.load(Ordering::Relaxed) - placed_before;
             let allowed = allowance(flood, time.start.elapsed(), decided + of_others);
             while in_flight.len() < flood.senders as usize
                 && offered + u64::from(flood.batch) <= allowed
@@ -104,7 +104,7 @@ impl PortalTraffic {
         purpose: Purpose,
         requests: Vec<Request>,
     ) -> Result<(u64, Vec<Request>), HistoryClosed> {
-        let client = &self.market.client;
+        let client = &self.workload.client;
         let call = BatchCall {
             session,
             intended_ns: client.recorder().now_ns(),
@@ -118,7 +118,7 @@ impl PortalTraffic {
         for (request, (_, outcome)) in requests.into_iter().zip(results) {
             match outcome {
                 Outcome::NotDone { .. } => not_done.push(request),
-                Outcome::Unknown { .. } => self.market.left_unknown.lock().push(request),
+                Outcome::Unknown { .. } => self.workload.left_unknown.lock().push(request),
                 Outcome::Written(_) | Outcome::Read(_) | Outcome::Refused { .. } => decided += 1,
             }
         }
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flood_follows_the_decided_orders_between_its_floor_and_its_limit() {
+    fn flood_follows_the_decided_orders_between_its_minimum_and_its_limit() {
         let orders = Rate::try_from("50000/s".to_owned()).unwrap();
         let flood = Flood {
             times_capacity: 10,

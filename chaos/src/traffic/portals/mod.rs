@@ -30,7 +30,7 @@ use super::Workload;
 use crate::limits;
 
 pub struct PortalTraffic {
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
     scenario: Scenario,
     terms: Portals,
     seed: u64,
@@ -51,7 +51,7 @@ pub struct PortalTraffic {
 impl PortalTraffic {
     /// Sets the default quota and the endpoints. Returns `None` if the scenario has no portals.
     pub fn start<'a>(
-        market: &'a Arc<Workload>,
+        workload: &'a Arc<Workload>,
         scenario: &'a Scenario,
         nodes: &'a [NodeAddress],
         folder: &'a RunFolder,
@@ -61,7 +61,7 @@ impl PortalTraffic {
             let Some(terms) = scenario.portals else { return Ok(None) };
             let feeds = terms.webhooks.map_or(0, |_| terms.count);
             let traffic = Arc::new(Self {
-                market: Arc::clone(market),
+                workload: Arc::clone(workload),
                 scenario: scenario.clone(),
                 terms,
                 seed,
@@ -123,7 +123,7 @@ impl PortalTraffic {
     }
 
     fn now_ms(&self) -> u64 {
-        self.epoch_ms + self.market.client.recorder().now_ns() / 1_000_000
+        self.epoch_ms + self.workload.client.recorder().now_ns() / 1_000_000
     }
 
     /// A UUID of version 7. `tail` must be unique among the portals' own orders.

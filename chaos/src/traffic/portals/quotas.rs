@@ -62,7 +62,7 @@ impl PortalTraffic {
             let account = format!("{portal}.operator").into();
             // A stream has no key, so the flood does not get these orders shed.
             let place = Request::PlaceOrder { order, account, series, quantity };
-            self.market.insist(Purpose::Traffic, place, Transport::Stream).await?;
+            self.workload.insist(Purpose::Traffic, place, Transport::Stream).await?;
         }
         self.list_quotas().await?;
         self.set_quota(&portal, 2, halved).await?;

@@ -43,7 +43,7 @@ impl PortalTraffic {
 
     /// Moves a cursor of the lost history to where the refusal says. Any other refusal is an error.
     pub(super) fn resume_feed(&self, feed: &Feed, refusal: &Status) -> anyhow::Result<()> {
-        let resumed = resume_point(refusal).filter(|_| self.market.is_after_disaster());
+        let resumed = resume_point(refusal).filter(|_| self.workload.is_after_disaster());
         let mut cursor = feed.cursor.lock();
         let Some((next, restored_at_index)) = resumed.filter(|(next, _)| *next != *cursor) else {
             bail!("{}", refusal.message());

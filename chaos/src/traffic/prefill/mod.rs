@@ -31,15 +31,15 @@ pub(super) use self::old_requests::OldRequests;
 const FIRST_BUYER: u32 = 1 << 28;
 
 pub struct Prefill {
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
     scenario: Scenario,
     seed: u64,
     epoch_ms: u64,
 }
 
 impl Prefill {
-    pub fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
-        Self { market: Arc::clone(market), scenario: scenario.clone(), seed, epoch_ms }
+    pub fn new(workload: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
+        Self { workload: Arc::clone(workload), scenario: scenario.clone(), seed, epoch_ms }
     }
 
     /// The nth order, for one stamp of the first series, and its charge. Their ids are older than
@@ -71,9 +71,9 @@ impl Prefill {
         request: Request,
         first_node: usize,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let session = self.market.provider.session();
-        let intended_ns = self.market.client.recorder().now_ns();
-        self.market
+        let session = self.workload.provider.session();
+        let intended_ns = self.workload.client.recorder().now_ns();
+        self.workload
             .until_known(RetryableCall {
                 session,
                 intended_ns,
@@ -87,35 +87,35 @@ impl Prefill {
 
     /// One buyer of the scenario's own kind, whose refunds are paid at once.
     async fn buy_as_usual(&self, nth: u32) -> Result<(), HistoryClosed> {
-        let market = &self.market;
+        let workload = &self.workload;
         let number = FIRST_BUYER + self.scenario.traffic.prefill + nth;
-        let now_ns = market.client.recorder().now_ns();
+        let now_ns = workload.client.recorder().now_ns();
         let plan =
             plan::buyer(&self.scenario, self.seed, number, self.epoch_ms + now_ns / 1_000_000);
         let payments: Vec<_> = plan.payments.iter().map(|charge| charge.payment.clone()).collect();
-        buyer::buy(market, plan, now_ns).await?;
+        buyer::buy(workload, plan, now_ns).await?;
         let has_clerk = self.scenario.traffic.shares.settle_refund > Share::default();
         for payment in payments
             .iter()
-            .filter(|payment| has_clerk && !market.provider.is_kept_from_clerk(payment))
+            .filter(|payment| has_clerk && !workload.provider.is_kept_from_clerk(payment))
         {
-            market.pay_if_due(payment).await?;
+            workload.pay_if_due(payment).await?;
         }
         Ok(())
     }
 
     async fn send_every_kind(&self) -> Result<(), HistoryClosed> {
-        let market = &self.market;
+        let workload = &self.workload;
         let scenario = &self.scenario;
         if let Some(policy) = &scenario.traffic.policy {
-            operator::set_policy(market, policy).await?;
+            operator::set_policy(workload, policy).await?;
         }
         let accounts = scenario
             .calls
             .and_then(|calls| calls.account_buyers)
             .map_or(0, |_| limits::OLD_ACCOUNT_BUYERS);
         let with_account = |nth| {
-            Box::pin(AccountBuyer::new(market, scenario, (self.seed, self.epoch_ms), nth).run())
+            Box::pin(AccountBuyer::new(workload, scenario, (self.seed, self.epoch_ms), nth).run())
         };
         stream::iter(0..accounts)
             .map(with_account)
@@ -145,9 +145,9 @@ impl Prefill {
                     "an order was not accepted: {placed:?}"
                 );
                 let paid = self
-                    .market
+                    .workload
                     .provider
-                    .charge(&self.market, charge)
+                    .charge(&self.workload, charge)
                     .await
                     .context("a notification was not delivered")?;
                 ensure!(
@@ -177,7 +177,7 @@ impl Prefill {
             let orders = self.scenario.traffic.prefill;
             let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
             let mut old = self
-                .market
+                .workload
                 .old_requests
                 .as_ref()
                 .map(OldRequests::take)
@@ -197,7 +197,7 @@ impl Prefill {
 
     async fn repeat(&self, requests: Sample) -> Result<(), HistoryClosed> {
         let repeat = |(request, way)| async move {
-            self.market.insist(Purpose::Duplicate, request, way).await.map(drop)
+            self.workload.insist(Purpose::Duplicate, request, way).await.map(drop)
         };
         stream::iter(requests)
             .map(repeat)

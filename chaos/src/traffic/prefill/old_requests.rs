@@ -17,7 +17,7 @@ enum Kind {
 }
 
 impl Kind {
-    fn of(request: &Request) -> Self {
+    fn from_request(request: &Request) -> Self {
         match request {
             Request::Document(call) => Self::Document(discriminant(call)),
             Request::Query(query) => Self::Query(discriminant(query)),
@@ -55,7 +55,7 @@ impl OldRequests {
             return;
         }
         let mut kinds = self.kinds.lock();
-        let kind = Kind::of(request);
+        let kind = Kind::from_request(request);
         let Some(kinds) = kinds.as_mut() else { return };
         let at = kinds.iter().position(|(there, _)| *there == kind).unwrap_or_else(|| {
             kinds.push((kind, Vec::new()));

@@ -47,7 +47,7 @@ use crate::limits;
 pub(super) use self::accounts::Accounts;
 
 pub struct RefundProvider {
-    market: Arc<Workload>,
+    workload: Arc<Workload>,
     terms: Refunds,
     seed: u64,
     times: RefundTimes,
@@ -64,13 +64,13 @@ pub struct RefundProvider {
 
 impl RefundProvider {
     fn new(
-        market: &Arc<Workload>,
+        workload: &Arc<Workload>,
         scenario: &Scenario,
         nodes: &[NodeAddress],
         seed: u64,
     ) -> Option<Arc<Self>> {
         Some(Arc::new(Self {
-            market: Arc::clone(market),
+            workload: Arc::clone(workload),
             terms: scenario.refunds?,
             seed,
             times: scenario.refund_times(),
@@ -89,13 +89,13 @@ impl RefundProvider {
     /// # Errors
     /// The nodes cannot reach the tool, or they refuse the refund policy.
     pub fn start<'a>(
-        market: &'a Arc<Workload>,
+        workload: &'a Arc<Workload>,
         scenario: &'a Scenario,
         (nodes, listener): (&'a [NodeAddress], Option<&'a TcpListener>),
         seed: u64,
     ) -> BoxFuture<'a, anyhow::Result<Option<Arc<Self>>>> {
         Box::pin(async move {
-            let Some(provider) = Self::new(market, scenario, nodes, seed) else { return Ok(None) };
+            let Some(provider) = Self::new(workload, scenario, nodes, seed) else { return Ok(None) };
             let listener =
                 listener.context("refunds need nodes that the tool started")?.try_clone()?;
             listener.set_nonblocking(true)?;
@@ -147,7 +147,7 @@ impl RefundProvider {
     }
 
     fn accounts(&self) -> &Accounts {
-        &self.market.provider.accounts
+        &self.workload.provider.accounts
     }
 
     /// Runs `task` until the books are closed.

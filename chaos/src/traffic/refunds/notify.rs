@@ -100,7 +100,7 @@ impl RefundProvider {
             Gateway::Xendit => xendit::notification(account, transfer),
         };
         // Only a restore can lose the payment of a refund.
-        let may_record_payment = is_from_midtrans && self.market.records.is_some();
+        let may_record_payment = is_from_midtrans && self.workload.records.is_some();
         let report = may_record_payment.then(|| charge.notice());
         let notice = Notice {
             account: shared.clone(),
@@ -124,18 +124,18 @@ impl RefundProvider {
 
     async fn deliver(self: Arc<Self>, notice: Notice, delay: Duration, first_node: usize) {
         sleep(delay).await;
-        let market = &self.market;
+        let workload = &self.workload;
         let mut pause = limits::REFUND_NOTICE_PAUSE_MIN;
         let mut recorded_by_node = None;
         let mut refusals = 0;
         for turn in first_node.. {
             if let Some(report) = &notice.report
-                && market.is_after_disaster()
+                && workload.is_after_disaster()
                 && recorded_by_node.is_none()
             {
-                market.left_unknown.lock().push(report.clone());
+                workload.left_unknown.lock().push(report.clone());
                 recorded_by_node =
-                    market.client.expect_indirect(market.provider.session(), report.clone()).ok();
+                    workload.client.expect_indirect(workload.provider.session(), report.clone()).ok();
             }
             let status =
                 self.notifier.post(turn, &notice, &self.secrets.xendit_callback_token).await;
@@ -145,7 +145,7 @@ impl RefundProvider {
             if status == Some(StatusCode::UNPROCESSABLE_ENTITY) {
                 refusals += 1;
             }
-            let may_lack_refund = notice.is_of_link && market.is_after_disaster();
+            let may_lack_refund = notice.is_of_link && workload.is_after_disaster();
             if may_lack_refund && refusals > limits::LINK_NOTICE_RETRIES_MAX {
                 return;
             }

@@ -37,7 +37,7 @@ impl RefundProvider {
         self.note(&account.lock(), Mishap::DailyCap);
         sleep(limits::CAP_LIFTED_AFTER).await;
         let lifted = self.set_policy(2, limits::LIFTED_CAP_IDR).await;
-        self.market.note_closed(lifted.map(drop));
+        self.workload.note_closed(lifted.map(drop));
     }
 
     async fn set_policy(
@@ -53,11 +53,11 @@ impl RefundProvider {
             daily_cap_idr,
             ..Default::default()
         };
-        let session = self.market.provider.session();
-        let intended_ns = self.market.client.recorder().now_ns();
+        let session = self.workload.provider.session();
+        let intended_ns = self.workload.client.recorder().now_ns();
         let request = Request::SetRefundPolicy(policy);
         let way = Transport::Unary { deadline_on_wire: false };
-        self.market
+        self.workload
             .until_known(RetryableCall {
                 session,
                 intended_ns,

@@ -43,7 +43,7 @@ impl Gateways {
         let (_, recorder) = HistoryWriter::create(&history, RunClock::start()).unwrap();
         let client = Client::new(&[], &GatewaySecrets::default(), &recorder, &scenario.clients);
         let codes = SerialCodes::from_hex(&"0".repeat(64)).unwrap();
-        let market = Workload::new(client, &scenario, Arc::default(), codes);
+        let workload = Workload::new(client, &scenario, Arc::default(), codes);
         for (gateway, id, method) in [
             (Gateway::Midtrans, "m-1", &QRIS),
             (Gateway::Midtrans, "dana-2", &DANA),
@@ -54,9 +54,9 @@ impl Gateways {
             let payment = PaymentName { gateway: gateway.name().into(), payment_id: id.into() };
             let mut charge = Charge::plain(payment, [1; 16], 20_000);
             charge.make_refundable(method);
-            market.provider.accounts.open(&charge);
+            workload.provider.accounts.open(&charge);
         }
-        let provider = RefundProvider::new(&market, &scenario, &[], 1).unwrap();
+        let provider = RefundProvider::new(&workload, &scenario, &[], 1).unwrap();
         Self { provider, later: Duration::ZERO }
     }
 

@@ -83,7 +83,7 @@ fn check_refundable(account: &Account, amount_idr: i64) -> Result<(), Refusal> {
 
 impl RefundProvider {
     pub(super) fn book(&self, account: &Account, amount_idr: i64, step: ProviderStep) {
-        self.market.note_closed(self.market.book(&account.charge, amount_idr, step));
+        self.workload.note_closed(self.workload.book(&account.charge, amount_idr, step));
     }
 
     pub(super) fn note(&self, account: &Account, mishap: Mishap) {
@@ -197,7 +197,7 @@ impl RefundProvider {
         index: usize,
     ) {
         let amount_idr = account.transfers[index].amount_idr;
-        let statement = &self.market.provider.statement;
+        let statement = &self.workload.provider.statement;
         statement.note_return(&account.charge, amount_idr, ReversalKind::Refund);
         self.notify(shared, account, index);
 

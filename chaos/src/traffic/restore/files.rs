@@ -47,13 +47,13 @@ impl Workload {
 ///
 /// # Errors
 /// A call got no definite response.
-pub fn redeem_file_receipts(market: &Workload) -> BoxFuture<'_, anyhow::Result<()>> {
+pub fn redeem_file_receipts(workload: &Workload) -> BoxFuture<'_, anyhow::Result<()>> {
     Box::pin(async move {
-        let accounts = std::mem::take(&mut records(market)?.files.lock().redemptions);
+        let accounts = std::mem::take(&mut records(workload)?.files.lock().redemptions);
         let redeem = |redemptions: Vec<Request>| async move {
-            let session = market.provider.session();
+            let session = workload.provider.session();
             for request in redemptions {
-                send(market, session, request).await?;
+                send(workload, session, request).await?;
             }
             anyhow::Ok(())
         };

@@ -114,7 +114,7 @@ impl ClientRecords {
         reference
     }
 
-    /// The successor of a sealed series, once that is open.
+    /// The successor of a retired series, once that is open.
     pub(crate) fn current_series(&self, series: SeriesCode) -> SeriesCode {
         self.successors.lock().get(&series).copied().unwrap_or(series)
     }
@@ -152,26 +152,26 @@ impl ClientRecords {
     }
 }
 
-/// Opens a series with the terms of a sealed one. The first request has no floor, and must be
+/// Opens a series with the terms of a retired one. The first request has no floor, and must be
 /// refused.
 ///
 /// # Errors
 /// The series is not open afterwards.
 pub async fn open_successor(
-    market: &Workload,
-    sealed: &Series,
+    workload: &Workload,
+    retired: &Series,
     code: &str,
     window: Span,
 ) -> anyhow::Result<()> {
-    let (old, series) = series_code(&sealed.code)
+    let (old, series) = series_code(&retired.code)
         .zip(series_code(code))
         .context("a series code must have three characters")?;
-    let Series { first_number, capacity, .. } = *sealed;
-    let face_value_idr = i64::from(sealed.face_value_idr);
+    let Series { first_number, capacity, .. } = *retired;
+    let face_value_idr = i64::from(retired.face_value_idr);
     let payment_window_ms = i64::try_from(window.ms())?;
     let without_floor =
         Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms };
-    operator::send(market, Purpose::Conflict, without_floor).await?;
+    operator::send(workload, Purpose::Conflict, without_floor).await?;
     // The old cluster never had this code.
     let floor = first_number;
     let open = Request::OpenSeriesWithFloor {
@@ -182,12 +182,12 @@ pub async fn open_successor(
         payment_window_ms,
         floor,
     };
-    let outcome = operator::send(market, Purpose::Traffic, open).await?;
+    let outcome = operator::send(workload, Purpose::Traffic, open).await?;
     ensure!(
         matches!(outcome, Some(Outcome::Written(_))),
         "series {code} could not be opened: {outcome:?}"
     );
-    if let Some(records) = &market.records {
+    if let Some(records) = &workload.records {
         records.successors.lock().insert(old, series);
     }
     Ok(())
@@ -198,15 +198,15 @@ pub async fn open_successor(
 /// # Errors
 /// The history can no longer be written.
 pub async fn verify_lost_serials(
-    market: &Workload,
+    workload: &Workload,
     kept_through: u64,
 ) -> Result<(), HistoryClosed> {
-    let lost = market.records.iter().flat_map(|records| records.sample_lost_serials(kept_through));
+    let lost = workload.records.iter().flat_map(|records| records.sample_lost_serials(kept_through));
     for (series, number) in lost.chain([(UNKNOWN_SERIES, 1)]) {
-        let code = market.codes.code(series, number).into();
+        let code = workload.codes.code(series, number).into();
         let verify =
             Request::VerifySerial { code, consistency: Consistency::Linearizable, document: None };
-        operator::send(market, Purpose::Traffic, verify).await?;
+        operator::send(workload, Purpose::Traffic, verify).await?;
     }
     Ok(())
 }

@@ -57,7 +57,7 @@ impl LostOrder {
     }
 
     /// Repeats what was lost, and goes on using the stamps that are on lost documents.
-    fn steps(mut self, market: &Workload, records: &ClientRecords) -> Vec<Request> {
+    fn steps(mut self, workload: &Workload, records: &ClientRecords) -> Vec<Request> {
         let is_voided =
             self.requests.iter().any(|request| matches!(request, Request::VoidOrder { .. }));
         let mut steps = Vec::new();
@@ -90,7 +90,7 @@ impl LostOrder {
                     ]);
                     steps.extend((is_chosen && self.random.random_ratio(1, 2)).then_some(request));
                 }
-                _ => steps.extend(verification(market, &request).into_iter().chain([request])),
+                _ => steps.extend(verification(workload, &request).into_iter().chain([request])),
             }
         }
         self.shuffled(steps)
@@ -102,10 +102,10 @@ const fn is_receipt(request: &Request) -> bool {
 }
 
 /// The verification of the document that a receipt is for.
-fn verification(market: &Workload, request: &Request) -> Option<Request> {
+fn verification(workload: &Workload, request: &Request) -> Option<Request> {
     let Request::RedeemReceipt { stamping: Some(stamping), .. } = request else { return None };
     let (document, series, number) = **stamping;
-    let code = market.codes.code(series, number).into();
+    let code = workload.codes.code(series, number).into();
     Some(Request::VerifySerial {
         code,
         consistency: Consistency::Linearizable,
@@ -113,8 +113,8 @@ fn verification(market: &Workload, request: &Request) -> Option<Request> {
     })
 }
 
-pub(super) fn records(market: &Workload) -> anyhow::Result<&ClientRecords> {
-    market.records.as_ref().context("the scenario has no disaster")
+pub(super) fn records(workload: &Workload) -> anyhow::Result<&ClientRecords> {
+    workload.records.as_ref().context("the scenario has no disaster")
 }
 
 fn lost_orders(records: &ClientRecords, kept_through: u64, seed: u64) -> Vec<LostOrder> {
@@ -125,14 +125,14 @@ fn lost_orders(records: &ClientRecords, kept_through: u64, seed: u64) -> Vec<Los
 }
 
 pub(super) async fn send(
-    market: &Workload,
+    workload: &Workload,
     session: u32,
     request: Request,
 ) -> anyhow::Result<Outcome> {
-    let intended_ns = market.client.recorder().now_ns();
+    let intended_ns = workload.client.recorder().now_ns();
     let first_node = usize::try_from(session)?;
     let way = Transport::Unary { deadline_on_wire: false };
-    let outcome = market.until_known_urgently(RetryableCall {
+    let outcome = workload.until_known_urgently(RetryableCall {
         session,
         intended_ns,
         purpose: Purpose::Traffic,
@@ -144,14 +144,14 @@ pub(super) async fn send(
 }
 
 /// Runs each sequence in a session of its own. A document is verified right after its receipt.
-async fn send_all(market: &Workload, sequences: Vec<Vec<Request>>) -> anyhow::Result<()> {
+async fn send_all(workload: &Workload, sequences: Vec<Vec<Request>>) -> anyhow::Result<()> {
     let run = |sequence: Vec<Request>| async move {
-        let session = market.provider.session();
+        let session = workload.provider.session();
         for request in sequence {
-            let verify = verification(market, &request);
-            send(market, session, request).await?;
+            let verify = verification(workload, &request);
+            send(workload, session, request).await?;
             if let Some(verify) = verify {
-                send(market, session, verify).await?;
+                send(workload, session, verify).await?;
             }
         }
         anyhow::Ok(())
@@ -168,7 +168,7 @@ async fn send_all(market: &Workload, sequences: Vec<Vec<Request>>) -> anyhow::Re
 /// # Errors
 /// A call got no definite response.
 pub fn redeem_receipts(
-    market: &Workload,
+    workload: &Workload,
     kept_through: u64,
     seed: u64,
 ) -> BoxFuture<'_, anyhow::Result<()>> {
@@ -176,10 +176,10 @@ pub fn redeem_receipts(
         let receipts = |mut order: LostOrder| {
             order.shuffled(order.requests.iter().filter(|it| is_receipt(it)).cloned().collect())
         };
-        let first = lost_orders(records(market)?, kept_through, seed)
+        let first = lost_orders(records(workload)?, kept_through, seed)
             .into_iter()
             .filter(|order| order.has_receipts_first);
-        send_all(market, first.map(receipts).collect()).await
+        send_all(workload, first.map(receipts).collect()).await
     })
 }
 
@@ -189,30 +189,30 @@ pub fn redeem_receipts(
 /// # Errors
 /// A call got no definite response.
 pub fn catch_up(
-    market: &Workload,
+    workload: &Workload,
     kept_through: u64,
     seed: u64,
 ) -> BoxFuture<'_, anyhow::Result<()>> {
     Box::pin(async move {
-        let records = records(market)?;
+        let records = records(workload)?;
         let orders = lost_orders(records, kept_through, seed);
-        send_all(market, orders.into_iter().map(|order| order.steps(market, records)).collect())
+        send_all(workload, orders.into_iter().map(|order| order.steps(workload, records)).collect())
             .await?;
         let settlements =
             records.journal.lock().lost(kept_through).remove(&None).unwrap_or_default();
-        send_all(market, settlements.into_iter().map(|settle| vec![settle]).collect()).await?;
-        await_early_payments(market, records).await
+        send_all(workload, settlements.into_iter().map(|settle| vec![settle]).collect()).await?;
+        await_early_payments(workload, records).await
     })
 }
 
 /// Finishing the recovery would refund a payment that the leader has not yet turned into stamps.
-async fn await_early_payments(market: &Workload, records: &ClientRecords) -> anyhow::Result<()> {
+async fn await_early_payments(workload: &Workload, records: &ClientRecords) -> anyhow::Result<()> {
     let until = Deadline::after(limits::REAPPLY_DEADLINE);
-    let session = market.provider.session();
+    let session = workload.provider.session();
     let early = records.journal.lock().early_payments();
     let consistency = Consistency::Linearizable;
     let read = |request| async move {
-        let outcome = send(market, session, request).await?;
+        let outcome = send(workload, session, request).await?;
         anyhow::Ok(if let Outcome::Read(Read { answer, .. }) = outcome {
             answer
         } else {
@@ -240,23 +240,23 @@ async fn await_early_payments(market: &Workload, records: &ClientRecords) -> any
 /// # Errors
 /// The file or the history cannot be written.
 pub fn write_statement<'a>(
-    market: &'a Workload,
+    workload: &'a Workload,
     path: &Path,
     epoch_ms: u64,
 ) -> anyhow::Result<Vec<SentCall<'a>>> {
-    let records = records(market)?;
+    let records = records(workload)?;
     let accepted: Set<_> =
         records.journal.lock().accepted.iter().map(|name| name.payment_id.clone()).collect();
     let write = |file| {
-        market
+        workload
             .provider
             .statement
             .write_some(BufWriter::new(file), epoch_ms, |id| accepted.contains(id))
     };
     File::create(path).and_then(write).with_context(|| format!("writing {}", path.display()))?;
     let left = std::mem::take(&mut *records.left_to_reconcile.lock());
-    market.left_unknown.lock().extend(left.clone());
-    let expect = |notice| market.client.expect_indirect(market.provider.session(), notice);
+    workload.left_unknown.lock().extend(left.clone());
+    let expect = |notice| workload.client.expect_indirect(workload.provider.session(), notice);
     Ok(left.into_iter().map(expect).collect::<Result<_, _>>()?)
 }
 
@@ -265,9 +265,9 @@ pub fn write_statement<'a>(
 ///
 /// # Errors
 /// A transfer is still open after `within`.
-pub async fn await_payout_results(market: &Workload, within: Duration) -> anyhow::Result<()> {
+pub async fn await_payout_results(workload: &Workload, within: Duration) -> anyhow::Result<()> {
     let deadline = Deadline::after(within);
-    while !market.provider.accounts.shows_all_results() {
+    while !workload.provider.accounts.shows_all_results() {
         ensure!(!deadline.has_passed(), "a transfer had no result within refunds.stall_max");
         sleep(limits::REFUND_INTERVAL).await;
     }
@@ -279,10 +279,10 @@ pub async fn await_payout_results(market: &Workload, within: Duration) -> anyhow
 ///
 /// # Errors
 /// The file cannot be written.
-pub fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
+pub fn write_payouts(workload: &Workload, path: &Path) -> anyhow::Result<bool> {
     let mut text = "payment,amount,reference,status\n".to_owned();
     let mut listed = Set::default();
-    let payouts = records(market)?.journal.lock().payouts.clone();
+    let payouts = records(workload)?.journal.lock().payouts.clone();
     // The command would refuse the whole file for a second payout, which V29 reports.
     for Payout { payment, amount_idr, reference } in payouts {
         let name = format!("{}/{}", payment.gateway, payment.payment_id);
@@ -291,7 +291,7 @@ pub fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
         }
     }
     // Xendit's report has a link's key and its disbursement's id, whichever id the ledger has.
-    for link in market.provider.accounts.paid_links() {
+    for link in workload.provider.accounts.paid_links() {
         if listed.insert(link.payment) {
             writeln!(text, "{},{},{},success", link.key, link.amount_idr, link.disbursement)?;
         }
@@ -306,15 +306,15 @@ pub fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
 ///
 /// # Errors
 /// A call got no definite response.
-pub fn close_recovery(market: &Workload, kept_through: u64) -> BoxFuture<'_, anyhow::Result<()>> {
+pub fn close_recovery(workload: &Workload, kept_through: u64) -> BoxFuture<'_, anyhow::Result<()>> {
     Box::pin(async move {
         let last_step = |request: Request| match request {
             Request::VoidOrder { .. } => Some(request),
-            _ => verification(market, &request),
+            _ => verification(workload, &request),
         };
-        let lost = records(market)?.journal.lock().lost(kept_through);
+        let lost = records(workload)?.journal.lock().lost(kept_through);
         send_all(
-            market,
+            workload,
             lost.into_values()
                 .map(|requests| requests.into_iter().filter_map(last_step).collect())
                 .collect(),

@@ -282,7 +282,7 @@ fn reports_match_the_verdict() {
     assert!(!page.contains("http"), "the page needs no network");
 }
 
-/// Appends a call after all others, before the end mark.
+/// Appends a call after all others, before the end record.
 fn append(
     run: &mut Run,
     at_ns: u64,

@@ -71,8 +71,8 @@ fn verification(run: &mut Run) -> &mut Return {
 }
 
 #[test]
-fn restore_with_a_floor_or_a_seal_holds() {
-    for rehearsal in [Rehearsal::FLOOR, Rehearsal::SEAL] {
+fn restore_with_a_floor_or_a_retired_series_holds() {
+    for rehearsal in [Rehearsal::FLOOR, Rehearsal::RETIRE] {
         let verdict = verdict_of(&run_of(rehearsal));
         assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
         assert!(finding(&verdict, "V24").checked > u64::from(ORDERS) / 2);
@@ -84,7 +84,7 @@ fn v24_restore_without_its_gap_issues_serials_twice() {
     let run = run_of(Rehearsal { skips_serials: false, ..Rehearsal::FLOOR });
     assert_violated(&run, "V24", "was reported both for order");
     // The new buyers go elsewhere, so only the scans show it.
-    let run = run_of(Rehearsal { skips_serials: false, ..Rehearsal::SEAL });
+    let run = run_of(Rehearsal { skips_serials: false, ..Rehearsal::RETIRE });
     assert_violated(&run, "V24", "are none, but");
 }
 
@@ -105,7 +105,7 @@ fn v24_announcement_contradicts_the_evidence() {
             |facts| *facts.floors.values_mut().next().unwrap() += 500,
             "can still issue numbers that it had to skip",
         ),
-        (|facts| facts.announced.restored_at_index += 1, "is not followed by the restore's mark"),
+        (|facts| facts.announced.restored_at_index += 1, "is not followed by the restore record"),
         (|facts| facts.announced.cluster_id = "old".into(), "has the old id"),
         (|facts| facts.kept_at_least += 1, "but its source had"),
         (|facts| facts.old_audit_head = Some("08".into()), "the old cluster's audit record"),
@@ -134,7 +134,7 @@ fn v24_more_is_kept_than_announced() {
         facts(run).announced.kept_through -= 1;
         facts(run).kept_at_least -= 1;
     });
-    assert_violated(&run, "V24", "is not followed by the restore's mark");
+    assert_violated(&run, "V24", "is not followed by the restore record");
     assert_violated(&run, "V9", "LOST_IN_RESTORE");
 }
 

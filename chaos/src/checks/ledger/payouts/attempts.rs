@@ -22,7 +22,7 @@ pub(super) struct AttemptId {
 
 impl AttemptId {
     /// Any other key than a link's ends with the number of its attempt.
-    pub(super) fn of_key(payment: &PaymentName, key: &str) -> Option<Self> {
+    pub(super) fn from_key(payment: &PaymentName, key: &str) -> Option<Self> {
         let link = key.strip_prefix(LINK_KEY_PREFIX);
         let number = link
             .map_or_else(|| key.rsplit('-').next(), |rest| rest.split('-').next())?
@@ -67,10 +67,10 @@ impl Attempts {
     /// `kept_through` is the recovery point of the run's restore, if it had one.
     pub(super) fn read(folder: &RunFolder, kept_through: Option<u64>) -> io::Result<Self> {
         let old = if kept_through.is_some() { entries(&folder.old_events())? } else { Vec::new() };
-        Ok(Self::of(&old, kept_through.unwrap_or(0), &entries(&folder.events())?))
+        Ok(Self::from_entries(&old, kept_through.unwrap_or(0), &entries(&folder.events())?))
     }
 
-    pub(super) fn of(old: &[LedgerEntry], kept_through: u64, new: &[LedgerEntry]) -> Self {
+    pub(super) fn from_entries(old: &[LedgerEntry], kept_through: u64, new: &[LedgerEntry]) -> Self {
         let mut attempts = Self::default();
         let mut terms = Terms::default();
         let (kept, lost) =

@@ -52,7 +52,7 @@ pub(super) struct Transfer {
 
 impl Transfer {
     pub(super) fn attempt(&self) -> Option<AttemptId> {
-        AttemptId::of_key(&self.payment, &self.key)
+        AttemptId::from_key(&self.payment, &self.key)
     }
 
     /// A claimed link has two ids: its own, and its disbursement's.
@@ -93,7 +93,7 @@ pub(super) struct Books {
 }
 
 impl Books {
-    pub(super) fn of(records: impl Iterator<Item = Record>) -> Self {
+    pub(super) fn from_records(records: impl Iterator<Item = Record>) -> Self {
         let mut books = Self::default();
         for record in records {
             if let Record::Provider(event) = record {

@@ -44,7 +44,7 @@ pub(crate) fn refunds_are_paid_once(
         Some(&evidence.facts.required_refunds).filter(|required| !required.is_empty())?;
     Some(match Observed::read(folder, evidence) {
         Ok(seen) => {
-            let results = RefundResults::of(
+            let results = RefundResults::from_observed(
                 &seen,
                 evidence.phase_start(Phase::WarmUp),
                 evidence.facts.started_at_ms,
@@ -83,7 +83,7 @@ impl Observed {
             )));
         }
         let books =
-            Books::of(HistoryReader::open(&folder.history()).into_iter().flatten().flatten());
+            Books::from_records(HistoryReader::open(&folder.history()).into_iter().flatten().flatten());
         let unexported_ns =
             restore.map_or(0..0, |restore| restore.exported_ns..restore.restored_ns);
         Ok(Self { books, attempts, ledger, unexported_ns })
@@ -222,7 +222,7 @@ fn requests_were_committed(seen: &Observed, finding: &mut Finding) {
         let id = &request.payment.payment_id;
         let key = &request.key;
         let amount_idr = request.amount_idr;
-        match AttemptId::of_key(&request.payment, key)
+        match AttemptId::from_key(&request.payment, key)
             .and_then(|attempt| permitted.get_mut(&(attempt, amount_idr)))
         {
             Some(left @ 1..) => *left -= 1,

@@ -36,7 +36,7 @@ pub(super) struct Recorded {
 }
 
 impl Recorded {
-    fn of(payment: &Payment, refund: Option<&Refund>) -> Self {
+    fn from_payment(payment: &Payment, refund: Option<&Refund>) -> Self {
         let mut recorded = Self::default();
         for reversal in &payment.reversals {
             recorded.add(&reversal.reference, reversal.amount_idr);
@@ -119,7 +119,7 @@ pub(super) fn by_payment(
         }
     }
     let recorded = |(name, payment): (PaymentName, Payment)| {
-        let mut recorded = Recorded::of(&payment, refunds.get(&name));
+        let mut recorded = Recorded::from_payment(&payment, refunds.get(&name));
         recorded.used_stamps_paid_by = used_orders.get(&payment.order_id).cloned();
         (name, recorded)
     };

@@ -27,7 +27,7 @@ pub struct RefundResults {
 
 impl RefundResults {
     /// `epoch_ms` is the Unix time at which the run's clock started.
-    pub(super) fn of(seen: &Observed, warm_up_ns: Option<u64>, epoch_ms: u64) -> Self {
+    pub(super) fn from_observed(seen: &Observed, warm_up_ns: Option<u64>, epoch_ms: u64) -> Self {
         let mut counts = seen.books.mishaps.clone();
         let mut waits_ms = Vec::new();
         let mut due = 0;

@@ -138,8 +138,8 @@ impl Run {
             items.extend([Some(Item::Payment(payment)), refund.map(Item::Refund)]);
         }
         Observed {
-            books: Books::of(records),
-            attempts: Attempts::of(&self.lost, 0, &self.entries),
+            books: Books::from_records(records),
+            attempts: Attempts::from_entries(&self.lost, 0, &self.entries),
             ledger: refunds::by_payment(items.into_iter().map(Ok)).unwrap(),
             unexported_ns: self.restored_after * MS..self.restored_after * MS,
         }
@@ -181,7 +181,7 @@ fn checked(alter: impl FnOnce(&mut Run)) -> (Finding, RefundResults) {
     let mut run = correct_run();
     alter(&mut run);
     let seen = run.observed();
-    let results = RefundResults::of(&seen, Some(2 * MS), 0);
+    let results = RefundResults::from_observed(&seen, Some(2 * MS), 0);
     (check(&seen, &results.counts, &run.required), results)
 }
 

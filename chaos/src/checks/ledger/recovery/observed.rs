@@ -23,7 +23,7 @@ impl<T> Write<T> {
         !self.is_lost && !self.is_replay && indexes.contains(&self.log_index)
     }
 
-    const fn of<U>(&self, subject: U) -> Write<U> {
+    const fn with_subject<U>(&self, subject: U) -> Write<U> {
         Write {
             subject,
             op: self.op,
@@ -100,7 +100,7 @@ pub(super) struct Observed {
 
 impl Observed {
     /// A response is lost if it came before `restored_ns` with an index after `kept_through`.
-    pub(super) fn of(
+    pub(super) fn new(
         records: impl Iterator<Item = Record>,
         restored_ns: u64,
         kept_through: u64,
@@ -211,9 +211,9 @@ impl Observed {
                 });
             }
             (Request::VoidOrder { order }, WriteAnswer::Voided { refund_idr: 1.. }) => {
-                self.voids.push(write.of(order))
+                self.voids.push(write.with_subject(order))
             }
-            (Request::SettleRefund { payment, .. }, _) => self.settlements.push(write.of(payment)),
+            (Request::SettleRefund { payment, .. }, _) => self.settlements.push(write.with_subject(payment)),
             (
                 Request::PlaceOrder { order, quantity, .. },
                 WriteAnswer::Placed { amount_idr, .. },
@@ -221,13 +221,13 @@ impl Observed {
                 self.terms
                     .insert(order, (quantity.into(), amount_idr / i64::from(quantity.max(1))));
                 self.placings
-                    .extend((!is_lost && !write.is_replay).then(|| (order, write.of(amount_idr))));
+                    .extend((!is_lost && !write.is_replay).then(|| (order, write.with_subject(amount_idr))));
             }
             (Request::RecordPayment { order, amount_idr, details, .. }, answer)
                 if answer.payment_outcome() == Some(PaymentOutcome::OrderUnknown) =>
             {
                 self.unknown_order_payments.push(
-                    write.of((order, amount_idr - PaymentDetails::fee_of(details.as_deref()))),
+                    write.with_subject((order, amount_idr - PaymentDetails::fee_of(details.as_deref()))),
                 );
             }
             (

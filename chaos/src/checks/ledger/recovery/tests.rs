@@ -119,7 +119,7 @@ fn finding_after(alter: impl FnOnce(&mut Run)) -> Finding {
         })
     };
     check(
-        &Observed::of(calls.chain(run.books.into_iter().map(book)), RESTORED_NS, KEPT_THROUGH),
+        &Observed::new(calls.chain(run.books.into_iter().map(book)), RESTORED_NS, KEPT_THROUGH),
         &run.ending,
     )
 }

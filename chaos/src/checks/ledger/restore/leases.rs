@@ -20,7 +20,7 @@ pub(super) fn gap_follows_the_lease(
     } else if gap.end_number < ceiling.min(series_end) {
         "ends below the lease"
     } else if (gap.sealed || gap.end_number >= series_end) && ceiling < series_end {
-        "seals its series despite the lease"
+        "retires its series despite the lease"
     } else {
         return;
     };
@@ -34,14 +34,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn gap_reaches_the_ceiling_and_seals_only_a_series_that_was_leased_to_its_end() {
+    fn gap_reaches_the_ceiling_and_retires_only_a_series_that_was_leased_to_its_end() {
         let lease = Some(GapBasis::Lease);
         for (end_number, basis, ceiling, expected) in [
             (500, lease, 500, None),
             (600, lease, 500, None),
             (1_000, lease, 1_000, None),
             (499, lease, 500, Some("ends below")),
-            (1_000, lease, 500, Some("seals its series")),
+            (1_000, lease, 500, Some("retires its series")),
             (1_000, Some(GapBasis::Sealed), 1_000, Some("does not use")),
             (500, None, 500, Some("does not use")),
         ] {

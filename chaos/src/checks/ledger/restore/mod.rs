@@ -40,7 +40,7 @@ pub fn loss_is_as_announced(
         return Some(finding);
     };
     let spare_claims =
-        loss.recovery.spare.iter().flat_map(|spare| &spare.sales).filter_map(Claim::of_spare_sale);
+        loss.recovery.spare.iter().flat_map(|spare| &spare.sales).filter_map(Claim::from_spare_sale);
     let all_claims: Vec<Claim> = claims
         .iter()
         .copied()
@@ -124,7 +124,7 @@ fn log_records_the_restore(
             "the exported log lacks the restore's entry {restored_at}"
         ));
     }
-    let is_mark = |(index, command): &(u64, LoggedCommand)| {
+    let is_restore_record = |(index, command): &(u64, LoggedCommand)| {
         let LoggedCommand::RecordRestore { old_cluster_id, .. } = command else { return false };
         *index == restored_at && **old_cluster_id == *announced.old_cluster_id
     };
@@ -133,7 +133,7 @@ fn log_records_the_restore(
     let commands = &replay.restore_commands;
     let is_as_announced = commands
         .split_first()
-        .is_some_and(|(first, rest)| is_mark(first) && rest.iter().all(is_skip));
+        .is_some_and(|(first, rest)| is_restore_record(first) && rest.iter().all(is_skip));
     let last_index = commands
         .iter()
         .chain(recovery_beginnings(replay))
@@ -151,7 +151,7 @@ fn log_records_the_restore(
     {
         finding.violated(&[], Some(restored_at), || {
             format!(
-                "the kept history is not followed by the restore's mark at index {restored_at} \
+                "the kept history is not followed by the restore record at index {restored_at} \
                  and its gaps alone"
             )
         });
