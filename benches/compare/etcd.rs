@@ -238,7 +238,7 @@ async fn call<R: Message + Default>(
 }
 
 fn key(table: u8, number: u64) -> Vec<u8> {
-    [&[table][..], Ids::Ordered.of_order(number).as_bytes()].concat()
+    [&[table][..], Ids::Ordered.id_for_order(number).as_bytes()].concat()
 }
 
 fn put(table: u8, number: u64) -> PutRequest {

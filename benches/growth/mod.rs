@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use self::report::{Mark, Report, Sample};
+use self::report::{Milestone, Report, Sample};
 use crate::compare::ledger::Ledger;
 use crate::compare::system::System;
 use crate::compare::{self, loads};
@@ -154,7 +154,7 @@ impl Growth {
 
     async fn measure_mark(&mut self, checks_invariants: bool) -> Result<(), BenchError> {
         let index = self.report.marks.len();
-        self.report.marks.push(Mark::after(&self.report.samples));
+        self.report.marks.push(Milestone::after(&self.report.samples));
         let list = async |growth: &mut Self| {
             growth.report.marks[index].list_seconds =
                 Some(operations::list_small_account(&growth.cluster).await?);

@@ -48,7 +48,7 @@ pub async fn open_small_account(cluster: &Cluster) -> Result<(), BenchError> {
     cluster
         .buyers(1)
         .await?
-        .of_account(SMALL_ACCOUNT)
+        .with_account(SMALL_ACCOUNT)
         .unary(MODERATE_CALLERS, Plan::Orders(SMALL_ACCOUNT_ORDERS))
         .await
         .map(drop)

@@ -1,6 +1,6 @@
 //! PostgreSQL's growth: the same fill as stampede's, sampled at the same sizes.
 
-use super::report::{Mark, Report, Sample};
+use super::report::{Milestone, Report, Sample};
 use super::{operations, plot};
 use crate::compare::ledger::Ledger;
 use crate::compare::loads::FILL;
@@ -26,8 +26,8 @@ pub async fn grow(report: &mut Report, stops: &[u64], step: u64) -> Result<(), B
         }
         postgres.settle().await?;
         BenchError::check_issued(orders, postgres.count_issued().await?)?;
-        let mark = Mark::after(&report.postgres.samples);
-        report.add_postgres_mark(mark);
+        let mark = Milestone::after(&report.postgres.samples);
+        report.add_postgres_milestone(mark);
     }
     Ok(())
 }

@@ -17,7 +17,7 @@ const MARK_SAMPLES_MIN: usize = 3;
 pub struct Report {
     machine: Machine,
     version: String,
-    pub marks: Vec<Mark>,
+    pub marks: Vec<Milestone>,
     pub seconds: BTreeMap<&'static str, f64>,
     pub replace: Option<Replace>,
     pub failures: Vec<String>,
@@ -29,7 +29,7 @@ pub struct Report {
 #[derive(Default, Serialize)]
 pub struct PostgresGrowth {
     pub version: Option<String>,
-    marks: Vec<Mark>,
+    marks: Vec<Milestone>,
     pub samples: Vec<Sample>,
 }
 
@@ -63,7 +63,7 @@ impl Sample {
 }
 
 #[derive(Serialize)]
-pub struct Mark {
+pub struct Milestone {
     orders: u64,
     per_second: f64,
     ratio_to_postgres: Option<f64>,
@@ -102,7 +102,7 @@ impl From<&Window> for Service {
     }
 }
 
-impl Mark {
+impl Milestone {
     /// Takes the throughput from the last quarter of the fill. A window after a pause would miss
     /// the compactions of a sustained load.
     pub fn after(samples: &[Sample]) -> Self {
@@ -119,7 +119,7 @@ impl Mark {
     }
 }
 
-impl fmt::Display for Mark {
+impl fmt::Display for Milestone {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "at {} orders: {:.0} orders/s", self.orders, self.per_second)?;
         if let Some(ratio) = self.ratio_to_postgres {
@@ -154,7 +154,7 @@ impl Report {
         }
     }
 
-    pub fn add_postgres_mark(&mut self, mark: Mark) {
+    pub fn add_postgres_milestone(&mut self, mark: Milestone) {
         if let Some(ours) = self.marks.get_mut(self.postgres.marks.len()) {
             ours.ratio_to_postgres = Some(ours.per_second / mark.per_second);
         }

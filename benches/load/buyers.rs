@@ -32,7 +32,7 @@ impl Buyers {
         Self { portal, clerk, account: orders::ACCOUNT, retries: Cell::new(0) }
     }
 
-    pub fn of_account(self, account: &'static str) -> Self {
+    pub fn with_account(self, account: &'static str) -> Self {
         Self { account, ..self }
     }
 
@@ -126,7 +126,7 @@ impl Buyers {
             async move || {
                 orders::write_id(
                     &mut read.order_id,
-                    Ids::Ordered.of_order(random.random_range(numbers.clone())),
+                    Ids::Ordered.id_for_order(random.random_range(numbers.clone())),
                 );
                 self.retry("a read", async || {
                     portal.call::<OrderResponse>(orders::GET_ORDER, &read).await?.check()

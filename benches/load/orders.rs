@@ -45,7 +45,7 @@ pub enum Ids {
 }
 
 impl Ids {
-    pub fn of_order(self, number: u64) -> Uuid {
+    pub fn id_for_order(self, number: u64) -> Uuid {
         let mut random = SmallRng::seed_from_u64(number);
         if self == Self::Random {
             return Builder::from_random_bytes(random.random::<u128>().to_le_bytes()).into_uuid();
@@ -67,11 +67,11 @@ impl Ids {
         order: &mut v1::PlaceOrderRequest,
         payment: &mut v1::RecordPaymentRequest,
     ) {
-        write_id(&mut order.order_id, self.of_order(number));
+        write_id(&mut order.order_id, self.id_for_order(number));
         payment.order_id.clone_from(&order.order_id);
         match self {
             Self::Ordered => payment.payment_id.clone_from(&order.order_id),
-            Self::Random => write_id(&mut payment.payment_id, self.of_order(!number)),
+            Self::Random => write_id(&mut payment.payment_id, self.id_for_order(!number)),
         }
     }
 }
@@ -97,7 +97,7 @@ pub fn template(account: &str) -> v1::PlaceOrderRequest {
 
 pub fn new_order() -> v1::PlaceOrderRequest {
     v1::PlaceOrderRequest {
-        order_id: Ids::Ordered.of_order(reserve(1).start).to_string(),
+        order_id: Ids::Ordered.id_for_order(reserve(1).start).to_string(),
         ..template(ACCOUNT)
     }
 }

@@ -95,9 +95,9 @@ pub fn renew_orders(batch: &mut v1::SubmitBatchRequest) -> Range<u64> {
 
 /// The gateways alternate, each with the ids that a node records from its notification.
 fn write_payment(payment: &mut v1::RecordPaymentRequest, number: u64) {
-    write_id(&mut payment.order_id, Ids::Ordered.of_order(number));
+    write_id(&mut payment.order_id, Ids::Ordered.id_for_order(number));
     payment.other_ids.resize(1, String::new());
-    let alias = Ids::Random.of_order(!number);
+    let alias = Ids::Random.id_for_order(!number);
     if number.is_multiple_of(2) {
         // The signed `order_id` names the payment, and the `transaction_id` is its alias.
         "midtrans".clone_into(&mut payment.gateway);
@@ -106,7 +106,7 @@ fn write_payment(payment: &mut v1::RecordPaymentRequest, number: u64) {
     } else {
         // The id of the payment request is the alias.
         "xendit".clone_into(&mut payment.gateway);
-        write_prefixed_id(&mut payment.payment_id, "py-", Ids::Random.of_order(number));
+        write_prefixed_id(&mut payment.payment_id, "py-", Ids::Random.id_for_order(number));
         write_prefixed_id(&mut payment.other_ids[0], "pr-", alias);
     }
 }
@@ -122,7 +122,7 @@ fn assign(batch: &mut v1::SubmitBatchRequest, numbers: impl Iterator<Item = u64>
     for (number, command) in numbers.zip(&mut batch.commands) {
         match &mut command.command {
             Some(Command::PlaceOrder(order)) => {
-                write_id(&mut order.order_id, Ids::Ordered.of_order(number));
+                write_id(&mut order.order_id, Ids::Ordered.id_for_order(number));
                 write_account(&mut order.account_id, number);
             }
             Some(Command::RecordPayment(payment)) => write_payment(payment, number),

@@ -53,7 +53,7 @@ pub struct Window {
 impl Window {
     /// `passes` of `size` orders each are timed from the start of the load. A pass that begins
     /// during the warm-up counts only with its share after it.
-    pub fn of(passes: &[Range<Duration>], size: usize, warm_up: Duration) -> Self {
+    pub fn from_passes(passes: &[Range<Duration>], size: usize, warm_up: Duration) -> Self {
         let mut window = Self { completed: (passes.len() * size) as u64, ..Self::default() };
         for pass in passes.iter().filter(|pass| pass.end > warm_up) {
             let latency = pass.end - pass.start;
@@ -125,5 +125,5 @@ pub async fn closed_loop<P: AsyncFnMut() -> Result<(), BenchError>>(
         Ok::<_, BenchError>(passes)
     };
     let loops: FuturesUnordered<_> = (0..callers).map(|index| caller(make(index))).collect();
-    Ok(Window::of(&loops.try_concat().await?, size, plan.warm_up()))
+    Ok(Window::from_passes(&loops.try_concat().await?, size, plan.warm_up()))
 }

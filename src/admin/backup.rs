@@ -316,7 +316,7 @@ impl BackupService for Backups {
         request: Request<Streaming<ReadBackupRequest>>,
     ) -> Result<Response<Self::ReadBackupStream>, Status> {
         let call = self.calls.read_backup.start();
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let indexes = list_in(request.metadata()).filter_map(|index| index.parse().ok()).collect();
         let within = deadline::budget(request.metadata());
         let mut requests = request.into_inner();

@@ -20,7 +20,7 @@ impl DrillLedgerService for Admin {
         let secret = async {
             let drill =
                 self.handler.drill().ok_or_else(|| Failure::invalid(METADATA_KEY, "is missing"))?;
-            let real = self.handler.of_ledger(None);
+            let real = self.handler.for_ledger(None);
             let key = real.presumed_original_key();
             real.check_original_key(key, Instant::now() + deadline::budget(request.metadata()))
                 .await?;

@@ -56,7 +56,7 @@ impl Keys {
                 .await
                 .map_err(|error| Failure::from(&error))?;
         }
-        node.change_access(change, Rights::of(request).audited_caller(), within).await.map_err(
+        node.change_access(change, Rights::from_request(request).audited_caller(), within).await.map_err(
             |error| {
                 let leader =
                     if let MemberError::NotLeader { leader } = &error { *leader } else { None };
@@ -79,7 +79,7 @@ impl Keys {
             chain.extend([der].into_iter().chain(rest).map(|der| CertificateDer::from(&der[..])));
         }
         let Holder::Client(holder) =
-            Rights::of(&request).holder_of(&certificate, &chain).map_err(invalid)?
+            Rights::from_request(&request).holder_of(&certificate, &chain).map_err(invalid)?
         else {
             let node = self.handler.node();
             let within = deadline::budget(request.metadata());
@@ -87,7 +87,7 @@ impl Keys {
                 node,
                 &self.peers,
                 &certificate,
-                Rights::of(&request).audited_caller(),
+                Rights::from_request(&request).audited_caller(),
                 within,
             )
             .await;

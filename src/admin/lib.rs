@@ -114,7 +114,7 @@ impl Admin {
     /// Returns the same service for the ledger of a drill.
     pub(crate) fn of_drill(&self, drill: DrillId) -> Self {
         Self {
-            handler: self.handler.of_ledger(Some(drill)),
+            handler: self.handler.for_ledger(Some(drill)),
             calls: self.calls.of_drills().clone(),
             ..self.clone()
         }

@@ -61,7 +61,7 @@ pub async fn serve_admin(
 ) -> Result<(), ServeError> {
     let listener = listener.into();
     let [real, drills] = services(admin, node, &signals)?.map(Routes::prepare);
-    let rest = Arc::new(Rest::of_admin_port(&listener).map_err(ServeError::Reflection)?);
+    let rest = Arc::new(Rest::for_admin_port(&listener).map_err(ServeError::Reflection)?);
     let port = AdminPort { grpc: Guarded { access: listener.access.clone(), real, drills }, rest };
     let http1 = http1::Server::new(protocols::HTTP1_LIMITS, || (), signals.stop.clone());
     let in_rest = {
@@ -185,7 +185,7 @@ impl Service<Request<Body>> for AdminPort {
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         if rest::is_grpc(&request) {
-            let trace = Trace::of_call(
+            let trace = Trace::for_call(
                 &request,
                 &request.extensions().get::<Remote>().cloned().unwrap_or_default(),
             );

@@ -40,7 +40,7 @@ fn limit(field: &str, limit: Option<admin::QuotaLimit>) -> Result<Limit, Failure
             Err(Failure::invalid(format!("{field}.unlimited"), "must be true, or left out"))
         }
         Some(WireLimit::Stamps(stamps)) => {
-            Limit::of(stamps).map_err(|limit| Failure::invalid(format!("{field}.stamps"), limit))
+            Limit::from_stamps(stamps).map_err(|limit| Failure::invalid(format!("{field}.stamps"), limit))
         }
     }
 }
@@ -101,7 +101,7 @@ impl QuotaService for Quotas {
         request: Request<admin::SetQuotaRequest>,
     ) -> Result<Response<admin::SetQuotaResponse>, Status> {
         let set = async {
-            let command = Rights::of(&request).attribute(command(request.get_ref())?.into())?;
+            let command = Rights::from_request(&request).attribute(command(request.get_ref())?.into())?;
             let (receipt, outcome) =
                 self.handler.execute(command, deadline::budget(request.metadata())).await?;
             if let Outcome::Refused(refusal) = outcome {

@@ -162,7 +162,7 @@ impl Admin {
         step: RecoveryCommand,
         within: Duration,
     ) -> Result<v1::Receipt, Failure> {
-        let command = Rights::of(request).attribute(step.into())?;
+        let command = Rights::from_request(request).attribute(step.into())?;
         let (receipt, outcome) = self.handler.execute(command, within).await?;
         if let Outcome::Refused(refusal) = outcome {
             return Err(Failure::refused(refusal, Some(receipt)));
@@ -175,7 +175,7 @@ impl Admin {
         &self,
         request: Request<admin::RecordLostPayoutRequest>,
     ) -> Result<admin::RecordLostPayoutResponse, Failure> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let admin::RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference } =
             request.into_inner();

@@ -139,7 +139,7 @@ impl Admin {
         let command = validate(request.get_ref())?;
         let within = deadline::budget(request.metadata());
         let (receipt, outcome, present) =
-            self.handler.execute_with_state(command, &Rights::of(request), within).await?;
+            self.handler.execute_with_state(command, &Rights::from_request(request), within).await?;
         if let Outcome::Refused(refusal) = outcome {
             return Err(Failure::refused(refusal, Some(receipt)));
         }

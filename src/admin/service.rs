@@ -123,7 +123,7 @@ impl AdminService for Admin {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let receipt = self
-                    .open_with_current_key(request.get_ref(), &Rights::of(&request), within)
+                    .open_with_current_key(request.get_ref(), &Rights::from_request(&request), within)
                     .await?;
                 Ok(Response::new(admin::OpenSeriesResponse { receipt: Some(receipt) }))
             })
@@ -150,7 +150,7 @@ impl AdminService for Admin {
             .rotate_serial_key
             .count(async {
                 Ok(Response::new(
-                    self.rotate(request.get_ref(), &Rights::of(&request), within).await?,
+                    self.rotate(request.get_ref(), &Rights::from_request(&request), within).await?,
                 ))
             })
             .await
@@ -164,7 +164,7 @@ impl AdminService for Admin {
             .set_policy
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let command = Rights::of(&request)
+                let command = Rights::from_request(&request)
                     .attribute(validate::set_policy(request.get_ref()).map_err(Failure::from)?)?;
                 let about = ("policy", request.get_ref().version.to_string());
                 let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
@@ -211,7 +211,7 @@ impl AdminService for Admin {
                 let within = deadline::budget(request.metadata());
                 let command = validate::settle_refund(request.get_ref()).map_err(Failure::from)?;
                 let (receipt, outcome, present) =
-                    self.handler.execute_with_state(command, &Rights::of(&request), within).await?;
+                    self.handler.execute_with_state(command, &Rights::from_request(&request), within).await?;
                 if let Outcome::Refused(refusal) = outcome {
                     return Err(Failure::refused(refusal, Some(receipt))
                         .about("payment", request.into_inner().payment_id)
@@ -334,7 +334,7 @@ impl AdminService for Admin {
             Ok(permit) => permit,
             Err(failure) => return Err(fail_call(call, failure)),
         };
-        Rights::of(&request).record_or_log_export(Export::Scan).await;
+        Rights::from_request(&request).record_or_log_export(Export::Scan).await;
         let scan = self.node().ledger().scan().of_ledger(self.handler.drill());
         let scan = match self.lists.admit_scan(scan) {
             Ok(scan) => scan,
@@ -364,7 +364,7 @@ impl AdminService for Admin {
             Ok(permit) => permit,
             Err(failure) => return Err(fail_call(call, failure)),
         };
-        Rights::of(&request).record_or_log_export(Export::Log).await;
+        Rights::from_request(&request).record_or_log_export(Export::Log).await;
         let within = deadline::budget(request.metadata());
         let from = request.into_inner().from_index;
         if self.handler.drill().is_some() {
@@ -398,7 +398,7 @@ impl AdminService for Admin {
         request: Request<admin::ExportAuditRequest>,
     ) -> Result<Response<Self::ExportAuditStream>, Status> {
         let call = self.calls.export_audit.start();
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let from = request.into_inner().from_index;
         let begun = async {

@@ -40,7 +40,7 @@ pub(crate) async fn status(
     let uptime_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
     let RepairReport { current, history, fork, .. } = handler.node().repair_report();
-    let key_checks = handler.of_ledger(None).keys().checks();
+    let key_checks = handler.for_ledger(None).keys().checks();
     admin::GetStatusResponse {
         repair: current.as_ref().map(wire::repairs::status),
         repairs: history.iter().map(wire::repairs::repair).collect(),
@@ -69,7 +69,7 @@ pub(crate) async fn status(
         disk_low: status.disk_low,
         refuses_new_orders: status.refuses_new_orders,
         ledger_differs: status.ledger_differs().is_some(),
-        other_serial_key: !handler.of_ledger(None).missing_keys().is_empty(),
+        other_serial_key: !handler.for_ledger(None).missing_keys().is_empty(),
         installed_snapshot_index: handler.node().metrics().installed_snapshot_index.get(),
         level: status.level.0,
         drill_id: handler.drill().map_or(0, DrillId::get),

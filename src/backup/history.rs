@@ -71,7 +71,7 @@ impl Known {
     }
 
     /// Reads the evidence of the cluster that owns the target, even if the owner file was lost.
-    pub async fn of_owner(target: &Target) -> Result<Self, Failure> {
+    pub async fn read_for_owner(target: &Target) -> Result<Self, Failure> {
         if let Some(owner) = catalog::read_owner(target).await? {
             return Self::read(target, &owner.cluster_id).await;
         }

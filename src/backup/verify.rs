@@ -129,7 +129,8 @@ impl<'a> Fetched<'a> {
             && let Err(failure) = verified::mark(target, backup, started_from.as_deref()).await
         {
             observer.note(&format!(
-                "warning: the backup is not marked as verified, so a restore replays it: {}",
+                "warning: the verification record was not written, so a restore replays this \
+                 backup: {}",
                 failure.message
             ));
         }

@@ -87,7 +87,7 @@ enum Command {
         "stampede status --watch",
     ))]
     Status(status::StatusArgs),
-    /// Check that the cluster works and can tolerate a failure; the exit code gives the verdict
+    /// Check that the cluster works and can tolerate a failure; the exit code gives the result
     #[command(after_help = examples!("stampede health --wait --timeout 2m"))]
     Health(status::HealthArgs),
     /// Show live statistics for all nodes, full screen on a terminal and as lines otherwise

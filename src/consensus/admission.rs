@@ -50,7 +50,7 @@ pub enum PriorityClass {
 impl PriorityClass {
     pub const ALL: [Self; 4] = [Self::Confirmation, Self::Stamping, Self::NewOrder, Self::Batch];
 
-    pub fn of(commands: &[Command]) -> Self {
+    pub fn for_commands(commands: &[Command]) -> Self {
         match commands {
             all if all.iter().all(Command::is_confirmation) => Self::Confirmation,
             [one] if places_order(one) => Self::NewOrder,
@@ -214,7 +214,7 @@ mod tests {
             (vec![place(), place()], PriorityClass::Batch),
             (vec![cancel(), cancel()], PriorityClass::Batch),
         ] {
-            assert_eq!(PriorityClass::of(&commands), class, "{commands:?}");
+            assert_eq!(PriorityClass::for_commands(&commands), class, "{commands:?}");
         }
     }
 

@@ -136,7 +136,7 @@ impl From<RefundCommand> for Command {
 
 impl RefundStep {
     /// Returns the command that takes this step for `payment`.
-    pub fn of(self, payment: PaymentName) -> Command {
+    pub fn into_command(self, payment: PaymentName) -> Command {
         RefundCommand::Of(payment, self).into()
     }
 }

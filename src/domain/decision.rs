@@ -224,7 +224,7 @@ refusals! {
     NewKeyRequired "NEW_KEY_REQUIRED" TEMPORARY
         "another restore of this history may have sold any series: add a serial key with `stampede serial-key rotate` first";
     SeriesUnknown "SERIES_UNKNOWN" TEMPORARY "no such series";
-    StockExhausted "STOCK_EXHAUSTED" TEMPORARY "the series has too few free stamps: it is sold out, or a restore has sealed it";
+    StockExhausted "STOCK_EXHAUSTED" TEMPORARY "the series has too few free stamps: it is sold out, or a restore has retired it";
     AccountQuotaExceeded "ACCOUNT_QUOTA_EXCEEDED" TEMPORARY
         "the order would exceed the account's quota of unpaid stamps: retry when one of its orders is paid, cancelled or expired";
     PortalQuotaExceeded "PORTAL_QUOTA_EXCEEDED" TEMPORARY

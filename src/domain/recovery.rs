@@ -224,7 +224,7 @@ pub struct SaleEffects {
 
 impl LostSale {
     /// The sale of an issued order. `payment` is the one that issued it, unless that was corrected.
-    pub fn of(order: &Order, payment: Option<&Payment>) -> Option<Self> {
+    pub fn from_order(order: &Order, payment: Option<&Payment>) -> Option<Self> {
         Some(Self {
             order: order.id,
             account: Some(order.account.clone()),

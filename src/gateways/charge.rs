@@ -22,7 +22,7 @@ use super::confirm::{Handled, not_now, reversed, unavailable, unknown};
 use super::deadline::Deadline;
 use super::http::WebhookServer;
 use super::midtrans::returns::{Books, Gone, Returned, refund_reference};
-use super::midtrans::{Charge, ChargeStatus, Confirmed, Origin};
+use super::midtrans::{Charge, ChargeStatus, Confirmed, ChargeSource};
 use super::response::WebhookResponse;
 use super::subject::{Recorded, Subject};
 use super::{Notification, Outcome};
@@ -253,7 +253,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         (
             failed
                 .into_iter()
-                .map(|reference| RefundStep::FailTransfer { reference }.of(books.address.clone()))
+                .map(|reference| RefundStep::FailTransfer { reference }.into_command(books.address.clone()))
                 .collect(),
             sum,
         )
@@ -276,7 +276,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             && confirmed
                 .returned
                 .as_ref()
-                .is_some_and(|it| it.of(None).amount == ReversedAmount::Whole)
+                .is_some_and(|it| it.as_reversal(None).amount == ReversedAmount::Whole)
         {
             return Ok(Decided::Done(reversed(words)));
         }
@@ -328,7 +328,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         }
         let name = payment.name.clone();
         let mut commands: Vec<_> =
-            gone.steps.into_iter().map(|step| step.of(name.clone())).collect();
+            gone.steps.into_iter().map(|step| step.into_command(name.clone())).collect();
         if let Some(returned) = returned {
             self.check_same_charge(words, subject, gross, Some(confirmed), payment)?;
             commands.extend(self.reversals(returned, &books, true)?);
@@ -444,7 +444,7 @@ impl<N: LedgerNode> WebhookServer<N> {
                 reversed("a refund awaits its bank, and has no key by which to hold what is due")
             });
         }
-        Ok(vec![returned.of(None).command(books.address.clone())])
+        Ok(vec![returned.as_reversal(None).command(books.address.clone())])
     }
 
     /// Returns the details that may be recorded with a charge's payment.
@@ -493,7 +493,7 @@ impl<N: LedgerNode> WebhookServer<N> {
                 "no refund is new and confirmed: each awaits its bank, or is recorded as failed";
             return WebhookResponse::new(Outcome::Ignored, Some(why.to_owned()));
         }
-        if matches!(subject.charge.origin, Origin::Poll) {
+        if matches!(subject.charge.origin, ChargeSource::Poll) {
             return self.commit(commands, deadline).await;
         }
         self.record(commands, deadline).await

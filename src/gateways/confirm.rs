@@ -11,7 +11,7 @@ use stampede_transport::ledger_node::LedgerNode;
 
 use super::deadline::Deadline;
 use super::http::WebhookServer;
-use super::midtrans::{Charge, ChargeStatus, Confirmed, Origin};
+use super::midtrans::{Charge, ChargeStatus, Confirmed, ChargeSource};
 use super::response::WebhookResponse;
 use super::subject::{Recorded, Subject};
 use super::{Notification, Outcome, ReportedStatus};
@@ -86,7 +86,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         deadline: &mut Deadline,
     ) -> Result<Option<ChargeStatus>, WebhookResponse> {
         let Some(charge) = &notification.charge else { return Ok(None) };
-        if let Origin::Snap(status) = &charge.origin {
+        if let ChargeSource::Snap(status) = &charge.origin {
             return Ok(Some((**status).clone()));
         }
         let status = self.get_status(charge, deadline).await?;

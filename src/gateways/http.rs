@@ -200,7 +200,7 @@ async fn drill_webhook<N: LedgerNode>(
         .map(Secret::new)
         .to_vec();
     let port = State(Arc::new(WebhookServer {
-        handler: port.handler.of_ledger(Some(drill)),
+        handler: port.handler.for_ledger(Some(drill)),
         secrets: SharedSecrets::new(
             Arc::new(Secrets { midtrans: secrets.clone(), xendit: secrets }).into(),
         ),

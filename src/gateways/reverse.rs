@@ -125,7 +125,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             if !self.has_level_one() {
                 return Ok(reversed(words));
             }
-            let command = Returned::WHOLE.of(None).command(recorded.payment.name);
+            let command = Returned::WHOLE.as_reversal(None).command(recorded.payment.name);
             return Ok(self.record(vec![command], deadline).await);
         }
         let paid_by =

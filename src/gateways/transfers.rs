@@ -156,7 +156,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         let name = payment.name.clone();
         let reference = transfer.reference.clone();
         let command = match transfer.kind {
-            TransferKind::DisputeOpened => RefundStep::OpenDispute { reference }.of(name),
+            TransferKind::DisputeOpened => RefundStep::OpenDispute { reference }.into_command(name),
             TransferKind::DisputeLost(amount) => {
                 let kind = ReversalKind::Chargeback;
                 let same = reversals(payment, kind).find(|other| other.amount == amount);
@@ -177,7 +177,7 @@ impl<N: LedgerNode> WebhookServer<N> {
                 let why = format!("{words}, but the refund is settled with another reference");
                 return Ok(reversed(&why));
             }
-            _ => RefundStep::FailTransfer { reference }.of(name),
+            _ => RefundStep::FailTransfer { reference }.into_command(name),
         };
         let mut response = self.record_from(Source::Xendit, vec![command], deadline).await;
         if let Some(other) = left_standing(payment, transfer, is_settled) {

@@ -44,7 +44,7 @@ pub fn labels(tidy: &str) -> impl Iterator<Item = &str> {
 ///
 /// # Errors
 /// A parser would skip one of them. The text continues a sentence about the file.
-pub fn of_certificates(text: &str) -> Result<String, String> {
+pub fn tidy_certificates(text: &str) -> Result<String, String> {
     let text = tidy(text);
     let conversion = |label| match label {
         "TRUSTED CERTIFICATE" | "X509 CERTIFICATE" => Some((label, "x509")),
@@ -93,16 +93,16 @@ mod tests {
             saved.iter().flat_map(|first| saved.iter().map(move |second| (first, second)))
         {
             assert_eq!(
-                of_certificates(&format!("{first}{second}")),
+                tidy_certificates(&format!("{first}{second}")),
                 Ok(BLOCK.repeat(2)),
                 "{first:?} {second:?}"
             );
         }
-        let with_text = of_certificates(&format!("subject=a{}issuer=b{BLOCK}", BLOCK.trim_end()));
+        let with_text = tidy_certificates(&format!("subject=a{}issuer=b{BLOCK}", BLOCK.trim_end()));
         assert_eq!(with_text, Ok(format!("subject=a\n{BLOCK}issuer=b\n{BLOCK}")));
         let commented_out =
             BLOCK.replace("-----BEGIN", "# -----BEGIN").replace("-----END", "# -----END");
-        assert_eq!(labels(&of_certificates(&commented_out).unwrap()).count(), 0);
+        assert_eq!(labels(&tidy_certificates(&commented_out).unwrap()).count(), 0);
     }
 
     #[test]
@@ -115,7 +115,7 @@ mod tests {
             (BLOCK.replace("CERTIFICATE", "PKCS7"), "openssl pkcs7"),
         ] {
             assert!(
-                of_certificates(&format!("{BLOCK}{second}")).unwrap_err().contains(cause),
+                tidy_certificates(&format!("{BLOCK}{second}")).unwrap_err().contains(cause),
                 "{second}"
             );
         }

@@ -43,7 +43,7 @@ pub(super) fn endpoint(api: GatewayApi<'_>) -> Result<Option<Endpoint>, String> 
     let unusable =
         |why: &dyn std::fmt::Display| format!("{ca_key}: cannot use {}: {why}", path.display());
     let text = input::read_file(path).map_err(|error| unusable(&error))?;
-    let pem = input::pem::of_certificates(&text)
+    let pem = input::pem::tidy_certificates(&text)
         .map_err(|problem| unusable(&format_args!("it {problem}")))?;
     Endpoint::over_https(url, Some(pem.as_bytes())).map(Some).map_err(|why| unusable(&why))
 }

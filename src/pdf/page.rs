@@ -51,7 +51,7 @@ impl Rect {
 }
 
 /// A page. "Displayed" coordinates are points from the top left corner of what a reader shows.
-pub(super) struct Page<'a> {
+pub(super) struct PdfPage<'a> {
     pub(super) id: ObjectId,
     pub(super) dictionary: &'a Dictionary,
     /// Counted from 1.
@@ -62,7 +62,7 @@ pub(super) struct Page<'a> {
     points_per_unit: f64,
 }
 
-impl<'a> Page<'a> {
+impl<'a> PdfPage<'a> {
     /// Finds page `wanted`, or the last one.
     pub(super) fn find(
         file: &'a File<'_>,

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::file::File;
 use super::form::Form;
 use super::layout::Placed;
-use super::page::{Page, Rect};
+use super::page::{PdfPage, Rect};
 use super::stamps::{self, CODE_KEY, PREVIEW_KEY, find_stamps, is_preview};
 use super::syntax::{Entries, appended};
 use super::update::{NEW_OBJECTS, Text};
@@ -32,7 +32,7 @@ pub fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection> {
     check_earlier_stamps(original, &file, request.additional)?;
     let (catalog_id, catalog) = file.catalog()?;
     let form = Form::check(&file, catalog)?;
-    let page = Page::find(&file, catalog, request.placement.page)?;
+    let page = PdfPage::find(&file, catalog, request.placement.page)?;
     let signatures = page.signatures(&file);
     let place_in = |layout| request.placement.place(layout, page.number, page.size(), &signatures);
     let first_place = place_in(Layout::First).ok();
@@ -151,7 +151,7 @@ struct Edits<'a> {
 }
 
 impl Edits<'_> {
-    fn add_to_page(&mut self, page: &Page<'_>) -> Result<(), Rejection> {
+    fn add_to_page(&mut self, page: &PdfPage<'_>) -> Result<(), Rejection> {
         let text = self.file.text(page.id)?;
         let entries = Entries::of(&text)?;
         if let Some(annotations) = self.append(page.id, page.dictionary, &entries, "Annots")? {

@@ -17,14 +17,14 @@ use super::statement::{Entry, key_of};
 use crate::limits::STATEMENT_TIME_TOLERANCE_MS;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum FindingKind {
     Matches,
     MissingInLedger,
     MissingAtGateway,
     Differs,
 }
 
-impl Verdict {
+impl FindingKind {
     pub const ALL: [Self; 4] =
         [Self::Matches, Self::MissingInLedger, Self::MissingAtGateway, Self::Differs];
 
@@ -40,7 +40,7 @@ impl Verdict {
 
 #[derive(Debug)]
 pub(super) struct Finding<'a> {
-    pub(super) verdict: Verdict,
+    pub(super) kind: FindingKind,
     pub(super) entry: Option<&'a Entry>,
     pub(super) recorded: Option<&'a Recorded>,
     /// Why an operator has to look.
@@ -52,12 +52,12 @@ pub(super) struct Finding<'a> {
 
 impl<'a> Finding<'a> {
     const fn new(
-        verdict: Verdict,
+        kind: FindingKind,
         entry: Option<&'a Entry>,
         recorded: Option<&'a Recorded>,
         problem: Option<Problem>,
     ) -> Self {
-        Self { verdict, entry, recorded, problem, next: None, ids: Vec::new() }
+        Self { kind, entry, recorded, problem, next: None, ids: Vec::new() }
     }
 }
 
@@ -90,8 +90,8 @@ impl<'a> Unpaired<'a> {
             let recorded = self.ledger.remove(at);
             let problem =
                 (recorded.amount_idr != entry.amount_idr).then_some(Problem::AmountsDiffer);
-            let verdict = if problem.is_some() { Verdict::Differs } else { Verdict::Matches };
-            findings.push(Finding::new(verdict, Some(*entry), Some(recorded), problem));
+            let kind = if problem.is_some() { FindingKind::Differs } else { FindingKind::Matches };
+            findings.push(Finding::new(kind, Some(*entry), Some(recorded), problem));
             false
         });
         findings
@@ -196,7 +196,7 @@ impl Scope {
                 .map_or(&[][..], |at| owned[at].as_slice())
         };
         for finding in &mut findings {
-            if finding.verdict == Verdict::Matches
+            if finding.kind == FindingKind::Matches
                 && finding.recorded.is_some_and(|it| returns_of(it).iter().all(|it| it.is_link()))
             {
                 self.check_still_paid(&order, finding);
@@ -212,7 +212,7 @@ impl Scope {
             findings.extend(Returns { payment, rows }.differences().into_iter().map(
                 |(entry, problem, next)| Finding {
                     next: Some(next),
-                    ..Finding::new(Verdict::Differs, Some(entry), Some(payment), Some(problem))
+                    ..Finding::new(FindingKind::Differs, Some(entry), Some(payment), Some(problem))
                 },
             ));
         }
@@ -226,7 +226,7 @@ impl Scope {
             .find(is_partial)
             .filter(|_| order.rows.payments.is_empty() && !is_whole);
         findings.extend(partial.map(|it| {
-            Finding::new(Verdict::MissingInLedger, Some(it), None, Some(Problem::PartlyReturned))
+            Finding::new(FindingKind::MissingInLedger, Some(it), None, Some(Problem::PartlyReturned))
         }));
         findings.extend(
             unpaired
@@ -342,7 +342,7 @@ impl Scope {
             && entry.movement != Movement::Refunding
             && !self.may_have_unplaced_refund(entry)
         {
-            finding.verdict = Verdict::Differs;
+            finding.kind = FindingKind::Differs;
             finding.problem = Some(Problem::ReversedOnlyInLedger);
             finding.next = Some(returns::undo_if_confirmed(recorded, last));
         }
@@ -415,7 +415,7 @@ impl Scope {
         let problem = checks.into_iter().find_map(|(applies, problem)| applies.then_some(problem));
         Finding {
             ids: if problem.is_none() { ids } else { Vec::new() },
-            ..Finding::new(Verdict::MissingInLedger, Some(entry), other, problem)
+            ..Finding::new(FindingKind::MissingInLedger, Some(entry), other, problem)
         }
     }
 
@@ -432,7 +432,7 @@ impl Scope {
         let is_expected =
             self.is_ours(recorded) && self.period.contains(&recorded.at_ms) && !is_replaced;
         is_expected.then_some(Finding::new(
-            Verdict::MissingAtGateway,
+            FindingKind::MissingAtGateway,
             None,
             Some(recorded),
             Some(Problem::NotInStatement),

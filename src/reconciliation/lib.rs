@@ -31,7 +31,7 @@ use stampede_input::gateway::{Source, is_reserved_order_id};
 use stampede_input::table::Location;
 use stampede_proto::v1::{Payment, RecordPaymentRequest};
 
-pub use self::compare::Verdict;
+pub use self::compare::FindingKind;
 use self::compare::{Finding, Scope};
 use self::problem::Problem;
 use self::recorded::Recorded;
@@ -180,7 +180,7 @@ impl Reconciliation {
     fn comparison(&self, order: &str, finding: &Finding<'_>) -> Comparison {
         Comparison {
             order_id: order.to_owned(),
-            verdict: finding.verdict,
+            kind: finding.kind,
             problem: finding.problem,
             next: finding.next.clone(),
             location: finding.entry.map(|entry| entry.location),
@@ -213,7 +213,7 @@ impl Reconciliation {
 /// A row of the statement, a payment of the ledger, or both.
 pub struct Comparison {
     pub order_id: String,
-    pub verdict: Verdict,
+    pub kind: FindingKind,
     pub problem: Option<Problem>,
     /// The command that settles the difference, if one does.
     pub next: Option<String>,
@@ -250,7 +250,7 @@ impl Sum {
 /// Sums of the comparisons.
 #[derive(Debug, Default)]
 pub struct Totals {
-    by_verdict: [Sum; Verdict::ALL.len()],
+    by_kind: [Sum; FindingKind::ALL.len()],
     /// The missing payments that have a request.
     pub recordable: Sum,
 }
@@ -259,20 +259,20 @@ impl Totals {
     pub fn add(&mut self, comparison: &Comparison) {
         let gateway_idr = comparison.gateway_idr.unwrap_or(0);
         let ledger_idr =
-            comparison.ledger_idr.filter(|_| comparison.verdict != Verdict::MissingInLedger);
-        self.by_verdict[comparison.verdict as usize].add(gateway_idr, ledger_idr.unwrap_or(0));
+            comparison.ledger_idr.filter(|_| comparison.kind != FindingKind::MissingInLedger);
+        self.by_kind[comparison.kind as usize].add(gateway_idr, ledger_idr.unwrap_or(0));
         if comparison.request.is_some() {
             self.recordable.add(gateway_idr, 0);
         }
     }
 
-    pub const fn with_verdict(&self, verdict: Verdict) -> Sum {
-        self.by_verdict[verdict as usize]
+    pub const fn sum_for(&self, kind: FindingKind) -> Sum {
+        self.by_kind[kind as usize]
     }
 
     /// Counts the payments that do not match.
     pub fn differences(&self) -> u64 {
-        self.by_verdict.iter().map(|sum| sum.payments).sum::<u64>()
-            - self.with_verdict(Verdict::Matches).payments
+        self.by_kind.iter().map(|sum| sum.payments).sum::<u64>()
+            - self.sum_for(FindingKind::Matches).payments
     }
 }

@@ -56,7 +56,7 @@ impl<N: LedgerNode> Refunder<N> {
         records: &Records,
         step: RefundStep,
     ) -> Result<Committed, Failure> {
-        self.submit(records, step.of(records.payment.name.clone())).await
+        self.submit(records, step.into_command(records.payment.name.clone())).await
     }
 
     /// Shows in the ledger why the refund waits.

@@ -145,7 +145,7 @@ impl<N: LedgerNode> Refunder<N> {
         progress: &mut Progress,
     ) -> Result<Next, Failure> {
         let payment = &records.payment.name;
-        let command = request.permitting_step().of(payment.clone());
+        let command = request.permitting_step().into_command(payment.clone());
         let Ok(Permit { deadline }) = self.permit(records, command).await? else {
             return Ok(Next::Later);
         };

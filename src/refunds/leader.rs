@@ -18,7 +18,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use crate::examine::Examined;
 use crate::progress::Progress;
 use crate::records::{Records, Rules};
-use crate::schedule::{Mark, Pace, Schedule};
+use crate::schedule::{RefundFingerprint, Pace, Schedule};
 use crate::{Refunder, limits};
 
 /// Conditions under which every refund has to be read again.
@@ -211,14 +211,14 @@ fn mark_if_for<V: LedgerView>(
     view: &V,
     refund: &Refund,
     rules: Rules,
-) -> Result<Option<Mark>, V::Error> {
+) -> Result<Option<RefundFingerprint>, V::Error> {
     let has_link = refund.payout.open_attempt().is_some_and(|it| it.channel != Channel::Refund);
     if !has_link && refund.payment.gateway.as_str() != source.name() {
         return Ok(None);
     }
     let Some(payment) = view.payment(&refund.payment)? else { return Ok(None) };
     let Some(records) = Records::read(view, payment, rules)? else { return Ok(None) };
-    Ok((records.gateway_to_ask() == Some(source)).then(|| Mark::of(&records)))
+    Ok((records.gateway_to_ask() == Some(source)).then(|| RefundFingerprint::of(&records)))
 }
 
 /// Returns `None` if no refund can need the leader.

@@ -14,14 +14,14 @@ use crate::records::Records;
 
 /// The parts of a refund's records whose change ends its wait, such as a clerk's retry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Mark {
+pub(super) struct RefundFingerprint {
     attempts: u32,
     is_open: bool,
     is_disputed: bool,
     obstacle: Option<Obstacle>,
 }
 
-impl Mark {
+impl RefundFingerprint {
     pub(super) fn of(records: &Records) -> Self {
         let payout = &records.refund.payout;
         let is_disputed = records.payment.is_disputed();
@@ -39,7 +39,7 @@ struct Entry {
     /// Its key in the queue, or `None` while it is being examined.
     queued: Option<(Instant, u64)>,
     /// As first read after its last examination.
-    mark: Option<Mark>,
+    mark: Option<RefundFingerprint>,
     progress: Progress,
 }
 
@@ -59,7 +59,7 @@ impl Schedule {
 
     /// Schedules a refund that needs the leader. A full schedule forgets the refund that waits
     /// longest, which a later pass finds again. Returns false if none is waiting.
-    pub(super) fn offer(&mut self, name: &PaymentName, mark: Mark, now: Instant) -> bool {
+    pub(super) fn offer(&mut self, name: &PaymentName, mark: RefundFingerprint, now: Instant) -> bool {
         if let Some(entry) = self.entries.get_mut(name) {
             let waiting = entry.queued.filter(|(at, _)| *at > now);
             if let Some(key) = waiting.filter(|_| *entry.mark.get_or_insert(mark) != mark) {
@@ -183,7 +183,7 @@ mod tests {
 
     use super::*;
 
-    const MARK: Mark = Mark { attempts: 0, is_open: false, is_disputed: false, obstacle: None };
+    const MARK: RefundFingerprint = RefundFingerprint { attempts: 0, is_open: false, is_disputed: false, obstacle: None };
     const MINUTE: Duration = Duration::from_secs(60);
 
     fn name(id: &str) -> PaymentName {
@@ -205,12 +205,12 @@ mod tests {
             assert!(schedule.offer(&name(id), MARK, now));
         }
         assert_eq!([(); 2].map(|()| next(&mut schedule, now).unwrap()), ["b", "a"]);
-        schedule.offer(&name("a"), Mark { attempts: 1, ..MARK }, now);
+        schedule.offer(&name("a"), RefundFingerprint { attempts: 1, ..MARK }, now);
         assert_eq!(next(&mut schedule, now), None);
 
         schedule.put(name("a"), Progress::default(), now + MINUTE);
         for _ in 0..2 {
-            schedule.offer(&name("a"), Mark { obstacle: Some(Obstacle::LowBalance), ..MARK }, now);
+            schedule.offer(&name("a"), RefundFingerprint { obstacle: Some(Obstacle::LowBalance), ..MARK }, now);
             assert_eq!(next(&mut schedule, now), None);
         }
         schedule.offer(&name("a"), MARK, now);

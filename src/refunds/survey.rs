@@ -184,7 +184,7 @@ mod tests {
         }
 
         fn step(&mut self, at: LedgerTime, id: &str, step: RefundStep) {
-            self.run(at, &step.of(name(id)));
+            self.run(at, &step.into_command(name(id)));
         }
 
         fn survey(&self, now: LedgerTime) -> RefundSurvey {

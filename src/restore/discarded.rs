@@ -339,7 +339,7 @@ fn kept_sale<V: LedgerView>(view: &V, order: OrderId) -> Result<Option<LostSale>
     let Some(order) = view.order(order)? else { return Ok(None) };
     let payment =
         order.issue().map(|issue| payment_ids::find(view, &issue.paid_by)).transpose()?.flatten();
-    Ok(LostSale::of(&order, payment.as_ref()))
+    Ok(LostSale::from_order(&order, payment.as_ref()))
 }
 
 fn kept_stamping<V: LedgerView>(

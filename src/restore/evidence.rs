@@ -23,13 +23,13 @@ use crate::limits::RECOVER_CONTINUATION_BYTES_MAX;
 
 /// The source of a record.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Origin<'a> {
+pub(super) struct RecordSource<'a> {
     pub(super) cluster_id: &'a str,
     /// The last log index that the source knows to be committed.
     pub(super) committed_index: u64,
 }
 
-impl<'a> Origin<'a> {
+impl<'a> RecordSource<'a> {
     /// A target holds only committed records.
     pub(super) const fn target_of(cluster_id: &'a str) -> Self {
         Self { cluster_id, committed_index: u64::MAX }
@@ -130,7 +130,7 @@ impl Evidence {
         &mut self,
         kept: &Trail<'_>,
         trail: &Trail<'_>,
-        origin: Origin<'_>,
+        origin: RecordSource<'_>,
     ) -> Result<(), Failure> {
         let mut next = trail.first_not_in(kept)?;
         let mut chain = Chain::from_anywhere();
@@ -147,7 +147,7 @@ impl Evidence {
         &mut self,
         records: &[Vec<u8>],
         chain: &mut Chain,
-        origin: Origin<'_>,
+        origin: RecordSource<'_>,
     ) -> Result<(), StorageError> {
         for bytes in records {
             let record = chain.follow(bytes)?;
@@ -158,7 +158,7 @@ impl Evidence {
         Ok(())
     }
 
-    fn note(&mut self, record: &AuditRecord, bytes: &[u8], hash: AuditHash, origin: Origin<'_>) {
+    fn note(&mut self, record: &AuditRecord, bytes: &[u8], hash: AuditHash, origin: RecordSource<'_>) {
         let is_own = origin.cluster_id == self.cluster_id;
         let is_committed = record.position.index <= origin.committed_index;
         let executed = || record.body.commands().iter().filter(|audited| is_executed(audited));
@@ -394,7 +394,7 @@ impl Evidence {
         self.unreadable.push(Failure::new(
             Code::RefusedForSafety,
             message,
-            "leave out --floor to seal the series",
+            "leave out --floor to retire the series",
         ));
     }
 }
@@ -429,7 +429,7 @@ mod tests {
         };
         let paid = PaidOut::Link(2, Rupiah::from_idr(7_500));
         let reference = SettlementReference::new("po-1").unwrap();
-        let command = RefundStep::RecordPayout { number: 3, paid, reference }.of(payment);
+        let command = RefundStep::RecordPayout { number: 3, paid, reference }.into_command(payment);
         let reply = Reply {
             place: Place { log_index: 9, offset: 0 },
             replayed: false,

@@ -16,7 +16,7 @@ use stampede_domain::LedgerTime;
 use stampede_storage::ledger::snapshot::backup::OfflineLedger;
 use stampede_storage::offline::RestoredDir;
 
-use super::evidence::Origin;
+use super::evidence::RecordSource;
 use super::inquiry::Inquiry;
 use super::old_members::OldMember;
 use super::rebuild::Rebuild;
@@ -176,7 +176,7 @@ async fn read_backup<'a>(
         inquiry.evidence.read_trail(
             &rebuild.trail(),
             &trail,
-            Origin::target_of(&backup.manifest.cluster_id),
+            RecordSource::target_of(&backup.manifest.cluster_id),
         )?;
     }
     drop(trail);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use stampede_backup::leases::{Chain, Doubt, Heartbeat, RestoreMark, Search};
+use stampede_backup::leases::{Chain, Doubt, Heartbeat, RestoreRecord, Search};
 use stampede_backup::location::Location;
 use stampede_backup::target::Target;
 use stampede_backup::{Observer, archive, catalog};
@@ -19,7 +19,7 @@ use super::loss::Leases;
 use super::old_members::{OldMember, still_running};
 use super::target_history::TargetHistory;
 use super::trail::Trail;
-use super::{NewNode, Options, survivor_marks};
+use super::{NewNode, Options, survivor_restores};
 use crate::limits::{RESTORE_ARCHIVE_SEGMENTS_TIMED, RESTORE_ARCHIVE_WAIT_MAX};
 
 pub(super) struct Inquiry<'a> {
@@ -32,7 +32,7 @@ pub(super) struct Inquiry<'a> {
     pub(super) unused_restores: Vec<String>,
     /// The old data directories that are read, and the earlier restores that have marked them.
     survivors: Vec<PathBuf>,
-    survivor_marks: Vec<RestoreMark>,
+    survivor_restores: Vec<RestoreRecord>,
     /// The targets that were given for the old cluster, and those of the marks in its directories.
     given: Vec<Location>,
     visited: Vec<Location>,
@@ -51,7 +51,7 @@ impl<'a> Inquiry<'a> {
             evidence: Evidence::about(cluster_id),
             unused_restores: options.unused_restores.clone(),
             survivors: Vec::new(),
-            survivor_marks: Vec::new(),
+            survivor_restores: Vec::new(),
             given: Vec::new(),
             visited: Vec::new(),
             archives: Vec::new(),
@@ -66,10 +66,10 @@ impl<'a> Inquiry<'a> {
     /// Reads the marks in an old data directory. It must precede [`Self::follow_leases`].
     pub(super) fn read_marks(&mut self, dir: &Path) {
         self.survivors.push(dir.to_owned());
-        match survivor_marks::read(dir) {
+        match survivor_restores::read(dir) {
             Ok(marks) => {
-                self.given.extend(marks.iter().filter_map(RestoreMark::backup_location).cloned());
-                self.survivor_marks.extend(marks);
+                self.given.extend(marks.iter().filter_map(RestoreRecord::backup_location).cloned());
+                self.survivor_restores.extend(marks);
             }
             Err(cause) => {
                 self.note_unreadable(&cause);
@@ -78,8 +78,8 @@ impl<'a> Inquiry<'a> {
         }
     }
 
-    pub(super) fn mark_survivors(&self, mark: &RestoreMark) {
-        for problem in self.survivors.iter().filter_map(|dir| survivor_marks::add(dir, mark).err())
+    pub(super) fn mark_survivors(&self, mark: &RestoreRecord) {
+        for problem in self.survivors.iter().filter_map(|dir| survivor_restores::add(dir, mark).err())
         {
             self.observer.note(&format!("warning: {problem}"));
         }
@@ -225,9 +225,9 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Returns every known restore, oldest first.
-    fn restores(&self, chain: &Chain) -> Vec<RestoreMark> {
+    fn restores(&self, chain: &Chain) -> Vec<RestoreRecord> {
         let mut restores = chain.restores();
-        for mark in &self.survivor_marks {
+        for mark in &self.survivor_restores {
             if restores.iter().all(|known| known.cluster_id != mark.cluster_id) {
                 restores.push(mark.clone());
             }
@@ -236,7 +236,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Returns the restores since the old cluster was made, including the unused ones.
-    fn earlier_restores(&self, chain: &Chain) -> Vec<RestoreMark> {
+    fn earlier_restores(&self, chain: &Chain) -> Vec<RestoreRecord> {
         let mut restores = self.restores(chain);
         let made_at = restores.iter().position(|restore| restore.cluster_id == self.cluster_id);
         restores.drain(..made_at.map_or(0, |nth| nth + 1));
@@ -262,7 +262,7 @@ impl<'a> Inquiry<'a> {
     pub(super) fn weigh(&mut self, chain: &Chain) -> Leases {
         chain.notes.iter().for_each(|note| self.observer.note(&format!("warning: {note}")));
         let restores = self.earlier_restores(chain);
-        let is_unused = |it: &RestoreMark| self.unused_restores.contains(&it.cluster_id);
+        let is_unused = |it: &RestoreRecord| self.unused_restores.contains(&it.cluster_id);
         let mut doubt = chain.proof().err().map(|doubt| doubt.to_string());
         // Its first lease rests on floors that the operator may now want to correct.
         if let Some(unused) =
@@ -273,7 +273,7 @@ impl<'a> Inquiry<'a> {
             });
         }
         let logged = chain.restores();
-        let is_logged = |restore: &RestoreMark| {
+        let is_logged = |restore: &RestoreRecord| {
             logged.iter().any(|known| known.cluster_id == restore.cluster_id)
         };
         if let Some(unlogged) =
@@ -389,7 +389,7 @@ impl<'a> Inquiry<'a> {
             ));
         }
         let addresses = || node.members.iter().map(|member| &member.peer_address);
-        let is_same_cluster = |restore: &RestoreMark| {
+        let is_same_cluster = |restore: &RestoreRecord| {
             !self.unused_restores.contains(&restore.cluster_id)
                 && !self.archived_restores.contains(&restore.cluster_id)
                 && addresses().eq(restore.members.iter().map(|member| &member.peer_address))

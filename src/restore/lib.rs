@@ -22,7 +22,7 @@ mod loss;
 mod node_keys;
 mod old_members;
 mod rebuild;
-mod survivor_marks;
+mod survivor_restores;
 pub mod survivors;
 mod target_history;
 pub mod trail;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use stampede_backup::leases::{Doubt, RestoreMark};
+use stampede_backup::leases::{Doubt, RestoreRecord};
 use stampede_base::exit::{Code, Failure};
 use stampede_base::planted::RestoreBug;
 use stampede_domain::recovery::RecoveryTerms;
@@ -25,7 +25,7 @@ pub(super) struct Leases {
     pub(super) doubt: Option<String>,
     pub(super) knows_all_series: bool,
     /// The restores since the old cluster was made, without the unused ones.
-    pub(super) earlier: Vec<RestoreMark>,
+    pub(super) earlier: Vec<RestoreRecord>,
     /// The ids of those whose sales neither a lease bounds nor an archive shows.
     pub(super) unknown_restores: Vec<String>,
 }
@@ -75,7 +75,7 @@ pub struct Loss {
     pub revocations: Vec<ClusterCommand>,
     /// Empty for a plan, as are the next two.
     pub files: DiscardedFiles,
-    pub marked_targets: Vec<String>,
+    pub recorded_in: Vec<String>,
     /// The verified backup whose files became the ledger.
     pub started_from: Option<String>,
     /// The series for which the operator gave a floor.
@@ -133,7 +133,7 @@ impl Loss {
             doubt: leases.doubt,
             revocations,
             files: DiscardedFiles::default(),
-            marked_targets: Vec::new(),
+            recorded_in: Vec::new(),
             started_from: None,
             floored: options.floors.keys().copied().collect(),
             keys: discarded.keys_after(&kept_keys),
@@ -159,10 +159,10 @@ fn wrong_floor(error: FloorError) -> Failure {
             "check the code; open a lost series afterwards, with `stampede series open --floor`"
         }
         FloorError::TooLow { .. } => {
-            "find out how far the old cluster went, or leave the floor out to seal the series"
+            "find out how far the old cluster went, or leave the floor out to retire the series"
         }
         FloorError::BeyondEnd { .. } => {
-            "check the number, or leave the floor out to seal the series"
+            "check the number, or leave the floor out to retire the series"
         }
     };
     Failure::new(Code::RefusedForSafety, error.to_string(), next)
@@ -253,7 +253,7 @@ fn promised_floors(
                  on from {theirs}"
             );
             let next = format!(
-                "find out how far that cluster went, or seal the series; if it never ran, add \
+                "find out how far that cluster went, or retire the series; if it never ran, add \
                  --unused-restore {id}"
             );
             return Err(Failure::new(Code::RefusedForSafety, message, next));

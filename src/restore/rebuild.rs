@@ -195,10 +195,10 @@ impl<'a> Rebuild<'a> {
         {
             self.dir.note_attempt(&cluster_id).map_err(failure)?;
             let successor = self.successor(&cluster_id, &loss)?;
-            let Takeover { lease, marked, notes } = chain.take(&successor).await?;
-            inquiry.mark_survivors(&chain.mark_of(&successor, loss.doubt.is_none()));
+            let Takeover { lease, recorded_in, notes } = chain.take(&successor).await?;
+            inquiry.mark_survivors(&chain.restore_record(&successor, loss.doubt.is_none()));
             notes.iter().for_each(|note| inquiry.observer.note(&format!("warning: {note}")));
-            loss.marked_targets = marked;
+            loss.recorded_in = recorded_in;
             if let Some(lease) = lease {
                 self.append_commands(term, &[RecoveryCommand::SetLeases(lease).into()]).await?;
             }

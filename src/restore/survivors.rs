@@ -17,7 +17,7 @@ use stampede_storage::log::integrity;
 use stampede_storage::offline::{ScratchDir, StoppedNode};
 use stampede_storage::proto::{Fork, HaltCause, Integrity};
 
-use super::evidence::{Continuation, Origin};
+use super::evidence::{Continuation, RecordSource};
 use super::inquiry::Inquiry;
 use super::kept_log::{KeptLog, is_majority};
 use super::loss::Leases;
@@ -128,7 +128,7 @@ impl Directories {
                     "a floor cannot be checked against the unreadable log in {}",
                     damaged.dir.display()
                 ),
-                "run `stampede repair log`, or leave out --floor to seal the series",
+                "run `stampede repair log`, or leave out --floor to retire the series",
             )
         } else if let Some((dir, _)) = self.integrity.iter().find(|(_, read)| read.is_err()) {
             (
@@ -137,7 +137,7 @@ impl Directories {
                      record a fork",
                     dir.display()
                 ),
-                "leave out --floor to seal the series",
+                "leave out --floor to retire the series",
             )
         } else {
             return Ok(());
@@ -159,7 +159,7 @@ impl Directories {
                 return Err(Failure::new(
                     Code::RefusedForSafety,
                     message,
-                    "leave out --floor to seal the series",
+                    "leave out --floor to retire the series",
                 ));
             }
         }
@@ -179,7 +179,7 @@ impl Directories {
             fork.other_node_id
         );
         let next = "find the other history with `stampede recover compare` and pass it with \
-                    --discard, or leave out --floor to seal the series";
+                    --discard, or leave out --floor to retire the series";
         Err(Failure::new(Code::RefusedForSafety, message, next))
     }
 
@@ -193,7 +193,7 @@ impl Directories {
     ) -> Result<(), Failure> {
         for survivor in &self.all {
             let node = &survivor.node;
-            let origin = Origin {
+            let origin = RecordSource {
                 cluster_id: &node.identity.cluster_id,
                 committed_index: survivor.committed_index(),
             };
@@ -218,7 +218,7 @@ impl Directories {
                 "a floor cannot be checked: {} was halted by a backup target that was not read",
                 dir.display()
             );
-            let next = "pass that target with --target, or leave out --floor to seal the series";
+            let next = "pass that target with --target, or leave out --floor to retire the series";
             inquiry.evidence.unreadable.push(Failure::new(Code::RefusedForSafety, message, next));
             if halt.cause() == HaltCause::RestoredElsewhere {
                 inquiry.evidence.note_unknown_restore();

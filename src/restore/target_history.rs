@@ -16,7 +16,7 @@ use stampede_storage::audit::{AuditHash, Chain};
 use stampede_storage::codec::decode_audit_record;
 use stampede_storage::offline::ScratchDir;
 
-use super::evidence::{Evidence, Origin};
+use super::evidence::{Evidence, RecordSource};
 use super::trail::Trail;
 
 pub(super) struct TargetHistory<'a> {
@@ -152,7 +152,7 @@ impl TargetHistory<'_> {
         match evidence.note_all(
             records,
             &mut Chain::from_anywhere(),
-            Origin::target_of(&self.owner.cluster_id),
+            RecordSource::target_of(&self.owner.cluster_id),
         ) {
             Ok(()) => reading.end = reading.end.max(segment.last_index + 1),
             Err(error) => {
@@ -201,7 +201,7 @@ impl TargetHistory<'_> {
         evidence.read_trail(
             self.kept,
             &Trail::of_backup(backup, &ledger),
-            Origin::target_of(&self.owner.cluster_id),
+            RecordSource::target_of(&self.owner.cluster_id),
         )
     }
 }

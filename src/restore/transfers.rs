@@ -124,7 +124,7 @@ mod tests {
         if is_by_leader {
             return (
                 RefundStep::RecordPayout { number: 1, paid: PaidOut::Refund(amount), reference }
-                    .of(payment),
+                    .into_command(payment),
                 outcome,
             );
         }
@@ -135,7 +135,7 @@ mod tests {
         let (payment, reference) = named(id);
         (
             RefundStep::RecordPayout { number: 1, paid: PaidOut::Link(1, AMOUNT), reference }
-                .of(payment),
+                .into_command(payment),
             Outcome::RefundSettled,
         )
     }
@@ -156,7 +156,7 @@ mod tests {
             order: ORDER,
             failure,
         });
-        (RefundStep::FailTransfer { reference }.of(payment), outcome.into())
+        (RefundStep::FailTransfer { reference }.into_command(payment), outcome.into())
     }
 
     #[test]

@@ -126,7 +126,7 @@ impl Failed {
 
 /// Meaning of one failed attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Verdict {
+enum AttemptFailure {
     /// Another node would say the same. `is_final` if that also settles all earlier attempts.
     Refused {
         is_final: bool,
@@ -137,24 +137,24 @@ enum Verdict {
     Uncertain,
 }
 
-fn classify(status: &Status) -> (Verdict, Option<Reason>) {
+fn classify(status: &Status) -> (AttemptFailure, Option<Reason>) {
     let Some(reason) =
         status.get_details_error_info().and_then(|info| Reason::from_name(&info.reason))
     else {
         return (
-            if is_connect_error(status) { Verdict::Unreachable } else { Verdict::Uncertain },
+            if is_connect_error(status) { AttemptFailure::Unreachable } else { AttemptFailure::Uncertain },
             None,
         );
     };
     let verdict = match (Refusal::of_reason(reason.name(), ""), reason.effect()) {
         // An older node, the wrong port, or a sealer without --tls-dir: no fault of the caller's.
         _ if matches!(reason, Reason::Unsupported | Reason::TlsRequired) => {
-            return (Verdict::Unreachable, None);
+            return (AttemptFailure::Unreachable, None);
         }
-        (Some(refusal), _) => Verdict::Refused { is_final: !refusal.may_pass() },
-        (None, Effect::None) => Verdict::Refused { is_final: reason == Reason::InvalidField },
-        (None, Effect::Retry) => Verdict::NotDone,
-        (None, Effect::Unknown) => Verdict::Uncertain,
+        (Some(refusal), _) => AttemptFailure::Refused { is_final: !refusal.may_pass() },
+        (None, Effect::None) => AttemptFailure::Refused { is_final: reason == Reason::InvalidField },
+        (None, Effect::Retry) => AttemptFailure::NotDone,
+        (None, Effect::Unknown) => AttemptFailure::Uncertain,
     };
     (verdict, Some(reason))
 }
@@ -232,16 +232,16 @@ impl Nodes {
                         Err(_) => Status::deadline_exceeded("no response in time"),
                     };
                 let (verdict, reason) = classify(&status);
-                is_uncertain = verdict == Verdict::Uncertain
-                    || is_uncertain && verdict != Verdict::Refused { is_final: true };
-                is_reachable |= verdict != Verdict::Unreachable;
+                is_uncertain = verdict == AttemptFailure::Uncertain
+                    || is_uncertain && verdict != AttemptFailure::Refused { is_final: true };
+                is_reachable |= verdict != AttemptFailure::Unreachable;
                 delay = delay.max(
                     status
                         .get_details_retry_info()
                         .and_then(|retry| retry.retry_delay)
                         .unwrap_or_default(),
                 );
-                let is_refused = matches!(verdict, Verdict::Refused { .. });
+                let is_refused = matches!(verdict, AttemptFailure::Refused { .. });
                 if !is_refused {
                     let _ = self.first.compare_exchange(
                         at,

@@ -72,7 +72,7 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
     calls: Arc<CallMetrics>,
     signals: Signals,
 ) -> Result<(), ServeError> {
-    let rest = Arc::new(Rest::of_client_port(&listener).map_err(ServeError::Reflection)?);
+    let rest = Arc::new(Rest::for_client_port(&listener).map_err(ServeError::Reflection)?);
     let grpc = Arc::new(grpc_services(&listener, handler, refunder, feed, &calls, &signals)?);
     let in_rest = {
         let grpc = grpc.clone();
@@ -94,7 +94,7 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
     );
     let in_http2 = move |request: Request<Incoming>, remote: &Remote| {
         if rest::is_grpc(&request) {
-            Trace::of_call(&request, remote).end_call(grpc(request.map(Body::new), remote))
+            Trace::for_call(&request, remote).end_call(grpc(request.map(Body::new), remote))
         } else {
             Ok(in_rest(request, remote).map(Ok).boxed())
         }
@@ -110,7 +110,7 @@ fn per_drill<N: LedgerNode, S>(
     service_of: impl Fn(Handler<N>, &Arc<CallMetrics>) -> S + Send + Sync + 'static,
 ) -> PerDrill<S> {
     let calls = calls.of_drills().clone();
-    PerDrill::new(move |drill| service_of(handler.of_ledger(Some(drill)), &calls))
+    PerDrill::new(move |drill| service_of(handler.for_ledger(Some(drill)), &calls))
 }
 
 /// Returns the function that serves a call for events. Such a call may wait, so it has a limiter of
@@ -143,7 +143,7 @@ fn event_service<N: LedgerNode>(
     let drills = per_drill(handler.clone(), calls, service_of);
     let drills = LoadShed::new(drills, Arc::default(), calls.of_drills().clone(), callbacks());
     move |request| {
-        if drill_ledger::of(&request).is_some() { drills.call(request) } else { real.call(request) }
+        if drill_ledger::drill_id(&request).is_some() { drills.call(request) } else { real.call(request) }
     }
 }
 
@@ -231,7 +231,7 @@ fn grpc_services<N: LedgerNode>(
         let sharer =
             Sharer::new(request.extensions().get().and_then(Rights::caller), remote.address());
         request.extensions_mut().insert(sharer);
-        let is_drill = drill_ledger::of(&request).is_some();
+        let is_drill = drill_ledger::drill_id(&request).is_some();
         let call = |request| if is_drill { drills.call(request) } else { real.call(request) };
         match request.uri().path() {
             SUBMIT_STREAM => {
@@ -246,7 +246,7 @@ fn grpc_services<N: LedgerNode>(
             path if path.starts_with(PAYOUT_LINKS) => links.call(request),
             path if path.starts_with(RECEIPTS) => receipts.call(request),
             path if path.starts_with(STAMPS) => {
-                if let Some(url) = public_url.clone().or_else(|| PublicUrl::of(&request, remote)) {
+                if let Some(url) = public_url.clone().or_else(|| PublicUrl::from_request(&request, remote)) {
                     request.extensions_mut().insert(url);
                 }
                 stamps.call(request)

@@ -372,7 +372,7 @@ pub(super) fn decode_running_sum(key: &[u8]) -> Result<(Line, u64), StorageError
             b's' => Holder::Series(SeriesCode::new(name).ok()?),
             _ => return None,
         };
-        let kind = MovementKind::of_number(i32::from(*kind))?;
+        let kind = MovementKind::from_number(i32::from(*kind))?;
         Some((Line { holder, kind }, u64::from_be_bytes(*day)))
     };
     decode().ok_or_else(|| corrupt("running sum", "its key names no line of the books"))

@@ -18,7 +18,7 @@ pub const METADATA_KEY: &str = "stampede-drill";
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// Returns the drill that the access check has attached to a request.
-pub fn of<B>(request: &Request<B>) -> Option<DrillId> {
+pub fn drill_id<B>(request: &Request<B>) -> Option<DrillId> {
     request.extensions().get().copied()
 }
 
@@ -62,6 +62,6 @@ impl<B, S: Service<Request<B>>> Service<Request<B>> for PerDrill<S> {
     }
 
     fn call(&mut self, request: Request<B>) -> S::Future {
-        (self.0)(of(&request).expect("only the calls of a drill are routed here")).call(request)
+        (self.0)(drill_id(&request).expect("only the calls of a drill are routed here")).call(request)
     }
 }

@@ -396,7 +396,7 @@ impl EndpointService for Endpoints {
     ) -> Result<Response<admin::ChangeEndpointResponse>, Status> {
         let changed = async {
             let receipt = self
-                .change(request.get_ref(), &Rights::of(&request), deadline_of(&request))
+                .change(request.get_ref(), &Rights::from_request(&request), deadline_of(&request))
                 .await?;
             Ok(Response::new(admin::ChangeEndpointResponse { receipt: Some(receipt) }))
         };

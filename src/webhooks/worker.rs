@@ -13,7 +13,7 @@ use stampede_domain::portal::{
 use stampede_domain::{FeatureLevel, LedgerView as _, Outcome};
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
 use stampede_transport::errors::Failure;
-use stampede_transport::events::{Event, Page, Reader};
+use stampede_transport::events::{Event, EventPage, Reader};
 use stampede_transport::handler::read_pool::Lane;
 use stampede_transport::ledger_node::LedgerNode as _;
 use tokio::task::JoinSet;
@@ -189,7 +189,7 @@ impl Worker {
         from: FeedPosition,
         size: usize,
         has_type: impl Fn(&str) -> bool + Send + 'static,
-    ) -> Option<Page> {
+    ) -> Option<EventPage> {
         let target = Arc::clone(&self.target);
         let is_wanted =
             move |event: &Event| has_type(&event.message.r#type) && is_for(&target, event);

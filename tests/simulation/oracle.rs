@@ -123,7 +123,7 @@ struct State {
 
 /// Captured when a call starts: the oldest state that the call may observe.
 #[derive(Debug, Clone, Copy)]
-pub struct Floor {
+pub struct LowerBound {
     latest: Option<Place>,
     read_index: u64,
 }
@@ -145,18 +145,18 @@ impl Oracle {
     }
 
     /// Records the start of a call.
-    pub fn invoke(&self, commands: &[Command]) -> Floor {
+    pub fn invoke(&self, commands: &[Command]) -> LowerBound {
         let mut state = self.lock();
         for command in commands {
             if let Some(id) = Id::of(command) {
                 state.attempts.entry(id).or_default().in_flight += 1;
             }
         }
-        Floor { latest: state.latest, read_index: state.read_index }
+        LowerBound { latest: state.latest, read_index: state.read_index }
     }
 
     /// Records the result of a call.
-    pub fn answered(&self, floor: Floor, command: &Command, answer: &Answer) {
+    pub fn answered(&self, floor: LowerBound, command: &Command, answer: &Answer) {
         let Some(id) = Id::of(command) else { return };
         let mut found = Vec::new();
         let mut state = self.lock();
@@ -216,7 +216,7 @@ impl Oracle {
     }
 
     /// Checks a linearizable read of an order, which was served at `index`.
-    pub fn read(&self, floor: Floor, index: u64, id: OrderId, order: Option<&Order>) {
+    pub fn read(&self, floor: LowerBound, index: u64, id: OrderId, order: Option<&Order>) {
         let mut found = Vec::new();
         let mut state = self.lock();
         let least = floor.read_index.max(floor.latest.map_or(0, |place| place.log_index));

@@ -148,7 +148,7 @@ impl Servers for Postgres {
         closed_loop(load.callers, 1, plan, |caller| {
             let mut random = SmallRng::seed_from_u64(caller as u64);
             async move || {
-                let id = Ids::Ordered.of_order(random.random_range(numbers.clone()));
+                let id = Ids::Ordered.id_for_order(random.random_range(numbers.clone()));
                 self.execute(caller, sql, &[[Value::Id(id)]]).await
             }
         })

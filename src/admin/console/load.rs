@@ -43,7 +43,7 @@ pub(super) async fn keep_sampling(
     let take = || {
         let at = Instant::now();
         let shed = shed(&node, &calls).iter().map(|class| class.calls).sum::<u64>();
-        (at, Sample::from([(0, (at, summary::of(&node, &calls, None)))]), shed)
+        (at, Sample::from([(0, (at, summary::node_summary(&node, &calls, None)))]), shed)
     };
     let sampling = async {
         let mut previous = take();

@@ -66,7 +66,7 @@ impl ConsoleService for Console {
         request: Request<admin::GetClusterRequest>,
     ) -> Result<Response<admin::GetClusterResponse>, Status> {
         let caller =
-            Rights::of(&request).caller().map(|caller| caller.to_string()).unwrap_or_default();
+            Rights::from_request(&request).caller().map(|caller| caller.to_string()).unwrap_or_default();
         let respond = async {
             let (cluster, _) = self.surveyed().await;
             Ok(Response::new(admin::GetClusterResponse { caller, ..cluster }))
@@ -88,7 +88,7 @@ impl ConsoleService for Console {
         &self,
         request: Request<admin::SearchRequest>,
     ) -> Result<Response<admin::SearchResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let respond = async {
             Ok(Response::new(

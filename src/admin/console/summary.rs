@@ -16,7 +16,7 @@ use crate::status;
 use crate::support::Diagnostics;
 
 /// Reads memory only, so it needs neither a leader nor a working disk.
-pub fn of(
+pub fn node_summary(
     node: &ClusterNode,
     calls: &CallMetrics,
     diagnostics: Option<&dyn Diagnostics>,

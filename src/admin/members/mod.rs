@@ -39,7 +39,7 @@ struct CallContext {
 impl CallContext {
     fn of<T>(request: &Request<T>) -> Self {
         Self {
-            caller: Rights::of(request).audited_caller(),
+            caller: Rights::from_request(request).audited_caller(),
             deadline: Instant::now() + deadline::budget(request.metadata()),
         }
     }

@@ -9,7 +9,7 @@ use stampede_domain::series::SeriesTerms;
 
 use super::address::Address;
 use super::log::{Log, Writes};
-use super::record::{self, LeasedSeries, Record, RestoreMark};
+use super::record::{self, LeasedSeries, Record, RestoreRecord};
 use crate::catalog;
 use crate::limits::LEASE_CHAIN_TARGETS_MAX;
 use crate::location::Location;
@@ -50,9 +50,10 @@ pub enum Doubt {
     Damaged(String),
     #[error("{target} lacks lease records that the surviving history knows")]
     Lost { target: String },
-    #[error("{target} cannot be marked, so the old cluster could renew its lease: {cause}")]
+    #[error("the restore record cannot be written to {target}, so the old cluster could renew its \
+         lease: {cause}")]
     ReadOnly { target: String, cause: String },
-    #[error("{target} has no conditional writes, so the old cluster could overwrite a mark")]
+    #[error("{target} has no conditional writes, so the old cluster could overwrite the restore record")]
     NoConditionalWrites { target: String },
 }
 
@@ -217,7 +218,7 @@ impl Chain {
     /// Whether `record` is the mark of a proven restore whose cluster has issued nothing.
     fn is_unused(&self, record: &Record) -> bool {
         let is_proven =
-            |restore: &RestoreMark| restore.cluster_id == record.holder && restore.was_proven;
+            |restore: &RestoreRecord| restore.cluster_id == record.holder && restore.was_proven;
         self.search.unused_restores.contains(&record.holder)
             && record.restores.iter().any(is_proven)
     }
@@ -252,7 +253,7 @@ impl Chain {
 
     /// Returns the earlier restores, oldest first. They include those that made the restored
     /// cluster itself and its predecessors.
-    pub fn restores(&self) -> Vec<RestoreMark> {
+    pub fn restores(&self) -> Vec<RestoreRecord> {
         let mut restores = Vec::new();
         self.records().for_each(|record| record::add_restores(&mut restores, &record.restores));
         restores

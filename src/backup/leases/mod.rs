@@ -25,7 +25,7 @@ mod withdrawal;
 
 pub use chain::{Chain, Doubt, Search};
 pub use heartbeat::Heartbeat;
-pub use record::{RestoreMark, terms_of};
+pub use record::{RestoreRecord, terms_of};
 pub use stats::{HISTORY_PENDING, LEASE_FAILING, LeaseStats};
 pub use takeover::{Successor, SuccessorSeries, Takeover};
 pub use task::{Settings, Task};

@@ -43,7 +43,7 @@ pub(super) struct Record {
     /// In the order in which they were opened. A ceiling never falls.
     pub(super) series: Vec<LeasedSeries>,
     /// Oldest first.
-    pub(super) restores: Vec<RestoreMark>,
+    pub(super) restores: Vec<RestoreRecord>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,7 +54,7 @@ pub(super) struct HistoryPoint {
 
 /// A restore that took the lease.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RestoreMark {
+pub struct RestoreRecord {
     /// The cluster that it made.
     pub cluster_id: String,
     pub cluster_name: String,
@@ -69,7 +69,7 @@ pub struct RestoreMark {
     pub members: Vec<Member>,
 }
 
-impl RestoreMark {
+impl RestoreRecord {
     pub fn backup_location(&self) -> Option<&Location> {
         self.backup_target.as_ref().map(|address| &address.location)
     }
@@ -156,7 +156,7 @@ pub(super) fn raise(series: &mut Vec<LeasedSeries>, more: impl IntoIterator<Item
 
 /// Adds those of `more` that `restores` lack. The order is that of the logs, which no clock
 /// changes.
-pub(super) fn add_restores(restores: &mut Vec<RestoreMark>, more: &[RestoreMark]) {
+pub(super) fn add_restores(restores: &mut Vec<RestoreRecord>, more: &[RestoreRecord]) {
     for restore in more {
         if restores.iter().all(|known| known.cluster_id != restore.cluster_id) {
             restores.push(restore.clone());

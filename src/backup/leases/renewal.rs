@@ -115,7 +115,7 @@ impl Keeper<'_> {
     async fn check_holder(&self, log: &Log, known: u64) -> Result<(), Failure> {
         self.task.check_mark(log)?;
         if let Some(damage) = log.damage.clone().filter(|_| log.last_number > known) {
-            let next = "it may be the mark of a restore: make sure that there was none, and then \
+            let next = "it may be a restore record: make sure that no restore took place, and then \
                         remove that object";
             return Err(Failure::new(Code::VerificationFailed, damage, next));
         }

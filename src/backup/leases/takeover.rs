@@ -12,7 +12,7 @@ use stampede_domain::series::SeriesTerms;
 use super::address::Address;
 use super::chain::{Chain, Link, next_of};
 use super::log::{Log, Writes};
-use super::record::{self, LeasedSeries, Record, RestoreMark};
+use super::record::{self, LeasedSeries, Record, RestoreRecord};
 use super::sizing::Stock;
 use crate::manifest::Member;
 
@@ -46,7 +46,7 @@ pub struct Takeover {
     /// target now says that it is bounded.
     pub lease: Option<LeaseChange>,
     /// The targets that have the mark.
-    pub marked: Vec<String>,
+    pub recorded_in: Vec<String>,
     /// The targets that do not, and why, for the operator.
     pub notes: Vec<String>,
 }
@@ -97,7 +97,7 @@ impl Chain {
         let mut series = self.series();
         let mut restores = self.restores();
         record::raise(&mut series, first_lease.iter().cloned());
-        restores.push(self.mark_of(successor, is_proven));
+        restores.push(self.restore_record(successor, is_proven));
         let mut links: Vec<_> = self.links.iter().collect();
         links.sort_by_key(|link| {
             (link.log.newest.is_none() || next_of(&link.log).is_some(), !is_own(link))
@@ -119,13 +119,13 @@ impl Chain {
                 match link.writes.clone().unwrap_or_else(|| Err("it was not probed".to_owned())) {
                     Ok(writes) => log.append(record, self.known_number(log), writes).await,
                     Err(cause) => {
-                        takeover.notes.push(format!("{location} was not marked: {cause}"));
+                        takeover.notes.push(format!("the restore record was not written to {location}: {cause}"));
                         continue;
                     }
                 };
             match written {
                 Ok(Some(number)) => {
-                    takeover.marked.push(location.to_string());
+                    takeover.recorded_in.push(location.to_string());
                     if is_bounded {
                         takeover.lease =
                             Some(change(successor, &log.address, number, &first_lease));
@@ -134,7 +134,7 @@ impl Chain {
                 Ok(None) => return Err(overtaken(log)),
                 Err(failure) if is_bounded || is_proven => return Err(failure),
                 Err(failure) => {
-                    takeover.notes.push(format!("{location} was not marked: {}", failure.message))
+                    takeover.notes.push(format!("the restore record was not written to {location}: {}", failure.message))
                 }
             }
         }
@@ -147,8 +147,8 @@ impl Chain {
             .and_then(|own| self.links.iter().find(|link| link.log.address.is_same(own)))
     }
 
-    pub fn mark_of(&self, successor: &Successor, was_proven: bool) -> RestoreMark {
-        RestoreMark {
+    pub fn restore_record(&self, successor: &Successor, was_proven: bool) -> RestoreRecord {
+        RestoreRecord {
             cluster_id: successor.cluster_id.clone(),
             cluster_name: successor.cluster_name.clone(),
             from_cluster_id: self.search.cluster_id.clone(),

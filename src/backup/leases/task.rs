@@ -84,7 +84,7 @@ impl Task {
             return Ok(());
         };
         let message =
-            format!("a restore has marked {location}: cluster {} continues this one", mark.holder);
+            format!("a restore is recorded in {location}: cluster {} continues this one", mark.holder);
         self.halt(HaltCause::RestoredElsewhere, &message);
         Err(Failure::new(Code::RefusedForSafety, message, "see `stampede status`"))
     }

@@ -13,7 +13,7 @@ use stampede_restore::trail::Relation;
 use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::recover;
-use crate::output::pages::{self, Page};
+use crate::output::pages::{self, ListPage};
 use crate::output::{self, Format, Record, note};
 
 const DIRECTORY_COLUMNS: [&str; 5] =
@@ -173,7 +173,7 @@ async fn print_events(format: Format, comparison: &Comparison) -> Result<(), Fai
         let records = records
             .collect::<Result<_, _>>()
             .inspect_err(|failure| unreadable = Some(failure.clone()))?;
-        Ok(Page {
+        Ok(ListPage {
             records,
             next_page_token: events.peek().map(|_| "more".to_owned()).unwrap_or_default(),
         })

@@ -56,7 +56,7 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
     })?;
     let target = Volume::new(args.at.target.clone(), None).open_or_create()?;
     // Read before the call, so that a current node has all of it.
-    let known = Known::of_owner(&target).await?;
+    let known = Known::read_for_owner(&target).await?;
     let (requests, metadata, mut responses) = global
         .admins()
         .call(&Call::read("starting the backup"), async |to| {

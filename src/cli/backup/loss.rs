@@ -19,7 +19,7 @@ use crate::output::{self, Format, Record, note};
 /// The flags that a plan has too.
 #[derive(Debug, Args)]
 pub(super) struct EvidenceArgs {
-    /// Keep selling a series from this number instead of sealing it; may be repeated. The number
+    /// Keep selling a series from this number instead of retiring it; may be repeated. The number
     /// must be above every one that the old cluster issued, or a serial is sold twice. Serial
     /// leases make it unnecessary
     #[arg(long = "floor", value_name = "SERIES=NUMBER", value_parser = parse_floor)]
@@ -40,7 +40,8 @@ pub(super) struct StartArgs {
     /// Refuse orders, payments, stampings and voids until `stampede recover resume`
     #[arg(long)]
     hold: bool,
-    /// Make a copy that can never sell or stamp. It marks no target, and the old cluster may run
+    /// Make a copy that can never sell or stamp. It writes no restore record, and the old cluster
+    /// may keep running
     #[arg(long, conflicts_with = "hold")]
     rehearsal: bool,
     /// New file for the audit lines that are not kept; their receipts and payouts go next to it
@@ -143,7 +144,7 @@ pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
          records, and repeat what is missing."
     );
     if let Some(doubt) = &loss.doubt {
-        note!("A series without a --floor is sealed, because {doubt}.");
+        note!("A series without a --floor is retired, because {doubt}.");
     }
     for id in &loss.unknown_restores {
         note!(
@@ -184,7 +185,7 @@ pub(super) fn print_restored(
         ("restored_at_index", json!(restored_at_index)),
         ("traffic_held", json!(loss.terms.holds_traffic)),
         ("rehearsal", json!(loss.terms.is_rehearsal)),
-        ("marked_targets", json!(loss.marked_targets)),
+        ("marked_targets", json!(loss.recorded_in)),
         ("discarded_file", path(&loss.files.records)),
         ("receipts_file", path(&loss.files.receipts)),
         ("payouts_file", path(&loss.files.payouts)),

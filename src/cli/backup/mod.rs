@@ -50,8 +50,8 @@ pub(super) enum BackupCommand {
     /// Fetch a backup, check its hashes, and replay its history and the archived records after it
     ///
     /// Needs no running node, and exits with 12 if anything is missing, truncated, altered, or from
-    /// another cluster or history. A backup that passes is marked in the target, if that is
-    /// writable, and later replays and restores start from it.
+    /// another cluster or history. If the backup passes and the target is writable, the command
+    /// writes a verification record there. Later replays and restores then start from this backup.
     Verify(inspect::VerifyArgs),
     /// Remove old backups, and the files and archived records that no remaining backup needs
     ///
@@ -63,7 +63,8 @@ pub(super) enum BackupCommand {
     ///
     /// Run it for one node, with that node's configuration. Then start all members, and run
     /// `stampede init` on that node. Writes after the recovery point are lost, so every series is
-    /// sealed unless it has a serial lease or a --floor. The target is marked, which halts the old
+    /// retired unless it has a serial lease or a --floor. The output shows a retired series as
+    /// `sealed`. The command writes a restore record to the target, which halts the old
     /// cluster: to practise, add --rehearsal. The command refuses while an old node responds or
     /// writes to the target. If it is interrupted, run it again.
     #[command(after_help = examples!("stampede backup restore /var/backups/stampede --config node.toml"))]

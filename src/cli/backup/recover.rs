@@ -34,8 +34,8 @@ pub(crate) enum RecoverCommand {
     ///
     /// Run it for one node, with that node's configuration; its data directory must be empty, so
     /// move the old one aside. Then start all members, and run `stampede init` on that node. Every
-    /// series is sealed unless it has a serial lease or a --floor. If the command is interrupted,
-    /// run it again.
+    /// series is retired unless it has a serial lease or a --floor. The output shows a retired
+    /// series as `sealed`. If the command is interrupted, run it again.
     Apply(ApplyArgs),
     #[command(flatten)]
     AfterRestore(recovery::AfterRestoreCommand),

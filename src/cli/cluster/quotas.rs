@@ -36,7 +36,7 @@ pub(crate) struct FirstQuotas {
 fn parse_stamps(text: &str) -> Result<u64, String> {
     let stamps = typed::count(text)
         .map_err(|_| "must be a whole number of stamps; leave it out for no limit")?;
-    Limit::of(stamps).map(|_| stamps).map_err(|limit| limit.to_string())
+    Limit::from_stamps(stamps).map(|_| stamps).map_err(|limit| limit.to_string())
 }
 
 impl FirstQuotas {

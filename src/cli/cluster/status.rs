@@ -8,7 +8,7 @@ use serde_json::json;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_operations::health::assessment::{
-    assess, backup_warning, is_uninitialized, prefix_verdict, verdict_word, voters,
+    assess, backup_warning, is_uninitialized, prefix_health_word, health_word, voters,
 };
 use stampede_operations::health::{diagnosis, waiting};
 use stampede_operations::peer_watch::TIMING;
@@ -97,7 +97,7 @@ pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Fai
         let look = poll_nodes(global, global.timeout).await;
         output::print_records(global.output, &COLUMNS, look.rows.clone());
         look.print_problems();
-        return prefix_verdict(look.verdict());
+        return prefix_health_word(look.verdict());
     };
     loop {
         // A short timeout keeps an unresponsive node from delaying the refresh.
@@ -106,14 +106,14 @@ pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Fai
             return Ok(());
         }
         look.print_problems();
-        if let Err(failure) = prefix_verdict(look.verdict()) {
+        if let Err(failure) = prefix_health_word(look.verdict()) {
             note!("{}", failure.message);
         }
         sleep(every).await;
     }
 }
 
-/// Prints a verdict with its reason, and exits with the same code as `status`.
+/// Prints the cluster's health with the reason, and exits with the same code as `status`.
 pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Failure> {
     let deadline = Instant::now() + global.timeout;
     loop {
@@ -154,7 +154,7 @@ fn verdict_record(look: &ClusterPoll, verdict: &Result<(), Failure>) -> Record {
     let leader =
         look.statuses.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
     vec![
-        ("verdict", json!(verdict_word(verdict))),
+        ("verdict", json!(health_word(verdict))),
         ("reason", json!(verdict.as_ref().err().map(|failure| &failure.message))),
         ("leader", json!(leader)),
         ("voters", json!(voters)),

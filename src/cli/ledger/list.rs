@@ -14,7 +14,7 @@ use tonic::{Response, Status};
 use super::{payment, recovery};
 use crate::Global;
 use crate::connection::{Attempt, Call, Servers};
-use crate::output::pages::{self, Page, Printed, page_size};
+use crate::output::pages::{self, ListPage, Printed, page_size};
 use crate::output::{Record, counted, note, short_name};
 use crate::values::PeriodArgs;
 
@@ -117,7 +117,7 @@ pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
             .await?;
         list.mark = page.mark;
         let records = page.orders.into_iter().map(describe_order).collect();
-        Ok(Page { records, next_page_token: page.next_page_token })
+        Ok(ListPage { records, next_page_token: page.next_page_token })
     };
     let printed = pages::print(global.output, &columns, args.common.limit, page).await?;
     list.print_summary("order", printed.as_ref());
@@ -164,7 +164,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
             .into_iter()
             .filter(|payment| request.order_id.is_empty() || payment.order_id == request.order_id);
         let records = wanted.map(|payment| payment::describe(global.output, payment)).collect();
-        Ok(Page { records, next_page_token: page.next_page_token })
+        Ok(ListPage { records, next_page_token: page.next_page_token })
     };
     let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;
     list.print_summary("payment", printed.as_ref());

@@ -126,7 +126,7 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
         && fetch(global).await.is_ok_and(|all| all.iter().any(is_sealed))
     {
         note!(
-            "warning: series {} was sealed by a restore, and sells nothing: open one with a new \
+            "warning: series {} was retired by a restore, and sells nothing: open one with a new \
              code",
             args.code
         );

@@ -11,7 +11,7 @@ use stampede_transport::limits::PAGE_SIZE_MAX;
 use crate::output::{self, Format, Record};
 
 /// One page of a list.
-pub(crate) struct Page {
+pub(crate) struct ListPage {
     pub(crate) records: Vec<Record>,
     /// Empty on the last page.
     pub(crate) next_page_token: String,
@@ -39,7 +39,7 @@ pub(crate) async fn print(
     format: Format,
     columns: &[&str],
     limit: Option<u32>,
-    page: impl AsyncFnMut(String) -> Result<Page, Failure>,
+    page: impl AsyncFnMut(String) -> Result<ListPage, Failure>,
 ) -> Result<Option<Printed>, Failure> {
     print_to(output::write, format, columns, limit, page).await
 }
@@ -49,13 +49,13 @@ async fn print_to(
     format: Format,
     columns: &[&str],
     limit: Option<u32>,
-    mut page: impl AsyncFnMut(String) -> Result<Page, Failure>,
+    mut page: impl AsyncFnMut(String) -> Result<ListPage, Failure>,
 ) -> Result<Option<Printed>, Failure> {
     let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
     let mut lines = ListRenderer::new(format, columns);
     let mut page_token = String::new();
     loop {
-        let Page { mut records, next_page_token } =
+        let ListPage { mut records, next_page_token } =
             page(page_token).await.map_err(|failure| lines.interrupted(failure))?;
         let are_more = records.len() > left;
         records.truncate(left);
@@ -234,7 +234,7 @@ mod tests {
                     "use another node",
                 ));
             }
-            Ok(Page { records: vec![record("a")], next_page_token: asked.get().to_string() })
+            Ok(ListPage { records: vec![record("a")], next_page_token: asked.get().to_string() })
         };
         let write = |text: &str| {
             written.borrow_mut().push_str(text);

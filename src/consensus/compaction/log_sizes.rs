@@ -7,7 +7,7 @@ use crate::limits;
 
 /// The offset at which an entry starts. Only differences between offsets have a meaning.
 #[derive(Clone, Copy)]
-struct Mark {
+struct EntryOffset {
     index: u64,
     offset: u64,
 }
@@ -15,17 +15,17 @@ struct Mark {
 /// Entries outside the known range count as empty.
 pub(crate) struct LogSizes {
     /// Ascending, and all before `end`.
-    marks: VecDeque<Mark>,
-    end: Mark,
+    marks: VecDeque<EntryOffset>,
+    end: EntryOffset,
 }
 
 impl LogSizes {
     pub(crate) fn starting_at(index: u64) -> Self {
         // The offset leaves room for `prepend`.
-        Self { marks: VecDeque::new(), end: Mark { index, offset: u64::MAX / 2 } }
+        Self { marks: VecDeque::new(), end: EntryOffset { index, offset: u64::MAX / 2 } }
     }
 
-    fn mark(&self, at: usize) -> Mark {
+    fn mark(&self, at: usize) -> EntryOffset {
         self.marks.get(at).copied().unwrap_or(self.end)
     }
 
@@ -38,7 +38,7 @@ impl LogSizes {
     pub(crate) fn prepend(&mut self, index: u64, entry_bytes: u64) {
         let first = self.mark(0);
         if index < first.index {
-            self.marks.push_front(Mark {
+            self.marks.push_front(EntryOffset {
                 index,
                 offset: first.offset - (first.index - index) * entry_bytes,
             });
@@ -51,11 +51,11 @@ impl LogSizes {
         }) {
             self.marks.push_back(self.end);
         }
-        self.end = Mark { index: self.end.index + 1, offset: self.end.offset + entry_bytes };
+        self.end = EntryOffset { index: self.end.index + 1, offset: self.end.offset + entry_bytes };
     }
 
     pub(crate) fn truncate_from(&mut self, index: u64) {
-        self.end = Mark { index, offset: self.offset(index) };
+        self.end = EntryOffset { index, offset: self.offset(index) };
         self.marks.truncate(self.marks.partition_point(|mark| mark.index < index));
     }
 
@@ -84,7 +84,7 @@ impl LogSizes {
     }
 
     /// Returns y at `x` on the line through the marks, or `None` before the first mark.
-    fn interpolate(&self, x: u64, point: fn(Mark) -> (u64, u64)) -> Option<u64> {
+    fn interpolate(&self, x: u64, point: fn(EntryOffset) -> (u64, u64)) -> Option<u64> {
         let after = self.marks.partition_point(|mark| point(*mark).0 <= x);
         let (x0, y0) = point(self.mark(after.checked_sub(1)?));
         let (x1, y1) = point(self.mark(after));

@@ -10,7 +10,7 @@ use stampede_storage::{LedgerStore, LogStore};
 use super::Node;
 use crate::api::{SubmitError, Submitted};
 use crate::peer_link::{PeerLink, Peers};
-use crate::proposer::request::Origin;
+use crate::proposer::request::RequestSource;
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where
@@ -40,7 +40,7 @@ where
         change: LeaseChange,
         within: Duration,
     ) -> Result<Submitted, SubmitError> {
-        self.submit_from(Origin::Peer, vec![RecoveryCommand::SetLeases(change).into()], within)
+        self.submit_from(RequestSource::Peer, vec![RecoveryCommand::SetLeases(change).into()], within)
             .await
     }
 

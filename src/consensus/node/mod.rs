@@ -52,7 +52,7 @@ use super::planted::local_refund;
 use super::proposer::Proposer;
 use super::proposer::priority_queue::StreamOrder;
 use super::proposer::raft_target::RaftTarget;
-use super::proposer::request::Origin;
+use super::proposer::request::RequestSource;
 use super::raft::config::raft_config;
 use super::raft::log_store::RaftLog;
 use super::raft::network::{Links, NetworkFactory, PeerHealth};
@@ -275,7 +275,7 @@ where
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, SubmitError> {
-        self.submit_from(Origin::Unary, commands, within).await
+        self.submit_from(RequestSource::Unary, commands, within).await
     }
 
     /// Like [`Self::submit`], for a batch from a stream. The admitted batches of a stream take
@@ -290,12 +290,12 @@ where
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, SubmitError> {
-        self.submit_from(Origin::Stream(stream), commands, within).await
+        self.submit_from(RequestSource::Stream(stream), commands, within).await
     }
 
     async fn submit_from(
         &self,
-        sender: Origin<'_>,
+        sender: RequestSource<'_>,
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, SubmitError> {

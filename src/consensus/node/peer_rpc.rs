@@ -21,7 +21,7 @@ use super::Node;
 use crate::api::{PeerError, RetryReason, SubmitError};
 use crate::health::log_reversion::reversion_error;
 use crate::peer_link::{PeerLink, Peers};
-use crate::proposer::request::Origin;
+use crate::proposer::request::RequestSource;
 use crate::proto::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, NotInTime, NotLeader, Overloaded,
     ProposeRequest, ProposeResponse, Proposed, ReadIndexRequest, ReadIndexResponse,
@@ -295,7 +295,7 @@ where
             return Ok(ProposeResponse { result: Some(not_leader(None)) });
         }
         let submitted = match self.require_level_of(&commands, within).await {
-            Ok(()) => self.inner.proposer.submit(commands, within, Origin::Peer).await,
+            Ok(()) => self.inner.proposer.submit(commands, within, RequestSource::Peer).await,
             Err(error) => Err(error),
         };
         let result = match submitted {

@@ -31,7 +31,7 @@ use openraft::{AsyncRuntime, Instant};
 use parking_lot::{Mutex, MutexGuard};
 use priority_queue::StreamOrder;
 use request::{
-    Origin, Request, RequestBatch, RequestState, SubmitResult, count_outcome, is_transient_refusal,
+    RequestSource, Request, RequestBatch, RequestState, SubmitResult, count_outcome, is_transient_refusal,
 };
 use stampede_domain::{Command, Reply};
 use target::{Attempt, Target};
@@ -95,14 +95,14 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         &self,
         commands: Vec<Command>,
         within: Duration,
-        sender: Origin<'_>,
+        sender: RequestSource<'_>,
     ) -> SubmitResult {
-        let from_peer = matches!(sender, Origin::Peer);
+        let from_peer = matches!(sender, RequestSource::Peer);
         // Classify a peer's batch by its contents, not by what the peer claims.
         let class = if from_peer {
             PriorityClass::of_forwarded(&commands)
         } else {
-            PriorityClass::of(&commands)
+            PriorityClass::for_commands(&commands)
         };
         let answer = self.enqueue_and_wait(commands, class, within, sender).await;
         count_outcome(&self.metrics, &answer);
@@ -126,14 +126,14 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         commands: Vec<Command>,
         class: PriorityClass,
         within: Duration,
-        sender: Origin<'_>,
+        sender: RequestSource<'_>,
     ) -> SubmitResult {
         let queued_at = TypeConfig::<RT>::now();
         let deadline = queued_at + within;
         let progress = RequestState::queued();
         let (responder, answered) = oneshot::channel();
         let count = commands.len();
-        let from_peer = matches!(sender, Origin::Peer);
+        let from_peer = matches!(sender, RequestSource::Peer);
         let request = Request {
             portal: main_portal(&commands, from_peer),
             commands,
@@ -148,7 +148,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             from_peer,
             responder,
         };
-        let stream = if let Origin::Stream(stream) = sender { Some(stream) } else { None };
+        let stream = if let RequestSource::Stream(stream) = sender { Some(stream) } else { None };
         // Subscribe before queueing, so that no abort is missed.
         let aborted = self.aborted.notified();
         if let Err(reason) = self.enqueue(request, stream) {

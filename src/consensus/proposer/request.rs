@@ -18,7 +18,7 @@ use crate::types::TypeConfig;
 pub(crate) type SubmitResult = Result<Submitted, SubmitError>;
 
 /// The origin of a request.
-pub(crate) enum Origin<'a> {
+pub(crate) enum RequestSource<'a> {
     Unary,
     /// A streaming client, which sends more without waiting for the response.
     Stream(&'a StreamOrder),

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::survey::{Survey, Verdict};
+use super::survey::{Survey, RepairDecision};
 use crate::members::format_ids;
 use crate::proto::RepairPhase;
 
@@ -82,9 +82,9 @@ pub(crate) fn check(
         return Err(GiveUpError::AlsoAbsent(silent - survey.given_up));
     }
     match survey.verdict(has_branches) {
-        Some(Verdict::Floor(..)) => Ok(()),
+        Some(RepairDecision::Floor(..)) => Ok(()),
         // Without a verdict, no remaining voter has a log to go on from.
-        Some(Verdict::HistoryLost) | None => Err(GiveUpError::HistoryLost),
+        Some(RepairDecision::HistoryLost) | None => Err(GiveUpError::HistoryLost),
     }
 }
 

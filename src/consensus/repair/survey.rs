@@ -18,7 +18,7 @@ pub(crate) struct Survey<'a> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum RepairDecision {
     /// The term and the position of the floor.
     Floor(u64, LogPosition),
     HistoryLost,
@@ -60,7 +60,7 @@ impl Survey<'_> {
 
     /// Returns `None` if the verdict is another node's to give, or nothing needs one.
     /// `has_branches` says that one of [`Self::logs`] is not in the surveyor's log.
-    pub(crate) fn verdict(&self, has_branches: bool) -> Option<Verdict> {
+    pub(crate) fn verdict(&self, has_branches: bool) -> Option<RepairDecision> {
         let own = self.states.get(&self.me).filter(|own| own.is_voter)?.last?;
         let in_repair =
             || self.states.iter().filter(|(_, state)| state.phase() != RepairPhase::None);
@@ -86,9 +86,9 @@ impl Survey<'_> {
             || self.voter_sets.iter().any(is_quorum)
                 && in_repair().any(|(_, state)| may_have_more(state));
         if is_lost && !DiskBug::IgnoreLostHistory.is_active() {
-            return Some(Verdict::HistoryLost);
+            return Some(RepairDecision::HistoryLost);
         }
-        Some(Verdict::Floor(
+        Some(RepairDecision::Floor(
             self.states.values().map(|state| state.term).fold(own.term, u64::max),
             own,
         ))
@@ -112,7 +112,7 @@ mod tests {
     }
 
     /// The verdict of node 1. Nodes 1 to 3 are its voters.
-    fn verdict(states: &[NodeState], has_branches: bool) -> Option<Verdict> {
+    fn verdict(states: &[NodeState], has_branches: bool) -> Option<RepairDecision> {
         let states = (1..).zip(states.iter().copied()).collect();
         Survey {
             me: 1,
@@ -123,8 +123,8 @@ mod tests {
         .verdict(has_branches)
     }
 
-    fn floor(term: u64, position: Option<LogPosition>) -> Option<Verdict> {
-        position.map(|position| Verdict::Floor(term, position))
+    fn floor(term: u64, position: Option<LogPosition>) -> Option<RepairDecision> {
+        position.map(|position| RepairDecision::Floor(term, position))
     }
 
     #[test]
@@ -153,10 +153,10 @@ mod tests {
         let torn = waiting(2, at(2, 5));
         let had_more = NodeState { had_synced: at(2, 6), ..torn };
         assert_eq!(verdict(&[sound, had_more, sound], false), floor(2, at(2, 5)));
-        assert_eq!(verdict(&[sound, had_more, torn], false), Some(Verdict::HistoryLost));
+        assert_eq!(verdict(&[sound, had_more, torn], false), Some(RepairDecision::HistoryLost));
         let knows = |committed_entries| NodeState { committed_entries, ..sound };
         assert_eq!(verdict(&[sound, torn, knows(6)], false), floor(2, at(2, 5)));
-        assert_eq!(verdict(&[sound, torn, knows(7)], false), Some(Verdict::HistoryLost));
+        assert_eq!(verdict(&[sound, torn, knows(7)], false), Some(RepairDecision::HistoryLost));
     }
 
     /// Figure 8 of the Raft paper: the leader of term 4 committed (2, 5) with an entry that is
@@ -165,7 +165,7 @@ mod tests {
     fn branch_that_a_later_leader_may_have_committed_is_not_overwritten() {
         let best = trusted(3, at(3, 5));
         let follower = NodeState { leader_term: 4, ..waiting(4, at(2, 5)) };
-        assert_eq!(verdict(&[best, follower, follower], true), Some(Verdict::HistoryLost));
+        assert_eq!(verdict(&[best, follower, follower], true), Some(RepairDecision::HistoryLost));
         assert_eq!(verdict(&[best, follower, follower], false), floor(4, at(3, 5)));
         assert_eq!(
             verdict(&[best, waiting(4, at(2, 5)), waiting(4, at(2, 5))], true),

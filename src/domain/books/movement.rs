@@ -68,7 +68,7 @@ impl MovementKind {
         Self::Recovery,
     ];
 
-    pub fn of_number(number: i32) -> Option<Self> {
+    pub fn from_number(number: i32) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| *kind as i32 == number)
     }
 

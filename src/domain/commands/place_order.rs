@@ -43,7 +43,7 @@ pub(super) fn decide<V: LedgerView>(
         expires_at: series.expiry(step.now),
         state: OrderState::AwaitingPayment,
         revoked: None,
-        portal: (step.level >= FeatureLevel::TWO).then(|| PortalName::of(caller, account)),
+        portal: (step.level >= FeatureLevel::TWO).then(|| PortalName::for_order(caller, account)),
     };
     let charges = match order
         .portal

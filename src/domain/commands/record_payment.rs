@@ -62,11 +62,11 @@ pub(super) fn record_new<V: LedgerView>(
     let mut changes = Vec::with_capacity(6);
     let price = amount.minus(details.fee);
     let outcome = match classify(view, &totals.recovery, order, price, lost.is_some())? {
-        Verdict::AwaitLease => {
+        PaymentDecision::AwaitLease => {
             return Ok(Decision::refused(step.place, Refusal::LeaseExhausted));
         }
-        Verdict::RefundDue(reason) => reason,
-        Verdict::Issue { mut order, mut series } => {
+        PaymentDecision::RefundDue(reason) => reason,
+        PaymentDecision::Issue { mut order, mut series } => {
             assert!(order.issue().is_none(), "an order is issued once");
             assert!(price == order.amount, "stamps are issued only for their exact price");
             let serials = take_serials(&mut series, order.quantity, lost);
@@ -179,7 +179,7 @@ fn unused_ids<V: LedgerView>(
     clippy::large_enum_variant,
     reason = "lives for one call; a box would cost every issue an allocation"
 )]
-enum Verdict {
+enum PaymentDecision {
     /// The series has enough free stamps for the order.
     Issue {
         order: Order,
@@ -197,22 +197,22 @@ fn classify<V: LedgerView>(
     order: OrderId,
     price: Rupiah,
     has_serials: bool,
-) -> Result<Verdict, V::Error> {
+) -> Result<PaymentDecision, V::Error> {
     let Some(order) = view.order(order)? else {
-        return Ok(Verdict::RefundDue(PaymentOutcome::OrderUnknown));
+        return Ok(PaymentDecision::RefundDue(PaymentOutcome::OrderUnknown));
     };
     match order.state {
         OrderState::Cancelled { .. } => {
-            return Ok(Verdict::RefundDue(PaymentOutcome::OrderCancelled));
+            return Ok(PaymentDecision::RefundDue(PaymentOutcome::OrderCancelled));
         }
-        OrderState::Voided { .. } => return Ok(Verdict::RefundDue(PaymentOutcome::OrderVoided)),
-        OrderState::Issued { .. } => return Ok(Verdict::RefundDue(PaymentOutcome::AlreadyPaid)),
+        OrderState::Voided { .. } => return Ok(PaymentDecision::RefundDue(PaymentOutcome::OrderVoided)),
+        OrderState::Issued { .. } => return Ok(PaymentDecision::RefundDue(PaymentOutcome::AlreadyPaid)),
         OrderState::AwaitingPayment | OrderState::Expired { .. } => {}
     }
     // An overpayment is wrong too: an order is paid exactly or not at all, and the whole payment is
     // refunded.
     if price != order.amount {
-        return Ok(Verdict::RefundDue(PaymentOutcome::WrongAmount));
+        return Ok(PaymentDecision::RefundDue(PaymentOutcome::WrongAmount));
     }
     let mut series = series_of_order(view, order.series)?;
     let mut needed = u64::from(order.quantity.get());
@@ -223,12 +223,12 @@ fn classify<V: LedgerView>(
         needed += series.reserved;
     }
     if !has_serials && series.remaining() < needed {
-        return Ok(Verdict::RefundDue(PaymentOutcome::NoStock));
+        return Ok(PaymentDecision::RefundDue(PaymentOutcome::NoStock));
     }
     if !has_serials && !recovery.lease_covers(&series, needed) {
-        return Ok(Verdict::AwaitLease);
+        return Ok(PaymentDecision::AwaitLease);
     }
-    Ok(Verdict::Issue { order, series })
+    Ok(PaymentDecision::Issue { order, series })
 }
 
 /// A report that states no fee may give the amount with the fee, as a statement does, or without

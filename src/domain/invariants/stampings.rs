@@ -9,7 +9,7 @@ use crate::ledger::MemoryLedger;
 use crate::names::{SeriesCode, StampNumber};
 use crate::order::{Order, OrderState};
 use crate::series::Series;
-use crate::stamping::{Origin, Stamping};
+use crate::stamping::{SerialOrigin, Stamping};
 
 #[must_use]
 pub fn stampings_are_consistent(ledger: &MemoryLedger) -> Vec<Violation> {
@@ -44,7 +44,7 @@ pub(super) fn find_reused_references<T: Tables>(
     for row in tables.stampings_by_reference() {
         let (account, stamping) = row?;
         let name = Some((account, stamping.reference));
-        if previous == name && matches!(stamping.recovery.origin, Origin::Own | Origin::Replacement)
+        if previous == name && matches!(stamping.recovery.origin, SerialOrigin::Own | SerialOrigin::Replacement)
         {
             found.add(
                 Predicate::Stampings,
@@ -96,11 +96,11 @@ pub(super) fn check_owner(
                 || series.get(&code).is_some_and(|series| series.is_skipped(number.get()))
         };
         let is_first_right = match stamping.recovery.origin {
-            Origin::Own => is_used(stamping, order),
-            Origin::Replacement => series
+            SerialOrigin::Own => is_used(stamping, order),
+            SerialOrigin::Replacement => series
                 .get(&stamping.series)
                 .is_some_and(|series| is_replacement(stamping, order, series)),
-            Origin::Restored | Origin::Surplus => {
+            SerialOrigin::Restored | SerialOrigin::Surplus => {
                 is_from_lost_history((stamping.series, stamping.number))
             }
         };
@@ -248,17 +248,17 @@ mod tests {
             found.all()
         };
         let conflict = "has the reference of an earlier stamp of its account";
-        for origin in [Origin::Own, Origin::Replacement] {
+        for origin in [SerialOrigin::Own, SerialOrigin::Replacement] {
             assert_eq!(
                 reused("a", "INV-1", origin),
                 [Violation::StampMisplaced { order: ISSUED, document: DOCUMENT, conflict }]
             );
         }
         for (account, reference, origin) in [
-            ("a", "INV-1", Origin::Restored),
-            ("a", "INV-1", Origin::Surplus),
-            ("a", "INV-10", Origin::Own),
-            ("b", "INV-1", Origin::Own),
+            ("a", "INV-1", SerialOrigin::Restored),
+            ("a", "INV-1", SerialOrigin::Surplus),
+            ("a", "INV-10", SerialOrigin::Own),
+            ("b", "INV-1", SerialOrigin::Own),
         ] {
             assert_eq!(reused(account, reference, origin), [], "{account} {reference} {origin:?}");
         }

@@ -9,7 +9,7 @@ use crate::ledger::MemoryLedger;
 use crate::names::SeriesCode;
 use crate::order::{Order, OrderState};
 use crate::series::Series;
-use crate::stamping::{Origin, Stamping};
+use crate::stamping::{SerialOrigin, Stamping};
 
 #[must_use]
 pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
@@ -31,7 +31,7 @@ struct Counts {
 
 impl StockCounts {
     pub(super) fn add_stamping(&mut self, stamping: &Stamping) {
-        if stamping.recovery.origin == Origin::Replacement {
+        if stamping.recovery.origin == SerialOrigin::Replacement {
             self.0.entry(stamping.series).or_default().replacements += 1;
         }
     }

@@ -11,7 +11,7 @@ use super::stock::StockCounts;
 use super::tables::{Rows, Tables};
 use super::totals::Counted;
 use super::{money, quotas, refunds, reversals, seals, serials, stampings};
-use crate::stamping::Origin;
+use crate::stamping::SerialOrigin;
 use crate::{
     Correction, LedgerView, Order, OrderId, Payment, Place, Policy, Refund, Series, SeriesCode,
     Stamping,
@@ -131,7 +131,7 @@ impl<T: Tables> Sweep<'_, T> {
     ) -> Result<(), T::Error> {
         let mut count = 0;
         while let Some(stamping) = stampings.take(id)? {
-            count += u64::from(stamping.recovery.origin != Origin::Surplus);
+            count += u64::from(stamping.recovery.origin != SerialOrigin::Surplus);
             self.stock.add_stamping(&stamping);
             self.counted.add_stamping(&stamping);
             self.found

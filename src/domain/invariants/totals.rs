@@ -8,7 +8,7 @@ use super::{Violation, found_by};
 use crate::ledger::MemoryLedger;
 use crate::order::{Order, OrderState};
 use crate::payment::{Correction, Payment, PaymentOutcome, Undone};
-use crate::stamping::Origin;
+use crate::stamping::SerialOrigin;
 use crate::{Policy, Refund, Stamping, Totals};
 
 const IDR_MAX: u128 = u64::MAX as u128;
@@ -113,7 +113,7 @@ impl Counted {
 
     pub(super) fn add_stamping(&mut self, stamping: &Stamping) {
         self.stampings += 1;
-        self.surplus_stamps += u128::from(stamping.recovery.origin == Origin::Surplus);
+        self.surplus_stamps += u128::from(stamping.recovery.origin == SerialOrigin::Surplus);
         self.latest = self.latest.max(stamping.at.0);
     }
 

@@ -30,7 +30,7 @@ impl PortalName {
     /// cannot evade its quota by its choice of account ids. For any other caller, and without
     /// roles, the part of the account id before its first dot decides.
     #[must_use]
-    pub fn of(caller: Option<&Caller>, account: &AccountId) -> Self {
+    pub fn for_order(caller: Option<&Caller>, account: &AccountId) -> Self {
         let name = match caller {
             Some(caller) if caller.role == Role::Portal => Some(caller.name()),
             _ => account.as_str().split_once('.').map(|(prefix, _)| prefix),

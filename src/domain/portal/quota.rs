@@ -42,7 +42,7 @@ pub enum Limit {
 impl Limit {
     /// # Errors
     /// `stamps` is above the highest quota.
-    pub fn of(stamps: u64) -> Result<Self, InvalidValue> {
+    pub fn from_stamps(stamps: u64) -> Result<Self, InvalidValue> {
         checked_range(stamps.into(), 0, limits::QUOTA_STAMPS_MAX).map(Self::Stamps)
     }
 

@@ -6,7 +6,7 @@ pub mod reference;
 pub mod seal;
 
 pub use command::{DocumentCommand, StampSource};
-pub use recovery::{Origin, StampingRecovery};
+pub use recovery::{SerialOrigin, StampingRecovery};
 pub use reference::DocumentRef;
 pub use seal::{Seal, SealedFile, Seals};
 
@@ -37,7 +37,7 @@ impl Stamping {
             .reference
             .map(|it| [it.index_key(), reference::order_index_key(self.order, self.document)]);
         // Only a receipt adds a stamping that is not the first under its reference.
-        let is_put_back = matches!(self.recovery.origin, Origin::Restored | Origin::Surplus);
+        let is_put_back = matches!(self.recovery.origin, SerialOrigin::Restored | SerialOrigin::Surplus);
         let own = self.reference.filter(|_| is_put_back).map(|_| self.key());
         std::iter::once(self.document).chain(of_reference.into_iter().flatten()).chain(own)
     }

@@ -6,14 +6,14 @@ use crate::names::{SeriesCode, StampNumber};
 /// The part of a stamping that concerns restores.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct StampingRecovery {
-    pub origin: Origin,
+    pub origin: SerialOrigin,
     /// Serials that lost histories put on the same document. They use no further stamp.
     pub others: [Option<(SeriesCode, StampNumber)>; limits::OTHER_SERIALS_MAX],
 }
 
 /// Where the serial of a stamping comes from.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Origin {
+pub enum SerialOrigin {
     /// It is the next of the order's own range.
     #[default]
     Own,

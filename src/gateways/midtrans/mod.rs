@@ -206,7 +206,7 @@ pub fn read(
         returned: None,
         failed_refunds: Vec::new(),
         is_ambiguous: has_another_split(&signed),
-        origin: Origin::Classic,
+        origin: ChargeSource::Classic,
     };
     let moves_no_money = signed.order_id.starts_with(TEST_PREFIX) || status.is_abandoned();
     let reported = match interpret(&signed.status_code, &status) {
@@ -222,7 +222,7 @@ pub fn read(
     if matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200" {
         charge.returned = status.returned(amount);
     }
-    let reversal = charge.returned.as_ref().map(|returned| returned.of(about.payment.clone()));
+    let reversal = charge.returned.as_ref().map(|returned| returned.as_reversal(about.payment.clone()));
     let fee = amount.and_then(|gross| status.fee(gross)).unwrap_or_default();
     let details = PaymentDetails { fee, method: status.method(), ..PaymentDetails::default() };
     let extends = parse_extended_order(&signed.order_id);
@@ -279,13 +279,13 @@ pub struct Charge {
     pub returned: Option<Returned>,
     /// The keys of the refunds that a SNAP notification lists as failed. One may be empty.
     pub(super) failed_refunds: Vec<String>,
-    pub(super) origin: Origin,
+    pub(super) origin: ChargeSource,
     /// The signature does not show where the `order_id` ends.
     pub(super) is_ambiguous: bool,
 }
 
 #[derive(Clone)]
-pub(super) enum Origin {
+pub(super) enum ChargeSource {
     Classic,
     /// With the status that it signs.
     Snap(Box<ChargeStatus>),
@@ -294,7 +294,7 @@ pub(super) enum Origin {
 
 impl Charge {
     pub(super) const fn is_snap(&self) -> bool {
-        matches!(self.origin, Origin::Snap(_))
+        matches!(self.origin, ChargeSource::Snap(_))
     }
 
     /// Returns the transaction's id, unless it repeats the merchant's, which may be personal data.
@@ -328,7 +328,7 @@ impl Charge {
             returned: None,
             failed_refunds: Vec::new(),
             is_ambiguous: false,
-            origin: Origin::Poll,
+            origin: ChargeSource::Poll,
         }
     }
 }

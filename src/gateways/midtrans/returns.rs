@@ -211,7 +211,7 @@ impl Returned {
     }
 
     /// States it as one reversal, which its running total identifies.
-    pub fn of(&self, payment: Option<PaymentName>) -> ReportedReversal {
+    pub fn as_reversal(&self, payment: Option<PaymentName>) -> ReportedReversal {
         let amount = self.total.map_or(ReversedAmount::Whole, ReversedAmount::Total);
         let reference = total_reference(self.kind, self.total);
         ReportedReversal {
@@ -261,7 +261,7 @@ impl Returned {
         };
         let waits = |listed: &Listed| books.has_refund_due && !listed.is_confirmed;
         let Some(entries) = self.entries(books.name, books.gross) else {
-            let ReportedReversal { reference, kind, amount, .. } = self.of(None);
+            let ReportedReversal { reference, kind, amount, .. } = self.as_reversal(None);
             let command = reverse(renewed.unwrap_or(reference), kind, amount);
             return (!self.listed.iter().any(waits)).then(|| vec![command]);
         };
@@ -287,7 +287,7 @@ impl Returned {
             is_waiting = true;
             // The leader's own refund is held by its attempt.
             if reference.as_str().starts_with(LISTED_PREFIX) {
-                commands.push(RefundStep::OpenDispute { reference }.of(books.address.clone()));
+                commands.push(RefundStep::OpenDispute { reference }.into_command(books.address.clone()));
             }
         }
         let last = known

@@ -33,7 +33,7 @@ use x509_parser::public_key::PublicKey;
 
 use super::returns::{Listed, Returned};
 use super::{
-    Charge, ChargeStatus, Confirmed, EVERY_METHOD, Origin, amount_of, has_transaction_form,
+    Charge, ChargeStatus, Confirmed, EVERY_METHOD, ChargeSource, amount_of, has_transaction_form,
     record_charge, rupiah,
 };
 use crate::fields::{Field, charge_of, check_currency, order_of, parse};
@@ -249,7 +249,7 @@ pub(crate) fn read(
         returned: None,
         failed_refunds,
         is_ambiguous: false,
-        origin: Origin::Snap(Box::new(ChargeStatus::NotFound)),
+        origin: ChargeSource::Snap(Box::new(ChargeStatus::NotFound)),
     };
     let words = |name: &str| format!("{name} with the SNAP status {code}");
     let reported = match code {
@@ -263,7 +263,7 @@ pub(crate) fn read(
         _ => ReportedStatus::Unknown(words("a charge")),
     };
     if let Some(status) = signed_status(&reported, &charge, form.method, &body) {
-        charge.origin = Origin::Snap(Box::new(status));
+        charge.origin = ChargeSource::Snap(Box::new(status));
     }
     let details = PaymentDetails { method: form.method, ..PaymentDetails::default() };
     let extends = parse_extended_order(form.order.text);

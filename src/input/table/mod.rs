@@ -24,7 +24,7 @@ use self::delimited::{Delimited, SEPARATORS};
 pub use self::layout::{Column, Layout, Mapping};
 use self::layout::{Header, Search};
 pub use self::row::{Location, word};
-use self::row::{Mark, Row};
+use self::row::{CellProperty, Row};
 use self::sheet::Sheets;
 use crate::limits::{SKIPPED_ROWS_NAMED_MAX, TABLE_ROW_BYTES_MAX};
 use crate::typed::time::Zone;
@@ -282,7 +282,7 @@ impl Table {
         if let Some(other) = other {
             return Err(two_columns(at + 1, other + 1, column));
         }
-        if let Some(Mark::Unusable(why)) = self.current.mark(at) {
+        if let Some(CellProperty::Unusable(why)) = self.current.mark(at) {
             return Err(self.bad(column, why));
         }
         let cell = self.current.cells.get(at).unwrap_or_default();
@@ -292,7 +292,7 @@ impl Table {
     /// Like [`Self::text`], but refuses an id such as 10-2026 that a spreadsheet took for a date.
     pub fn id(&self, column: Column) -> Result<&str, String> {
         match self.place(column).and_then(|at| self.current.mark(at)) {
-            Some(Mark::Date) => {
+            Some(CellProperty::Date) => {
                 Err(self
                     .bad(column, "is a date: format the column as text, and enter the value again"))
             }

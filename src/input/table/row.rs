@@ -31,7 +31,7 @@ pub fn word(cell: &[u8]) -> String {
 
 /// Property of a workbook's cell that its text does not show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Mark {
+pub(super) enum CellProperty {
     Date,
     /// The cause, which is an error only if the cell is used.
     Unusable(&'static str),
@@ -43,7 +43,7 @@ pub(super) struct Row {
     pub(super) number: u64,
     pub(super) cells: ByteRecord,
     /// By the index of their cell.
-    pub(super) marks: Vec<(usize, Mark)>,
+    pub(super) marks: Vec<(usize, CellProperty)>,
 }
 
 impl Row {
@@ -51,7 +51,7 @@ impl Row {
         self.cells.iter().filter(|cell| !cell.trim_ascii().is_empty()).count()
     }
 
-    pub(super) fn mark(&self, at: usize) -> Option<Mark> {
+    pub(super) fn mark(&self, at: usize) -> Option<CellProperty> {
         self.marks.iter().find(|(marked, _)| *marked == at).map(|(_, mark)| *mark)
     }
 }

@@ -18,7 +18,7 @@ use self_cell::{MutBorrow, self_cell};
 use super::Notify;
 use super::archive::{self, Counted, DAMAGED};
 use super::layout::{Header, Miss, Search};
-use super::row::{Mark, Row};
+use super::row::{CellProperty, Row};
 use crate::limits::{TABLE_ROW_BYTES_MAX, WORKBOOK_SHEETS_MAX};
 
 /// The least number of 16 digits. A spreadsheet keeps 15, and replaces the others by zeros.
@@ -234,13 +234,13 @@ impl<'a> Cells<'a> {
 
 /// Converts the value of a cell, or the saved result of its formula. An unusable one has a
 /// placeholder, which is `0` for a number and `#` if there is no value.
-fn text_of<'a>(value: &'a DataRef<'_>) -> (Cow<'a, str>, Option<Mark>) {
+fn text_of<'a>(value: &'a DataRef<'_>) -> (Cow<'a, str>, Option<CellProperty>) {
     let number = match value {
         DataRef::String(text) | DataRef::DurationIso(text) => return (text.into(), None),
         DataRef::SharedString(text) => return ((*text).into(), None),
         DataRef::Int(number) => return (number.to_string().into(), None),
         DataRef::Bool(is_true) => return (is_true.to_string().into(), None),
-        DataRef::DateTimeIso(text) => return (text.into(), Some(Mark::Date)),
+        DataRef::DateTimeIso(text) => return (text.into(), Some(CellProperty::Date)),
         DataRef::DateTime(time) => {
             let (year, month, day, hour, minute, second, ms) = time.to_ymd_hms_milli();
             let date = format!("{year}-{month:02}-{day:02}");
@@ -251,14 +251,14 @@ fn text_of<'a>(value: &'a DataRef<'_>) -> (Cow<'a, str>, Option<Mark>) {
                 days if days.fract() == 0.0 => date,
                 _ => format!("{date} {clock}"),
             };
-            return (text.into(), Some(Mark::Date));
+            return (text.into(), Some(CellProperty::Date));
         }
         DataRef::Float(number) => whole_number(*number).map_err(|why| ("0", why)),
         DataRef::Error(_) => Err(("#", FORMULA_ERROR)),
         DataRef::Empty => Err(("#", NOT_CALCULATED)),
     };
     number.map_or_else(
-        |(placeholder, why)| (placeholder.into(), Some(Mark::Unusable(why))),
+        |(placeholder, why)| (placeholder.into(), Some(CellProperty::Unusable(why))),
         |digits| (digits.into(), None),
     )
 }

@@ -98,7 +98,7 @@ sections! {
         worker_threads: u64 = Kind::Integer { default: Some(0), min: 0, max: 1_024 };
         /// Minimum free space on the disk of `data_dir` for accepting new orders. A leader with
         /// less transfers leadership. If no majority of the voters has this much, new orders are
-        /// rejected (DISK_LOW) until free space is 25% above the floor; existing orders can still
+        /// rejected (DISK_LOW) until free space is 25% above the minimum; existing orders can still
         /// be paid and stamped. With "0B", orders are accepted until the disk is full and the node
         /// exits.
         /// If wrong: if too small, the node exits while orders are still unpaid. If larger than the
@@ -376,7 +376,7 @@ sections! {
         max_rate: Size = bytes(stampede_backup::limits::BACKUP_RATE_DEFAULT, 0, stampede_backup::limits::BACKUP_RATE_MAX);
         /// Records a ceiling for each series in the target before issuing up to it, so that a
         /// restore continues the series without a floor. Without a target it has no effect.
-        /// If wrong: if off, a restore seals each series that it gets no floor for. If on, orders
+        /// If wrong: if off, a restore retires each series that is given no floor. If on, orders
         /// stop once the target has been unavailable until a ceiling.
         serial_leases: bool = Kind::Flag { default: false };
         /// Time of sales, at the recent rate, that a new lease covers. It is renewed at half.

@@ -166,7 +166,7 @@ pub fn is_uninitialized(status: &GetStatusResponse) -> bool {
 }
 
 /// Returns the one-word verdict for exit codes 0, 11, 3 and 10.
-pub fn verdict_word(verdict: &Result<(), Failure>) -> &'static str {
+pub fn health_word(verdict: &Result<(), Failure>) -> &'static str {
     match verdict.as_ref().map_err(|failure| failure.code) {
         Ok(()) => "healthy",
         Err(Code::Degraded) => "degraded",
@@ -177,8 +177,8 @@ pub fn verdict_word(verdict: &Result<(), Failure>) -> &'static str {
 }
 
 /// Puts the verdict before the message.
-pub fn prefix_verdict(verdict: Result<(), Failure>) -> Result<(), Failure> {
-    let word = verdict_word(&verdict);
+pub fn prefix_health_word(verdict: Result<(), Failure>) -> Result<(), Failure> {
+    let word = health_word(&verdict);
     verdict
         .map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
 }
@@ -438,13 +438,13 @@ mod tests {
 
     #[test]
     fn degraded_message_names_the_unhealthy_node() {
-        let failure = prefix_verdict(assess(&numbered(&[node(true), node(true), node(false)]), 3))
+        let failure = prefix_health_word(assess(&numbered(&[node(true), node(true), node(false)]), 3))
             .unwrap_err();
         assert_eq!(
             failure.message,
             "degraded: node 3 is not in contact with a leader; one more failure stops the cluster"
         );
-        let failure = prefix_verdict(assess(&numbered(&[node(true)]), 3)).unwrap_err();
+        let failure = prefix_health_word(assess(&numbered(&[node(true)]), 3)).unwrap_err();
         assert_eq!(failure.message, "unhealthy: no response from 2 of 3 voters (node 2, node 3)");
     }
 
@@ -478,7 +478,7 @@ mod tests {
                 members: members.clone(),
                 ..node(true)
             };
-            prefix_verdict(assess(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
+            prefix_health_word(assess(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
                 .map_or_else(|failure| failure.message, |()| String::new())
         };
         assert_eq!(

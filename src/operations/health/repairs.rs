@@ -45,7 +45,7 @@ pub(super) fn fork_failure(code: Code, fork: &Fork) -> Failure {
              `stampede backup restore`",
         ),
         HaltCause::RestoredElsewhere => (
-            halted("a restore has marked the backup target, so another cluster continues this one"),
+            halted("a restore is recorded in the backup target, so another cluster continues this one"),
             "stop these nodes and keep their data; if the restored cluster was never used, go on \
              with `stampede recover`, and pass its id to --unused-restore",
         ),
@@ -185,7 +185,7 @@ mod tests {
     use stampede_proto::admin::{Member, NodeRole, Problem, RepairStatus};
     use stampede_transport::wire::waiting::WaitingNode;
 
-    use super::super::assessment::{assess, check_quorum_without, prefix_verdict};
+    use super::super::assessment::{assess, check_quorum_without, prefix_health_word};
     use super::*;
 
     type Status = GetStatusResponse;
@@ -242,7 +242,7 @@ mod tests {
     }
 
     fn verdict(answers: &[Status], asked: usize) -> Failure {
-        prefix_verdict(assess(answers, asked)).unwrap_err()
+        prefix_health_word(assess(answers, asked)).unwrap_err()
     }
 
     #[test]

@@ -26,7 +26,7 @@ pub(super) fn publish_disk<O>(metrics: &Metrics<O>, status: &NodeStatus) {
     );
     publish::gauge(
         "stampede_storage_disk_below_floor",
-        "1 from when free space falls below the floor until it is a quarter above the floor",
+        "1 from when free space falls below the minimum until it is a quarter above the minimum",
         status.disk_low,
     );
 }

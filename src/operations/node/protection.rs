@@ -262,7 +262,7 @@ impl Protection {
             is_behind(node.clone()),
             denials,
         );
-        let access = access.recording_with(Recorder::of(node));
+        let access = access.recording_with(Recorder::for_node(node));
         Listener { acceptor: self.acceptor(port), access, ..tcp.into() }
     }
 

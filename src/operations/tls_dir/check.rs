@@ -21,14 +21,14 @@ pub fn node(folder: &Path, hosts: &[String]) -> Result<(NodeCertificates, Findin
 
 pub fn https(folder: &Path) -> Result<(KeyPair, Findings), String> {
     let pair = tls_dir::key_pair(folder)?;
-    let findings = complete(folder, Findings::of_https(&pair))?;
+    let findings = complete(folder, Findings::for_https(&pair))?;
     Ok((pair, findings))
 }
 
 pub fn client(folder: &Path) -> Result<Findings, String> {
     let pair = client::read_pair(folder)?;
     let authorities = tls_dir::certificates(&folder.join(AUTHORITIES))?;
-    complete(folder, Findings::of_client(pair.as_ref(), &authorities))
+    complete(folder, Findings::for_client(pair.as_ref(), &authorities))
 }
 
 /// Adds the findings about the files themselves, and names the folder.

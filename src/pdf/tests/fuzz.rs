@@ -3,7 +3,7 @@
 use super::{ADDITIONAL, Sample, seal, stamp};
 use crate::file::File;
 use crate::limits::{PLAN_BYTES_MAX, STAMPS_PER_FILE_MAX};
-use crate::page::Page;
+use crate::page::PdfPage;
 use crate::{RejectionKind, Request, find_stamps, plan};
 
 /// A word of the seeds that no message may quote.
@@ -41,7 +41,7 @@ fn check_file(original: &[u8]) {
     // The same page has one more signature.
     let [(size, before), (size_after, after)] = [original, &sealed].map(|bytes| {
         let file = File::load(bytes).unwrap();
-        let page = Page::find(&file, file.catalog().unwrap().1, None).unwrap();
+        let page = PdfPage::find(&file, file.catalog().unwrap().1, None).unwrap();
         ((page.id, page.size()), page.signatures(&file))
     });
     assert_eq!((size, &before[..]), (size_after, &after[..after.len() - 1]));

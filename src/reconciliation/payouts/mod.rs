@@ -20,7 +20,7 @@ use stampede_input::table::{self, Column, Layout, Location, Mapping, Notify, Tab
 use stampede_input::typed::time::Zone;
 use stampede_input::typed::{self, Sign};
 
-pub use self::recorder::{Ledger, Mode, Recorder, Verdict, is_refusal, settlement_entry};
+pub use self::recorder::{Ledger, Mode, Recorder, RowOutcome, is_refusal, settlement_entry};
 pub use self::status::Status;
 use self::status::{Doubts, STATUS};
 use self::step::Step;

@@ -57,7 +57,7 @@ pub enum Mode {
 
 /// The result of one row.
 #[derive(Debug)]
-pub enum Verdict {
+pub enum RowOutcome {
     Recorded {
         effect: PayoutEffect,
         loss_idr: i64,
@@ -78,7 +78,7 @@ pub enum Verdict {
     Refused(String),
 }
 
-impl Verdict {
+impl RowOutcome {
     pub fn message(&self, payout: &Payout) -> Option<String> {
         Some(match self {
             Self::Bounced(0) => "it came back, and nothing is due for it".to_owned(),
@@ -143,7 +143,7 @@ impl<L: Ledger> Recorder<L> {
         &self,
         payouts: &[Payout],
         is_at_gateway: impl Fn(usize) -> bool,
-    ) -> (BTreeMap<usize, Verdict>, Option<(usize, Failure)>) {
+    ) -> (BTreeMap<usize, RowOutcome>, Option<(usize, Failure)>) {
         let mut verdicts = BTreeMap::new();
         let mut rounds = BTreeMap::<u32, Vec<usize>>::new();
         payouts
@@ -170,42 +170,42 @@ impl<L: Ledger> Recorder<L> {
         &self,
         payout: &Payout,
         is_at_gateway: bool,
-    ) -> Result<Verdict, Failure> {
+    ) -> Result<RowOutcome, Failure> {
         let payment = (payout.gateway.clone(), payout.payment_id.clone());
         if payout.has_arrived() && self.deferred.borrow().contains(&payment) {
-            return Ok(Verdict::Deferred);
+            return Ok(RowOutcome::Deferred);
         }
         let verdict = self.verdict(payout, is_at_gateway).await?;
-        let is_unrecorded = matches!(verdict, Verdict::Deferred | Verdict::Refused(_));
+        let is_unrecorded = matches!(verdict, RowOutcome::Deferred | RowOutcome::Refused(_));
         if self.is_held && payout.status.is_failure() && is_unrecorded {
             self.deferred.borrow_mut().insert(payment);
         }
         Ok(verdict)
     }
 
-    async fn verdict(&self, payout: &Payout, is_at_gateway: bool) -> Result<Verdict, Failure> {
+    async fn verdict(&self, payout: &Payout, is_at_gateway: bool) -> Result<RowOutcome, Failure> {
         match self.record(payout, is_at_gateway).await {
             Err(failure)
                 if has_reason(&failure, "PAYMENT_UNKNOWN") && payout.status == Status::Failed =>
             {
-                Ok(Verdict::NotPaidOut)
+                Ok(RowOutcome::NotPaidOut)
             }
             Err(failure) if has_reason(&failure, "PAYMENT_UNKNOWN") => {
-                Ok(Verdict::PaymentUnknown(failure.message))
+                Ok(RowOutcome::PaymentUnknown(failure.message))
             }
-            Err(failure) if has_reason(&failure, "TRANSFER_FAILED") => Ok(Verdict::CameBack),
-            Err(failure) if has_reason(&failure, "APPROVAL_REQUIRED") => Ok(Verdict::Refused(
+            Err(failure) if has_reason(&failure, "TRANSFER_FAILED") => Ok(RowOutcome::CameBack),
+            Err(failure) if has_reason(&failure, "APPROVAL_REQUIRED") => Ok(RowOutcome::Refused(
                 format!("{}; have another clerk run this command with --approve", failure.message),
             )),
-            Err(failure) if is_refusal(&failure) => Ok(Verdict::Refused(failure.message)),
+            Err(failure) if is_refusal(&failure) => Ok(RowOutcome::Refused(failure.message)),
             other => other,
         }
     }
 
-    async fn record(&self, payout: &Payout, is_at_gateway: bool) -> Result<Verdict, Failure> {
+    async fn record(&self, payout: &Payout, is_at_gateway: bool) -> Result<RowOutcome, Failure> {
         match (payout.status, payout.counterpart) {
-            (Status::Pending, _) => return Ok(Verdict::Pending),
-            (Status::Paid, Some(_)) => return Ok(Verdict::NotPaidOut),
+            (Status::Pending, _) => return Ok(RowOutcome::Pending),
+            (Status::Paid, Some(_)) => return Ok(RowOutcome::NotPaidOut),
             _ => {}
         }
         if payout.is_plain() && !is_at_gateway && self.mode == Mode::Record {
@@ -217,7 +217,7 @@ impl<L: Ledger> Recorder<L> {
         }
         if payout.is_plain_failure() && !is_at_gateway {
             if payout.reference.is_empty() {
-                return Ok(Verdict::NotPaidOut);
+                return Ok(RowOutcome::NotPaidOut);
             }
             if self.mode == Mode::Record && self.has_failures().await? {
                 // The reference may be the key of an automatic attempt.
@@ -240,16 +240,16 @@ impl<L: Ledger> Recorder<L> {
             (Step::Pay(reference), _) => {
                 self.foresee(&payment, &request(payout, own_id, &reference)).await?
             }
-            (Step::Undo(_), _) if self.is_held => Verdict::Deferred,
+            (Step::Undo(_), _) if self.is_held => RowOutcome::Deferred,
             (Step::Undo(reference), _) => self.undo(payout, &payment, reference).await?,
             (Step::Remember(reference), Mode::Record) if self.has_failures().await? => {
                 self.fail(payout, reference).await?
             }
-            (Step::Remember(_) | Step::Nothing, _) => Verdict::NotPaidOut,
-            (Step::Recorded, _) => Verdict::AlreadyRecorded,
-            (Step::CameBack, _) => Verdict::CameBack,
-            (Step::AlreadyUndone, _) => Verdict::AlreadyBounced,
-            (Step::Doubt(why), _) => Verdict::Refused(why),
+            (Step::Remember(_) | Step::Nothing, _) => RowOutcome::NotPaidOut,
+            (Step::Recorded, _) => RowOutcome::AlreadyRecorded,
+            (Step::CameBack, _) => RowOutcome::CameBack,
+            (Step::AlreadyUndone, _) => RowOutcome::AlreadyBounced,
+            (Step::Doubt(why), _) => RowOutcome::Refused(why),
         })
     }
 
@@ -280,7 +280,7 @@ impl<L: Ledger> Recorder<L> {
         Ok(!self.is_held && self.ledger.feature_level().await? >= FeatureLevel::TWO)
     }
 
-    async fn pay(&self, message: &SettleRefundRequest) -> Result<Verdict, Failure> {
+    async fn pay(&self, message: &SettleRefundRequest) -> Result<RowOutcome, Failure> {
         let (receipt, effect, loss_idr) = if self.are_lost {
             let SettleRefundRequest { gateway, payment_id, amount_idr, reference } =
                 message.clone();
@@ -291,9 +291,9 @@ impl<L: Ledger> Recorder<L> {
             (self.ledger.settle_refund(message).await?.receipt, PayoutEffect::Settled, 0)
         };
         Ok(if receipt.is_some_and(|receipt| receipt.replayed) {
-            Verdict::AlreadyRecorded
+            RowOutcome::AlreadyRecorded
         } else {
-            Verdict::Recorded { effect, loss_idr }
+            RowOutcome::Recorded { effect, loss_idr }
         })
     }
 
@@ -302,7 +302,7 @@ impl<L: Ledger> Recorder<L> {
         &self,
         payment: &Payment,
         message: &SettleRefundRequest,
-    ) -> Result<Verdict, Failure> {
+    ) -> Result<RowOutcome, Failure> {
         let refund = payment.refund.clone().unwrap_or_default();
         let settled = refund.settled.map(|it| (it.reference, refund.amount_idr));
         let parts = refund
@@ -313,10 +313,10 @@ impl<L: Ledger> Recorder<L> {
             .chain(settled.clone())
             .any(|(reference, idr)| reference == message.reference && idr == message.amount_idr)
         {
-            return Ok(Verdict::AlreadyRecorded);
+            return Ok(RowOutcome::AlreadyRecorded);
         }
         match settled.filter(|_| !self.proposed.borrow().contains_key(&name_of(payment))) {
-            Some((other, idr)) => Ok(Verdict::Refused(format!(
+            Some((other, idr)) => Ok(RowOutcome::Refused(format!(
                 "its refund was settled by transfer {other} of {}",
                 rupiah(idr)
             ))),
@@ -330,20 +330,20 @@ impl<L: Ledger> Recorder<L> {
         payment: &Payment,
         payment_id: &str,
         entry: Entry,
-    ) -> Result<Verdict, Failure> {
+    ) -> Result<RowOutcome, Failure> {
         let is_first =
             *self.proposed.borrow_mut().entry(name_of(payment)).or_insert_with(|| entry.clone())
                 == entry;
         if self.mode == Mode::DryRun {
-            return Ok(Verdict::WouldRecord);
+            return Ok(RowOutcome::WouldRecord);
         }
         if !is_first {
             let why = "a payment has one approval at a time: approve the file again once its \
                        other row is recorded";
-            return Ok(Verdict::Refused(why.to_owned()));
+            return Ok(RowOutcome::Refused(why.to_owned()));
         }
         let gateway = payment.name.as_ref().map_or("", |name| &name.gateway);
-        self.ledger.approve(gateway, payment_id, entry).await.map(|()| Verdict::Approved)
+        self.ledger.approve(gateway, payment_id, entry).await.map(|()| RowOutcome::Approved)
     }
 
     async fn undo(
@@ -351,9 +351,9 @@ impl<L: Ledger> Recorder<L> {
         payout: &Payout,
         payment: &Payment,
         reference: String,
-    ) -> Result<Verdict, Failure> {
+    ) -> Result<RowOutcome, Failure> {
         if !self.has_failures().await? {
-            return Ok(Verdict::Refused(
+            return Ok(RowOutcome::Refused(
                 "it came back, but the ledger has it as paid, and needs feature level 2 to record \
                  that: finish the upgrade, or undo a settlement with `stampede payment correct \
                  --settlement`"
@@ -370,15 +370,15 @@ impl<L: Ledger> Recorder<L> {
         &self,
         Payout { gateway, payment_id, .. }: &Payout,
         reference: String,
-    ) -> Result<Verdict, Failure> {
+    ) -> Result<RowOutcome, Failure> {
         let message =
             TransferRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), reference };
         let response = self.ledger.fail_transfer(&message).await?;
         let transfer = response.failed.and_then(|failed| failed.transfer).unwrap_or_default();
         Ok(match response.receipt.is_some_and(|receipt| receipt.replayed) {
-            _ if transfer.amount_idr == 0 => Verdict::NotPaidOut,
-            true => Verdict::AlreadyBounced,
-            false => Verdict::Bounced(transfer.made_due_idr),
+            _ if transfer.amount_idr == 0 => RowOutcome::NotPaidOut,
+            true => RowOutcome::AlreadyBounced,
+            false => RowOutcome::Bounced(transfer.made_due_idr),
         })
     }
 }

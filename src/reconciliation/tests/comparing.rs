@@ -57,7 +57,7 @@ fn result(it: &Comparison) -> String {
         (None, Some(it)) => {
             short(format!("record {} {}", it.payment_id, it.other_ids.join(" ")).trim_end())
         }
-        (None, None) => it.verdict.name().to_owned(),
+        (None, None) => it.kind.name().to_owned(),
         (Some(_), Some(_)) => panic!("a payment with a problem is never recorded"),
     }
 }

@@ -35,7 +35,7 @@ impl<N: LedgerNode> PayoutLinkService for PayoutLinks<N> {
         &self,
         request: Request<v1::RequestPayoutLinkRequest>,
     ) -> Result<Response<v1::RequestPayoutLinkResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let v1::RequestPayoutLinkRequest { gateway, payment_id, email } = request.into_inner();
         let requested = async {

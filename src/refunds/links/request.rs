@@ -169,7 +169,7 @@ impl<N: LedgerNode> Refunder<N> {
         rights: &Rights,
     ) -> Result<Link, Failure> {
         let payment = &records.payment.name;
-        let command = rights.attribute(request.permitting_step().of(payment.clone()))?;
+        let command = rights.attribute(request.permitting_step().into_command(payment.clone()))?;
         let Permit { deadline } = self.permit(records, command).await?.map_err(refused)?;
         let number = request.channel.link();
         let call = RefundRequest { payment, number, amount: request.amount, deadline };

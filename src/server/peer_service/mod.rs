@@ -390,7 +390,7 @@ impl PeerService for Peers {
             .summary
             .count(async {
                 self.check_member(request.metadata())?;
-                Ok(Response::new(summary::of(&self.node, &self.calls, self.diagnostics.as_deref())))
+                Ok(Response::new(summary::node_summary(&self.node, &self.calls, self.diagnostics.as_deref())))
             })
             .await
     }

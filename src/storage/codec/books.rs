@@ -42,7 +42,7 @@ pub(crate) fn decode_movement(place: Place, bytes: &[u8]) -> Result<Movement, St
     let order = (!record.order_id.is_empty()).then(|| order_id(WHAT, &record.order_id));
     let reference = non_empty(&record.reference).map(SettlementReference::new);
     Ok(Movement {
-        kind: required(WHAT, "kind", MovementKind::of_number(record.kind))?,
+        kind: required(WHAT, "kind", MovementKind::from_number(record.kind))?,
         place,
         at: LedgerTime(record.at_ms),
         payment: payment.transpose()?,

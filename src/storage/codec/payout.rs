@@ -144,7 +144,7 @@ fn attempt_from_proto(attempt: &proto::Attempt) -> Result<Attempt, StorageError>
     let what = "attempt";
     Ok(Attempt {
         number: attempt.number,
-        channel: Channel::of_link(attempt.link),
+        channel: Channel::from_link(attempt.link),
         amount: paid_amount(what, attempt.amount_idr)?,
         state: required(
             what,

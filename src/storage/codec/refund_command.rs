@@ -101,13 +101,13 @@ pub(super) fn command_from_proto(
         }
         Kind::Start(it) => RefundStep::Start {
             number: it.number,
-            channel: Channel::of_link(it.link),
+            channel: Channel::from_link(it.link),
             amount: paid_amount(WHAT, it.amount_idr)?,
         },
         Kind::Resend(it) => RefundStep::Resend { number: it.number, sends: it.sends },
         Kind::Accept(it) => RefundStep::Accept {
             number: it.number,
-            channel: Channel::of_link(it.link),
+            channel: Channel::from_link(it.link),
             amount: paid_amount(WHAT, it.amount_idr)?,
             reference: reference(WHAT, &it.reference)?,
         },

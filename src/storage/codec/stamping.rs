@@ -3,7 +3,7 @@
 
 use prost::Message;
 use stampede_domain::stamping::{
-    DocumentCommand, DocumentRef, Origin, Seal, SealedFile, Seals, StampSource, StampingRecovery,
+    DocumentCommand, DocumentRef, SerialOrigin, Seal, SealedFile, Seals, StampSource, StampingRecovery,
 };
 use stampede_domain::{AccountId, LedgerTime, SeriesCode, StampNumber, Stamping};
 
@@ -26,10 +26,10 @@ pub fn encode_stamping(stamping: &Stamping) -> Vec<u8> {
 /// Appends a `StampingRecord`.
 pub(crate) fn write_stamping(bytes: &mut Vec<u8>, stamping: &Stamping) {
     let origin = match stamping.recovery.origin {
-        Origin::Own => proto::StampingOrigin::Unspecified,
-        Origin::Replacement => proto::StampingOrigin::Replacement,
-        Origin::Restored => proto::StampingOrigin::Restored,
-        Origin::Surplus => proto::StampingOrigin::Surplus,
+        SerialOrigin::Own => proto::StampingOrigin::Unspecified,
+        SerialOrigin::Replacement => proto::StampingOrigin::Replacement,
+        SerialOrigin::Restored => proto::StampingOrigin::Restored,
+        SerialOrigin::Surplus => proto::StampingOrigin::Surplus,
     };
     let mut record = Fields(bytes);
     record.bytes(1, stamping.order.as_bytes());
@@ -65,10 +65,10 @@ pub fn decode_stamping(bytes: &[u8]) -> Result<Stamping, StorageError> {
     let origin = match proto::StampingOrigin::try_from(record.origin)
         .map_err(|error| corrupt(what, error))?
     {
-        proto::StampingOrigin::Unspecified => Origin::Own,
-        proto::StampingOrigin::Replacement => Origin::Replacement,
-        proto::StampingOrigin::Restored => Origin::Restored,
-        proto::StampingOrigin::Surplus => Origin::Surplus,
+        proto::StampingOrigin::Unspecified => SerialOrigin::Own,
+        proto::StampingOrigin::Replacement => SerialOrigin::Replacement,
+        proto::StampingOrigin::Restored => SerialOrigin::Restored,
+        proto::StampingOrigin::Surplus => SerialOrigin::Surplus,
     };
     let mut recovery = StampingRecovery { origin, ..StampingRecovery::default() };
     for (nth, other) in record.other_serials.iter().enumerate() {

@@ -23,7 +23,7 @@ use std::thread::JoinHandle;
 use std::time::Instant;
 
 use integrity::{IntegrityFile, RepairPolicy};
-use mark::{Mark, Syncer};
+use mark::{OpenLogMark, Syncer};
 use options::options;
 use records::{read_records, read_state};
 pub use recovery::LAST_WRITE;
@@ -54,7 +54,7 @@ struct Shared {
     /// Taken on drop, so that the writer finishes the queued writes and exits.
     queue: Option<SyncSender<QueuedWrite>>,
     writer: Option<JoinHandle<()>>,
-    mark: Arc<Mark>,
+    mark: Arc<OpenLogMark>,
     _syncer: Syncer,
     /// `None` for a log that is opened offline.
     integrity: Option<(Arc<IntegrityFile>, RepairPolicy)>,
@@ -84,19 +84,19 @@ impl OpenedLog {
         mark: LogMark,
         integrity: (Arc<IntegrityFile>, RepairPolicy),
     ) -> Result<RocksLog, StorageError> {
-        let mark = Mark::create(dir, mark.moved_to(&self.state))?;
+        let mark = OpenLogMark::create(dir, mark.moved_to(&self.state))?;
         self.start_writer(mark, Some(integrity))
     }
 
     /// Starts a log that leaves the mark's file as it is.
     pub(super) fn start_offline(self, mark: LogMark) -> Result<RocksLog, StorageError> {
-        let mark = Mark::in_memory(mark.moved_to(&self.state));
+        let mark = OpenLogMark::in_memory(mark.moved_to(&self.state));
         self.start_writer(mark, None)
     }
 
     fn start_writer(
         self,
-        mark: Mark,
+        mark: OpenLogMark,
         integrity: Option<(Arc<IntegrityFile>, RepairPolicy)>,
     ) -> Result<RocksLog, StorageError> {
         let db = Arc::new(self.db);

@@ -18,7 +18,7 @@ use rocksdb::{DB, WriteBatch, WriteOptions};
 use stampede_base::planted::Bug;
 
 use super::LogLatencies;
-use super::mark::Mark;
+use super::mark::OpenLogMark;
 use super::records::position_before;
 use super::sweeper::Sweeper;
 use crate::files::rocks;
@@ -35,7 +35,7 @@ pub(super) struct QueuedWrite {
 
 pub(super) struct Writer {
     db: Arc<DB>,
-    mark: Arc<Mark>,
+    mark: Arc<OpenLogMark>,
     times: Arc<LogLatencies>,
     sweeper: Sweeper,
     /// The index that the next record must have.
@@ -51,7 +51,7 @@ impl Writer {
     pub(super) fn new(
         db: Arc<DB>,
         state: &LogState,
-        mark: Arc<Mark>,
+        mark: Arc<OpenLogMark>,
         times: Arc<LogLatencies>,
     ) -> Result<Self, StorageError> {
         let sweeper = Sweeper::start(Arc::clone(&db))?;

@@ -55,7 +55,7 @@ impl Trace {
         }
     }
 
-    pub fn of_call<B>(request: &Request<B>, remote: &Remote) -> Self {
+    pub fn for_call<B>(request: &Request<B>, remote: &Remote) -> Self {
         Self::new(
             methods::find(request.uri().path()).map_or(UNKNOWN_METHOD, |method| method.name),
             request.headers(),

@@ -65,7 +65,7 @@ pub struct Reader {
     pub drill: Option<DrillId>,
 }
 
-pub struct Page {
+pub struct EventPage {
     pub events: Vec<(FeedPosition, Arc<Event>)>,
     pub next: FeedPosition,
     pub has_more: bool,
@@ -83,7 +83,7 @@ impl Reader {
         from: FeedPosition,
         size: usize,
         is_wanted: impl Fn(&Event) -> bool,
-    ) -> Result<Page, StorageError> {
+    ) -> Result<EventPage, StorageError> {
         let level = self.view.meta().cluster.level;
         let mut events = Vec::new();
         let mut next = from;
@@ -107,7 +107,7 @@ impl Reader {
                 .next()
                 .map_or(FeedPosition::start_of(log_index + 1), |(position, _)| position);
         }
-        Ok(Page { events, next, has_more: next.log_index < self.end() })
+        Ok(EventPage { events, next, has_more: next.log_index < self.end() })
     }
 
     pub fn event_at(&self, position: FeedPosition) -> Result<Option<Arc<Event>>, StorageError> {

@@ -194,7 +194,7 @@ impl<N: LedgerNode> Events<N> {
         request: &Request<v1::ListEventsRequest>,
         deadline: Instant,
     ) -> Result<Listed, Failure> {
-        let rights = Rights::of(request);
+        let rights = Rights::from_request(request);
         let sharer = Sharer::of(request.extensions());
         let permit = self.handler.limiter().try_acquire_for(sharer, CallKind::Read);
         let _permit = permit.ok_or_else(|| overloaded("too many reads are in flight"))?;
@@ -214,7 +214,7 @@ impl<N: LedgerNode> Events<N> {
         request: &Request<v1::ListEventsRequest>,
     ) -> Result<v1::ListEventsResponse, Failure> {
         let begun = Instant::now();
-        let rights = Rights::of(request);
+        let rights = Rights::from_request(request);
         let (within, wait) = timing(request)?;
         let start = start(request.get_ref())?;
         let size = validate::page_size(request.get_ref().page_size)?;

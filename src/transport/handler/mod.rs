@@ -91,7 +91,7 @@ impl<N: LedgerNode> Handler<N> {
 
     /// Returns the handler of a drill's ledger, or of the real one.
     #[must_use]
-    pub fn of_ledger(&self, drill: Option<DrillId>) -> Self {
+    pub fn for_ledger(&self, drill: Option<DrillId>) -> Self {
         Self { drill, ..self.clone() }
     }
 

@@ -34,7 +34,7 @@ impl<N: LedgerNode> Handler<N> {
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, Failure> {
-        let class = PriorityClass::of(&commands);
+        let class = PriorityClass::for_commands(&commands);
         let orders = orders_in(&commands);
         let sharer = self.caller.as_ref().map_or(Sharer::Others, |(sharer, _)| *sharer);
         // Cancelling or stamping in a batch costs the log as much as ordering does.
@@ -60,7 +60,7 @@ impl<N: LedgerNode> Handler<N> {
     ) -> Result<Submitted, Failure> {
         let commands: Vec<_> =
             commands.into_iter().map(|command| command.in_drill(self.drill)).collect();
-        let class = PriorityClass::of(&commands);
+        let class = PriorityClass::for_commands(&commands);
         if class.is_shed_with_reads() && self.inner.reads.is_full() {
             return Err(self.shed(class, "reads are being shed, so new orders are shed too"));
         }

@@ -133,7 +133,7 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
         &self,
         request: Request<v1::ListAccountStampsRequest>,
     ) -> Result<Response<v1::ListAccountStampsResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let listed = async {
             Ok(Response::new(self.account_stamps(request.get_ref(), &rights, within).await?))
@@ -145,7 +145,7 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
         &self,
         request: Request<v1::CheckSealingRequest>,
     ) -> Result<Response<v1::CheckSealingResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         self.calls
             .check_sealing
@@ -157,7 +157,7 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
         &self,
         request: Request<v1::RecordSealRequest>,
     ) -> Result<Response<v1::RecordSealResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         self.calls
             .record_seal

@@ -42,7 +42,7 @@ impl<N: LedgerNode> Issuance<N> {
                 .iter()
                 .find(|(it, _)| order.issue().is_some_and(|issue| issue.place == it.recorded));
             let sale = match paid {
-                Some((payment, _)) => LostSale::of(&order, Some(payment)),
+                Some((payment, _)) => LostSale::from_order(&order, Some(payment)),
                 None => receipts::sale_of(view, &order)?,
             };
             // A receipt would bring back stamps that are void.

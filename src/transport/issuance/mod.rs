@@ -62,7 +62,7 @@ impl<N: LedgerNode> Issuance<N> {
         about: fn(&Q) -> (&'static str, &str),
         response: fn(CommandResponse) -> Option<A>,
     ) -> Result<Response<A>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let command = validate(request.get_ref()).map_err(Failure::from)?;
         let deadline = Instant::now() + within;
@@ -333,7 +333,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::GetOrderRequest>,
     ) -> Result<Response<v1::GetOrderResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         self.calls
             .get_order
@@ -347,7 +347,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::GetPaymentRequest>,
     ) -> Result<Response<v1::GetPaymentResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         self.calls
             .get_payment
@@ -361,7 +361,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::ListAccountOrdersRequest>,
     ) -> Result<Response<v1::ListAccountOrdersResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let listed = async {
             Ok(Response::new(self.account_orders(request.get_ref(), &rights, within).await?))
@@ -373,7 +373,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::GetBalanceRequest>,
     ) -> Result<Response<v1::GetBalanceResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         self.calls
             .get_balance
@@ -398,7 +398,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::VerifySerialRequest>,
     ) -> Result<Response<v1::VerifySerialResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let verified =
             async { Ok(Response::new(self.verify(request.get_ref(), &rights, within).await?)) };
@@ -414,7 +414,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let handler = self.handler.of_caller(&request, &self.calls);
-                let rights = Rights::of(&request);
+                let rights = Rights::from_request(&request);
                 let batch = request.into_inner();
                 validate::batch_size(batch.commands.len()).map_err(Failure::from)?;
                 let batch = handler.check_batch(batch, &rights, within).await;

@@ -35,7 +35,7 @@ pub(super) fn sale_of<V: LedgerView>(
     // After a correction, the name is free or belongs to a later payment.
     let payment =
         view.payment(&issue.paid_by)?.filter(|payment: &Payment| payment.recorded == issue.place);
-    Ok(LostSale::of(order, payment.as_ref()))
+    Ok(LostSale::from_order(order, payment.as_ref()))
 }
 
 /// What the ledger has on a serial that is on a document.
@@ -256,7 +256,7 @@ impl<N: LedgerNode> ReceiptService for Issuance<N> {
         &self,
         request: Request<v1::RedeemReceiptRequest>,
     ) -> Result<Response<v1::RedeemReceiptResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let redeemed = async {
             let redeemed = self.handler.redeem(request.get_ref(), &rights, within).await;

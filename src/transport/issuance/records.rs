@@ -115,7 +115,7 @@ impl<N: LedgerNode> Handler<N> {
             && let Command::PlaceOrder { account, .. } = command.action()
         {
             let caller = command.caller().filter(|_| is_real);
-            let portal = PortalName::of(caller, account);
+            let portal = PortalName::for_order(caller, account);
             let account = (refusal == Refusal::AccountQuotaExceeded).then(|| account.clone());
             return Some(Query::Limit(portal, account));
         }

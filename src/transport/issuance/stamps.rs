@@ -34,7 +34,7 @@ pub enum PublicUrl {
 }
 
 impl PublicUrl {
-    pub fn of<B>(request: &hyper::Request<B>, remote: &Remote) -> Option<Self> {
+    pub fn from_request<B>(request: &hyper::Request<B>, remote: &Remote) -> Option<Self> {
         let host = authority(request)?;
         // nginx sends the name of its `upstream` block, which has neither a dot nor a port.
         let is_bare = !host.as_str().contains(['.', ':']) && host != "localhost";
@@ -107,7 +107,7 @@ impl<N: LedgerNode> StampService for Issuance<N> {
         &self,
         request: Request<v1::GetStampQrRequest>,
     ) -> Result<Response<v1::GetStampQrResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let (_, extensions, v1::GetStampQrRequest { code, format }) = request.into_parts();
         let drawn = async {

@@ -27,7 +27,7 @@ impl<N: LedgerNode> Issuance<N> {
     ) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {
         let call = self.calls.submit_stream.start();
         let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let handler = self.handler.of_caller(&request, &self.calls);
         let order = StreamOrder::default();
         let batches = admitted_batches(request.into_inner(), self.stop.clone(), ends);

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use stampede_consensus::Consistency;
 use stampede_domain::serial_code::{self, SerialCode};
-use stampede_domain::stamping::Origin;
+use stampede_domain::stamping::SerialOrigin;
 use stampede_domain::{
     DocumentDigest, LedgerView, Order, Series, SeriesCode, StampNumber, Stamping, drill, restore,
     serial_keys,
@@ -154,7 +154,7 @@ fn compare<V: LedgerView>(
     if view.seals(series, number)?.is_some_and(|seals| seals.contains(digest)) {
         return Ok(Match::Seal);
     }
-    let is_put_back = matches!(stamping.recovery.origin, Origin::Restored | Origin::Surplus)
+    let is_put_back = matches!(stamping.recovery.origin, SerialOrigin::Restored | SerialOrigin::Surplus)
         || (series, number) != (stamping.series, stamping.number);
     let is_from_before = stamping.place.log_index < view.totals()?.restored_at_index;
     Ok(if is_put_back || is_from_before { Match::NoneSinceRestore } else { Match::None })

@@ -71,7 +71,7 @@ pub fn is_grpc<B>(request: &Request<B>) -> bool {
 impl Rest {
     /// # Errors
     /// A route does not match the descriptors.
-    pub fn of_client_port(listener: &Listener) -> Result<Self, String> {
+    pub fn for_client_port(listener: &Listener) -> Result<Self, String> {
         let router = Arc::new(Router::new("stampede.v1", proto::CLIENT_DESCRIPTORS)?);
         let described = router.clone();
         let reference = LazyLock::new(move || Reference::of(&described));
@@ -81,7 +81,7 @@ impl Rest {
 
     /// # Errors
     /// A route does not match the descriptors.
-    pub fn of_admin_port(listener: &Listener) -> Result<Self, String> {
+    pub fn for_admin_port(listener: &Listener) -> Result<Self, String> {
         let router = Router::new("stampede.admin.v1", proto::OPERATOR_DESCRIPTORS)?;
         Ok(Self::new(listener, Arc::new(router), Box::new(web::of_admin_port)))
     }

@@ -365,7 +365,7 @@ impl Service<Request<Body>> for Guarded {
         let remote = request.extensions().get::<Remote>().cloned().unwrap_or_default();
         match self.access.authorize(&mut request, &remote) {
             Ok(revocable) => {
-                let routes = if drill_ledger::of(&request).is_some() {
+                let routes = if drill_ledger::drill_id(&request).is_some() {
                     &mut self.drills
                 } else {
                     &mut self.real

@@ -111,7 +111,7 @@ impl Findings {
     ///
     /// # Errors
     /// No handshake can succeed.
-    pub fn of_https(pair: &KeyPair) -> Result<Self, String> {
+    pub fn for_https(pair: &KeyPair) -> Result<Self, String> {
         let client = key_pair::client(Servers::Itself(pair.chain()[0].clone()), None);
         let server = pair.server(rustls::server::WebPkiClientVerifier::no_client_auth(), &[]);
         handshake(client, server, any_host())
@@ -125,7 +125,7 @@ impl Findings {
     ///
     /// # Errors
     /// It could call no node that has the same CAs.
-    pub fn of_client(
+    pub fn for_client(
         pair: Option<&KeyPair>,
         encoded: &[CertificateDer<'static>],
     ) -> Result<Self, String> {

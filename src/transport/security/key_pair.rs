@@ -21,7 +21,7 @@ use super::verifier::{Servers, provider};
 pub fn read_certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, String> {
     // The parser's own errors quote the file, which may hold a key.
     let certificates: Result<Vec<_>, _> =
-        CertificateDer::pem_slice_iter(pem::of_certificates(pem)?.as_bytes()).collect();
+        CertificateDer::pem_slice_iter(pem::tidy_certificates(pem)?.as_bytes()).collect();
     let certificates = certificates.map_err(|_| "is incomplete, or is not in PEM format")?;
     certificates.iter().try_for_each(|der| Certificate::parse(der).map(drop))?;
     if certificates.is_empty() {

@@ -54,7 +54,7 @@ struct KeyUse {
 }
 
 impl Recorder {
-    pub fn of<RT, L, S, P>(node: &Node<RT, L, S, P>) -> Self
+    pub fn for_node<RT, L, S, P>(node: &Node<RT, L, S, P>) -> Self
     where
         RT: AsyncRuntime,
         L: LogStore,

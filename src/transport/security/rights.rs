@@ -74,7 +74,7 @@ impl Rights {
     }
 
     /// Returns the rights that [`super::Access`] attached to a request.
-    pub fn of<T>(request: &tonic::Request<T>) -> Self {
+    pub fn from_request<T>(request: &tonic::Request<T>) -> Self {
         request.extensions().get::<Self>().cloned().unwrap_or_default()
     }
 

@@ -22,7 +22,7 @@ pub use refunds::{
     approval, payment_with_refund, refund, refund_context, refund_in, refund_payer, refund_policy,
     refund_state, refund_with_status, transfer_failed,
 };
-use stampede_domain::stamping::{DocumentRef, Origin};
+use stampede_domain::stamping::{DocumentRef, SerialOrigin};
 use stampede_domain::{
     KeyCheck, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms,
     Refund, RefundReason, Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
@@ -171,10 +171,10 @@ pub const fn refund_reason(reason: RefundReason) -> v1::RefundReason {
 #[must_use]
 pub fn stamping(stamping: &Stamping) -> admin::Stamping {
     let origin = match stamping.recovery.origin {
-        Origin::Own => admin::StampingOrigin::Unspecified,
-        Origin::Replacement => admin::StampingOrigin::Replacement,
-        Origin::Restored => admin::StampingOrigin::Restored,
-        Origin::Surplus => admin::StampingOrigin::Surplus,
+        SerialOrigin::Own => admin::StampingOrigin::Unspecified,
+        SerialOrigin::Replacement => admin::StampingOrigin::Replacement,
+        SerialOrigin::Restored => admin::StampingOrigin::Restored,
+        SerialOrigin::Surplus => admin::StampingOrigin::Surplus,
     };
     admin::Stamping {
         order_id: stamping.order.to_string(),

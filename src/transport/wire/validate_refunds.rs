@@ -69,33 +69,33 @@ fn attempt_number(number: u32, field: &'static str) -> Result<u32, BadField> {
 
 pub fn claim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    Ok(RefundStep::Claim { batch: reference(&request.batch, "batch")? }.of(payment))
+    Ok(RefundStep::Claim { batch: reference(&request.batch, "batch")? }.into_command(payment))
 }
 
 pub fn unclaim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    Ok(RefundStep::Unclaim { batch: reference(&request.batch, "batch")? }.of(payment))
+    Ok(RefundStep::Unclaim { batch: reference(&request.batch, "batch")? }.into_command(payment))
 }
 
 pub fn retry(request: &admin::RetryRefundRequest) -> Result<Command, BadField> {
-    Ok(RefundStep::Retry.of(payment_name(&request.gateway, &request.payment_id)?))
+    Ok(RefundStep::Retry.into_command(payment_name(&request.gateway, &request.payment_id)?))
 }
 
 pub fn abandon(request: &admin::AbandonAttemptRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    Ok(RefundStep::Abandon { number: attempt_number(request.number, "number")? }.of(payment))
+    Ok(RefundStep::Abandon { number: attempt_number(request.number, "number")? }.into_command(payment))
 }
 
 pub fn open_dispute(request: &admin::TransferRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     Ok(RefundStep::OpenDispute { reference: reference(&request.reference, "reference")? }
-        .of(payment))
+        .into_command(payment))
 }
 
 pub fn fail_transfer(request: &admin::TransferRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     Ok(RefundStep::FailTransfer { reference: reference(&request.reference, "reference")? }
-        .of(payment))
+        .into_command(payment))
 }
 
 pub fn approve(request: &admin::ApproveEntryRequest) -> Result<Command, BadField> {
@@ -138,5 +138,5 @@ pub fn approve(request: &admin::ApproveEntryRequest) -> Result<Command, BadField
             number: attempt_number(*number, "entry.abandoned_attempt")?,
         },
     };
-    Ok(RefundStep::Approve(entry).of(payment))
+    Ok(RefundStep::Approve(entry).into_command(payment))
 }

@@ -42,7 +42,7 @@ const PLAIN: Recipe = Recipe {
 };
 
 #[derive(Clone, Copy)]
-enum Verdict {
+enum ExpectedOutcome {
     Works,
     Warns(&'static str),
     /// The commands fail. A node loads the folder, and warns.
@@ -112,8 +112,8 @@ fn saved(save: fn(&Path)) -> Recipe {
     Recipe { save, ..PLAIN }
 }
 
-fn folders_by_content() -> Vec<(Recipe, Verdict)> {
-    use Verdict::{Refused, UnfitForClients, Warns, Works};
+fn folders_by_content() -> Vec<(Recipe, ExpectedOutcome)> {
+    use ExpectedOutcome::{Refused, UnfitForClients, Warns, Works};
     vec![
         (
             Recipe {
@@ -176,8 +176,8 @@ fn folders_by_content() -> Vec<(Recipe, Verdict)> {
     ]
 }
 
-fn folders_by_saving() -> Vec<(Recipe, Verdict)> {
-    use Verdict::{Refused, Warns, Works};
+fn folders_by_saving() -> Vec<(Recipe, ExpectedOutcome)> {
+    use ExpectedOutcome::{Refused, Warns, Works};
     fn other_ca(valid_for_s: i64) -> String {
         authority("other", valid_for_s, None).pem()
     }
@@ -285,9 +285,9 @@ fn inspect_validate_and_the_node_agree_on_every_folder() {
         make(&cluster.path(&host), &host, recipe);
         let folder = cluster.path(&host).display().to_string();
         let (codes, said) = match verdict {
-            Verdict::Works => ([0, 0], ""),
-            Verdict::Warns(said) => ([0, 0], said),
-            Verdict::UnfitForClients(said) | Verdict::Refused(said) => ([12, 9], said),
+            ExpectedOutcome::Works => ([0, 0], ""),
+            ExpectedOutcome::Warns(said) => ([0, 0], said),
+            ExpectedOutcome::UnfitForClients(said) | ExpectedOutcome::Refused(said) => ([12, 9], said),
         };
         let outputs = [
             cluster.stampede(&["cert", "inspect", &folder]),
@@ -309,7 +309,7 @@ fn inspect_validate_and_the_node_agree_on_every_folder() {
                 .lines()
                 .any(|line| line.contains(event) && line.contains(text))
         };
-        if let Verdict::Refused(_) = verdict {
+        if let ExpectedOutcome::Refused(_) = verdict {
             until(said, || has_logged("reload_failed", said));
             continue;
         }

@@ -38,7 +38,7 @@ fn cap_counts_attempts_until_they_fail_or_the_day_ends_in_jakarta() {
     ]);
     let other = |number| {
         RefundStep::Start { number, channel: Channel::Refund, amount: idr(15_000) }
-            .of(payment_name("q"))
+            .into_command(payment_name("q"))
     };
     books.does([start(1)]);
     books.refuses(&other(1), Refusal::DailyCapReached);

@@ -98,7 +98,7 @@ fn no_policy_offers_clerks_a_refund_in_doubt() {
         // Order 9 is unknown.
         for order in [1, 9] {
             let mut books = Books::of([pay("p", order, 15_000), pay("q", 2, 1), policy(1, |_| {})]);
-            books.does([spend.clone().of(payment_name("q")), defer(obstacle)]);
+            books.does([spend.clone().into_command(payment_name("q")), defer(obstacle)]);
             for command in &policies {
                 books.does([command.clone()]);
                 let is_offered = is_offered_to_clerks(&books);

@@ -137,7 +137,7 @@ fn policy(version: u32, change: impl FnOnce(&mut RefundPolicy)) -> Command {
 }
 
 fn of_p(step: RefundStep) -> Command {
-    step.of(payment_name("p"))
+    step.into_command(payment_name("p"))
 }
 
 fn start(number: u32) -> Command {

@@ -24,7 +24,7 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     ];
     let mut all = Vec::new();
     for note in notes {
-        let command = RefundStep::Note { number: 2, note }.of(payment_name(5));
+        let command = RefundStep::Note { number: 2, note }.into_command(payment_name(5));
         let stored = codec::command_to_proto(&command);
         assert_eq!(codec::command_from_proto(&stored).unwrap(), command);
         all.push(("note on an attempt", stored.encode_to_vec()));

@@ -84,7 +84,7 @@ fn commands() -> Vec<Command> {
 fn refund_commands() -> Vec<Command> {
     let amount = Rupiah::from_idr(7_000);
     let id = |text| SettlementReference::new(text).unwrap();
-    let of_2 = |step: RefundStep| step.of(payment_name(2));
+    let of_2 = |step: RefundStep| step.into_command(payment_name(2));
     let link = Channel::Link(1);
     let admin = Caller::new(Role::Admin, "root", Credential::LocalSocket).unwrap();
     let daily_cap = Rupiah::from_idr(90_000);

@@ -79,7 +79,7 @@ pub(super) fn assert_rebuilt_alike(dir: &Path) {
 /// Reads every movement of a period, in short pages.
 fn movements(view: &RocksView, days: &Range<u64>) -> Vec<Movement> {
     let mut all = Vec::new();
-    for kind in (1..).map_while(MovementKind::of_number) {
+    for kind in (1..).map_while(MovementKind::from_number) {
         let mut query = MovementQuery {
             days: days.clone(),
             kind,
@@ -140,8 +140,8 @@ fn week() -> Vec<(Vec<Command>, [i64; 2])> {
         (vec![void, settle_refund(0, 7_500)], [37_500, 5_000]),
         (Vec::new(), [37_500, 5_000]),
         (vec![chargeback], [7_500, 5_000]),
-        (vec![bounce.of(payment_name(0))], [15_000, 12_500]),
-        (vec![won.of(payment_name(2))], [45_000, 32_500]),
+        (vec![bounce.into_command(payment_name(0))], [15_000, 12_500]),
+        (vec![won.into_command(payment_name(2))], [45_000, 32_500]),
         (vec![correction], [40_000, 27_500]),
     ]
 }

@@ -111,7 +111,7 @@ fn reference(text: &str) -> SettlementReference {
 }
 
 fn bounce(payment: &str, transfer: &str) -> Command {
-    RefundStep::FailTransfer { reference: reference(transfer) }.of(payment_name(payment))
+    RefundStep::FailTransfer { reference: reference(transfer) }.into_command(payment_name(payment))
 }
 
 #[tokio::test]
@@ -218,11 +218,11 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
         paid: PaidOut::Link(number, idr(amount)),
         reference: reference(id),
     };
-    story.one(link(1, 9, "l1").of(payment_name("alias")), &["refund.paid a 1 va 9"]).await;
+    story.one(link(1, 9, "l1").into_command(payment_name("alias")), &["refund.paid a 1 va 9"]).await;
     story.one(bounce("alias", "l1"), &["refund.due a 1 va 9"]).await;
     story.one(correct("va", recorded), &["refund.updated a 1 va 0"]).await;
     story.one(pay("alias", 2, 9), &["refund.due b 2 alias 9"]).await;
-    story.one(link(1, 4, "l2").of(payment_name("alias")), &["refund.paid b 2 alias 4"]).await;
+    story.one(link(1, 4, "l2").into_command(payment_name("alias")), &["refund.paid b 2 alias 4"]).await;
 }
 
 #[tokio::test]
@@ -263,7 +263,7 @@ async fn portal_hears_whenever_a_refund_comes_to_need_a_destination() {
     };
     story.one(policy(1, true), &[RELEASED]).await;
 
-    let step = |step: RefundStep| step.of(payment_name("alias"));
+    let step = |step: RefundStep| step.into_command(payment_name("alias"));
     let defer = |obstacle| step(RefundStep::Defer { attempts: 0, obstacle });
     let start = |number, channel| step(RefundStep::Start { number, channel, amount: idr(9) });
     let fail =

@@ -12,7 +12,7 @@ use stampede_domain::recovery::{
 };
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::stamping::command::{DocumentCommand, StampSource};
-use stampede_domain::stamping::recovery::Origin;
+use stampede_domain::stamping::recovery::SerialOrigin;
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
@@ -342,7 +342,7 @@ async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back(
             );
         }
         let is_put_back = |stamping: &&Stamping| {
-            stamping.reference.is_some() && stamping.recovery.origin == Origin::Restored
+            stamping.reference.is_some() && stamping.recovery.origin == SerialOrigin::Restored
         };
         let counts = view.totals().unwrap().recovery.counts;
         let of_seed = [

@@ -132,7 +132,7 @@ fn any_command(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
             Command::ReversePayment { payment, reference, kind, amount: pick(dice, &amounts) }
         }
         7..13 => RefundStep::FailTransfer { reference: any_reference(dice, ledger, number, true) }
-            .of(payment),
+            .into_command(payment),
         13..16 => Command::SettleRefund { payment, amount: due, reference },
         16 => pick(dice, &[Command::VoidOrder { order }, Command::VoidForSellerFault { order }]),
         17 if dice.below(2) == 0 => stamp_document(ORDER, pick(dice, &[0, 1, 2])),
@@ -155,9 +155,9 @@ fn any_command(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
         .into(),
         _ => match any_step(dice, ledger, number) {
             step @ (RefundStep::Approve(_) | RefundStep::Claim { .. }) => step
-                .of(payment)
+                .into_command(payment)
                 .given_by(Caller::new(Role::Clerk, "sari", Credential::ApiKey).unwrap()),
-            step => step.of(payment),
+            step => step.into_command(payment),
         },
     }
 }
@@ -280,7 +280,7 @@ impl World {
             while let Some(reference) = transfers(&self.twin.ledger, number).pop() {
                 self.execute(
                     &RefundStep::FailTransfer { reference: reference.clone() }
-                        .of(payment_name(number)),
+                        .into_command(payment_name(number)),
                 );
                 assert!(
                     !transfers(&self.twin.ledger, number).contains(&reference),

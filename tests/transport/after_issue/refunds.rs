@@ -105,9 +105,9 @@ const EVERY_KIND: [&str; 8] =
 async fn start_with_every_kind() -> (TestNode, Refunds) {
     let (mut node, mut refunds) = start(&EVERY_KIND).await;
     refunds.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap();
-    let defer = |id, obstacle| RefundStep::Defer { attempts: 0, obstacle }.of(name(id));
+    let defer = |id, obstacle| RefundStep::Defer { attempts: 0, obstacle }.into_command(name(id));
     let start =
-        RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }.of(name("sent"));
+        RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }.into_command(name("sent"));
     node.execute(vec![
         start,
         defer("no-api", Obstacle::MethodNotRefundable),
@@ -129,10 +129,10 @@ async fn refunds_in_doubt_are_not_offered_once_automatic_refunds_are_off() {
     service.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap();
     let note = AttemptNote::Obstacle(Some(Obstacle::OutcomeUnknown));
     node.execute(vec![
-        RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }.of(name("sent")),
-        RefundStep::Note { number: 1, note }.of(name("sent")),
-        RefundStep::Defer { attempts: 0, obstacle: Obstacle::StatusLagging }.of(name("lagging")),
-        RefundStep::Defer { attempts: 0, obstacle: Obstacle::NotTraceable }.of(name("untraceable")),
+        RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }.into_command(name("sent")),
+        RefundStep::Note { number: 1, note }.into_command(name("sent")),
+        RefundStep::Defer { attempts: 0, obstacle: Obstacle::StatusLagging }.into_command(name("lagging")),
+        RefundStep::Defer { attempts: 0, obstacle: Obstacle::NotTraceable }.into_command(name("untraceable")),
     ])
     .await;
     let off = RefundPolicy { version: 2, ..RefundPolicy::default() };
@@ -354,7 +354,7 @@ async fn payout_by_link_is_a_settlement_in_the_events() {
         RefundStep::Start { number: 1, channel: Channel::Link(1), amount: AMOUNT },
         RefundStep::RecordPayout { number: 1, paid: PaidOut::Link(1, AMOUNT), reference },
     ];
-    node.execute(steps.map(|step| step.of(name("va"))).to_vec()).await;
+    node.execute(steps.map(|step| step.into_command(name("va"))).to_vec()).await;
     let failed =
         service.fail_transfer(transfer("va", "po-1")).await.unwrap().into_inner().failed.unwrap();
 

@@ -125,7 +125,7 @@ async fn entries_of_a_clerk_are_not_overruled() {
 
     let mut shop = paid().await;
     assert_eq!(shop.change(&status("chargeback")).await, "200 reversal");
-    shop.enter(RefundStep::FailTransfer { reference: reference("chargeback-all") }.of(payment))
+    shop.enter(RefundStep::FailTransfer { reference: reference("chargeback-all") }.into_command(payment))
         .await;
     assert_eq!(shop.notify(&status("chargeback")).await, "409 conflict");
     assert_eq!(shop.books().await, [0, 20_000, 0, 0]);
@@ -207,7 +207,7 @@ async fn bounced_refund_that_is_still_listed_counts_in_no_total() {
     assert_eq!(shop.change(&refunded(&[first])).await, "200 reversal");
     shop.enter(
         RefundStep::FailTransfer { reference: reference("midtrans.k1") }
-            .of(name("midtrans", ORDER)),
+            .into_command(name("midtrans", ORDER)),
     )
     .await;
     assert_eq!(shop.notify(&refunded(&[first])).await, "200 ignored");
@@ -231,12 +231,12 @@ async fn refund_recorded_at_level_one_is_not_counted_again() {
     assert_eq!(shop.books().await, [0, 7_000, 13_000, 0]);
     shop.enter(
         RefundStep::FailTransfer { reference: reference("midtrans.k2") }
-            .of(name("midtrans", ORDER)),
+            .into_command(name("midtrans", ORDER)),
     )
     .await;
     shop.enter(
         RefundStep::FailTransfer { reference: reference("refund-5000") }
-            .of(name("midtrans", ORDER)),
+            .into_command(name("midtrans", ORDER)),
     )
     .await;
     assert_eq!(

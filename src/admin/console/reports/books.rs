@@ -100,7 +100,7 @@ impl Reports {
         deadline: Instant,
     ) -> Result<admin::ListMovementsResponse, Failure> {
         let period = days::period(&request.first_day, &request.last_day)?;
-        let Some(kind) = MovementKind::of_number(request.kind) else {
+        let Some(kind) = MovementKind::from_number(request.kind) else {
             return Err(Failure::invalid("kind", "must be a kind of movement, such as sale"));
         };
         let gateway = request.gateway.to_ascii_lowercase();
@@ -182,7 +182,7 @@ mod tests {
     #[test]
     fn each_kind_has_the_number_of_its_name_on_the_wire() {
         for number in 1..100 {
-            let own = MovementKind::of_number(number);
+            let own = MovementKind::from_number(number);
             let on_wire = admin::MovementKind::try_from(number).ok();
             assert_eq!(format!("{own:?}"), format!("{on_wire:?}"));
         }

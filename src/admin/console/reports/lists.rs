@@ -67,15 +67,15 @@ struct Reader<'a> {
     size: usize,
 }
 
-type Page = (Vec<ListedRecord>, Next);
+type RecordPage = (Vec<ListedRecord>, Next);
 
 impl Reader<'_> {
-    fn page(&self, list: List, from: Option<Place>) -> Result<Page, StorageError> {
+    fn page(&self, list: List, from: Option<Place>) -> Result<RecordPage, StorageError> {
         let from = match from {
             Some(from) => from,
             None => match self.view.audit_index_at(self.filter.days.end().end())?.checked_sub(1) {
                 Some(last) => trail::end_of(last),
-                None => return Ok(Page::default()),
+                None => return Ok(RecordPage::default()),
             },
         };
         if let (List::Orders, Some(account)) = (list, &self.filter.account) {
@@ -145,7 +145,7 @@ impl Reader<'_> {
             && self.filter.has_order(Some(order))
     }
 
-    fn orders_of(&self, account: &AccountId, from: Place) -> Result<Page, StorageError> {
+    fn orders_of(&self, account: &AccountId, from: Place) -> Result<RecordPage, StorageError> {
         let (orders, next) =
             self.view.newest_orders_page(account, Some(from), self.size, |order| {
                 self.is_wanted(order)
@@ -169,7 +169,7 @@ impl Reader<'_> {
         (totals.refunds <= max as u64).then(|| self.view.first_refunds(max)).transpose()
     }
 
-    fn sorted_refunds(&self, refunds: &[Refund], from: Place) -> Result<Page, StorageError> {
+    fn sorted_refunds(&self, refunds: &[Refund], from: Place) -> Result<RecordPage, StorageError> {
         let mut found = Vec::new();
         for refund in refunds {
             // A refund without its payment is a finding of `check invariants`.

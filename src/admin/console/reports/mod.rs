@@ -56,7 +56,7 @@ impl Console {
 
 /// An order from below feature level 2 does not record its portal.
 fn portal_of(order: &Order) -> PortalName {
-    order.portal.unwrap_or_else(|| PortalName::of(None, &order.account))
+    order.portal.unwrap_or_else(|| PortalName::for_order(None, &order.account))
 }
 
 fn deadline_of<T>(request: &Request<T>) -> Instant {
@@ -149,7 +149,7 @@ impl ReportService for Reports {
         request: Request<v1::ListAccountStampsRequest>,
     ) -> Result<Response<v1::ListAccountStampsResponse>, Status> {
         let admin = &self.console.admin;
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let issuance =
             Issuance::new(admin.handler.clone(), admin.calls.clone(), admin.stop.clone());
@@ -163,7 +163,7 @@ impl ReportService for Reports {
         &self,
         request: Request<admin::FindRequest>,
     ) -> Result<Response<admin::FindResponse>, Status> {
-        let rights = Rights::of(&request);
+        let rights = Rights::from_request(&request);
         let deadline = deadline_of(&request);
         let respond = async {
             Ok(Response::new(find::page(&self.pacer, request.get_ref(), &rights, deadline).await?))

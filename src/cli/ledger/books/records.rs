@@ -10,7 +10,7 @@ use super::{BooksArgs, columns};
 use crate::Global;
 use crate::connection::Call;
 use crate::output::Record;
-use crate::output::pages::{self, Page, page_size};
+use crate::output::pages::{self, ListPage, page_size};
 
 pub(super) async fn list(
     global: &Global,
@@ -33,7 +33,7 @@ pub(super) async fn list(
         request.page_token = page_token;
         let page = servers.send(&call, BookServiceClient::list_movements, &request).await?;
         let records = page.records.iter().map(|movement| describe(movement, &page.zone)).collect();
-        Ok(Page { records, next_page_token: page.next_page_token })
+        Ok(ListPage { records, next_page_token: page.next_page_token })
     };
     let names = columns::names(&describe(&Movement::default(), ""));
     pages::print(global.output, &names, None, page).await?;

@@ -71,7 +71,7 @@ fn limit(text: &str) -> Result<Limit, String> {
         _ => {
             let stamps = typed::count(text)
                 .map_err(|_| "must be a whole number of stamps, none or default")?;
-            Limit::of(stamps).map_err(|limit| limit.to_string())
+            Limit::from_stamps(stamps).map_err(|limit| limit.to_string())
         }
     }
 }

@@ -14,7 +14,7 @@ use stampede_input::typed;
 use stampede_input::typed::dates::DateOrder;
 use stampede_proto::admin::ListPaymentsRequest;
 use stampede_reconciliation::{
-    Comparison, Intake, IntakeError, Reconciliation, Statement, Sum, Totals, Verdict,
+    Comparison, Intake, IntakeError, Reconciliation, Statement, Sum, Totals, FindingKind,
 };
 use stampede_transport::limits::PAGE_SIZE_MAX;
 
@@ -23,7 +23,7 @@ use super::feature_level;
 use super::list::each_payment;
 use super::transfers::ColumnArgs;
 use crate::Global;
-use crate::output::pages::{self, Page};
+use crate::output::pages::{self, ListPage};
 use crate::output::progress::Progress;
 use crate::output::{self, Format, Record, counted, note, rupiah};
 use crate::values::PeriodArgs;
@@ -195,7 +195,7 @@ async fn compare(
         .map_err(no_room)?
         .inspect(|comparison| comparison.iter().for_each(|comparison| totals.add(comparison)))
         .filter(|comparison| {
-            !comparison.as_ref().is_ok_and(|comparison| comparison.verdict == Verdict::Matches)
+            !comparison.as_ref().is_ok_and(|comparison| comparison.kind == FindingKind::Matches)
         });
     if is_listed {
         let page_size = PAGE_SIZE_MAX as usize;
@@ -203,7 +203,7 @@ async fn compare(
             let records =
                 differences.by_ref().take(page_size).map(|comparison| comparison.map(describe));
             let records: Vec<Record> = records.collect::<Result<_, _>>().map_err(no_room)?;
-            Ok(Page {
+            Ok(ListPage {
                 next_page_token: if records.len() < page_size { "" } else { "more" }.to_owned(),
                 records,
             })
@@ -218,7 +218,7 @@ async fn compare(
 
 /// Prints the totals as the result if `is_summary`, and otherwise as messages.
 fn print_totals(format: Format, totals: &Totals, not_compared: Sum, is_summary: bool) {
-    let compared = Verdict::ALL.map(|verdict| (verdict.name(), totals.with_verdict(verdict)));
+    let compared = FindingKind::ALL.map(|kind| (kind.name(), totals.sum_for(kind)));
     let sums = compared.into_iter().chain([("not_compared", not_compared)]);
     if is_summary {
         let columns = ["result", "payments", "gateway_idr", "ledger_idr"];
@@ -241,7 +241,7 @@ fn print_totals(format: Format, totals: &Totals, not_compared: Sum, is_summary: 
 
 fn describe(comparison: Comparison) -> Record {
     let values = [
-        json!(comparison.verdict.name()),
+        json!(comparison.kind.name()),
         json!(comparison.order_id),
         json!(comparison.location.map(|at| at.row)),
         json!(comparison.gateway_idr),

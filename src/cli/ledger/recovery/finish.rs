@@ -12,7 +12,7 @@ use clap::{ArgGroup, Args};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure, has_reason};
 use stampede_proto::admin::{FinishRecoveryRequest, GetRecoveryResponse, PayoutEffect};
-use stampede_reconciliation::payouts::{self, Mode, Payout, Recorder, Verdict};
+use stampede_reconciliation::payouts::{self, Mode, Payout, Recorder, RowOutcome};
 
 use super::Client;
 use crate::Global;
@@ -72,41 +72,41 @@ const FOLLOW_THE_ROWS: &str = "follow each row's message, and run the command ag
 
 /// The file of a row.
 #[derive(Clone, Copy)]
-struct Origin<'a> {
+struct RowSource<'a> {
     file: &'a Path,
     is_at_gateway: bool,
 }
 
-const fn outcome(verdict: &Verdict) -> &'static str {
+const fn outcome(verdict: &RowOutcome) -> &'static str {
     match verdict {
-        Verdict::Recorded { effect: PayoutEffect::VoidedAndSettled, .. } => "voided_and_settled",
-        Verdict::Recorded { effect: PayoutEffect::Reversed, .. } => "reversed",
-        Verdict::Recorded { .. } => "settled",
-        Verdict::AlreadyRecorded | Verdict::AlreadyBounced => "already_recorded",
-        Verdict::Bounced(_) => "bounced",
-        Verdict::WouldRecord => "would_record",
-        Verdict::Approved => "approved",
-        Verdict::NotPaidOut | Verdict::CameBack => "not_paid_out",
-        Verdict::Pending => "pending",
-        Verdict::Deferred => "deferred",
-        Verdict::PaymentUnknown(_) => "payment_unknown",
-        Verdict::Refused(_) => "refused",
+        RowOutcome::Recorded { effect: PayoutEffect::VoidedAndSettled, .. } => "voided_and_settled",
+        RowOutcome::Recorded { effect: PayoutEffect::Reversed, .. } => "reversed",
+        RowOutcome::Recorded { .. } => "settled",
+        RowOutcome::AlreadyRecorded | RowOutcome::AlreadyBounced => "already_recorded",
+        RowOutcome::Bounced(_) => "bounced",
+        RowOutcome::WouldRecord => "would_record",
+        RowOutcome::Approved => "approved",
+        RowOutcome::NotPaidOut | RowOutcome::CameBack => "not_paid_out",
+        RowOutcome::Pending => "pending",
+        RowOutcome::Deferred => "deferred",
+        RowOutcome::PaymentUnknown(_) => "payment_unknown",
+        RowOutcome::Refused(_) => "refused",
     }
 }
 
 /// Says what to do, if the row keeps the recovery open.
-fn obstacle(verdict: &Verdict) -> Option<&str> {
+fn obstacle(verdict: &RowOutcome) -> Option<&str> {
     match verdict {
-        Verdict::Pending => {
+        RowOutcome::Pending => {
             Some("wait until the transfer has succeeded or failed, and export the file again")
         }
-        Verdict::Deferred => {
+        RowOutcome::Deferred => {
             Some("a transfer of this payment came back: give the file again after the hold")
         }
-        Verdict::PaymentUnknown(_) => Some(
+        RowOutcome::PaymentUnknown(_) => Some(
             "record its payment first, with `stampede reconcile --apply` or `stampede order pay`",
         ),
-        Verdict::Refused(why) => Some(why),
+        RowOutcome::Refused(why) => Some(why),
         _ => None,
     }
 }
@@ -183,7 +183,7 @@ const fn next_step(mode: Mode, keep_open: bool) -> &'static str {
     }
 }
 
-fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<Origin<'_>>), Failure> {
+fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<RowSource<'_>>), Failure> {
     let files = args
         .payouts
         .iter()
@@ -198,7 +198,7 @@ fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<Origin<'_>>), Failure> {
             payouts::read(file, &args.layout.columns, true, |remark| note!("note: {remark}"))
                 .map_err(unusable)?,
         );
-        origins.resize(all.len(), Origin { file, is_at_gateway });
+        origins.resize(all.len(), RowSource { file, is_at_gateway });
     }
     payouts::relate(&mut all).map_err(|rows| {
         let [first, second] =
@@ -246,8 +246,8 @@ fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), 
 }
 
 /// A refused row needs a clerk now. Any other row that is left waits for a later step.
-fn check_none_refused<'a>(verdicts: impl Iterator<Item = &'a Verdict>) -> Result<(), Failure> {
-    let refused = verdicts.filter(|verdict| matches!(verdict, Verdict::Refused(_))).count();
+fn check_none_refused<'a>(verdicts: impl Iterator<Item = &'a RowOutcome>) -> Result<(), Failure> {
+    let refused = verdicts.filter(|verdict| matches!(verdict, RowOutcome::Refused(_))).count();
     if refused == 0 {
         return Ok(());
     }
@@ -287,12 +287,12 @@ async fn finish(
     }
 }
 
-fn describe(origin: Origin<'_>, payout: &Payout, verdict: &Verdict) -> Record {
+fn describe(origin: RowSource<'_>, payout: &Payout, verdict: &RowOutcome) -> Record {
     let result = vec![
         ("outcome", json!(outcome(verdict))),
         (
             "loss_idr",
-            json!(if let Verdict::Recorded { loss_idr, .. } = verdict {
+            json!(if let RowOutcome::Recorded { loss_idr, .. } = verdict {
                 Some(loss_idr)
             } else {
                 None

@@ -6,7 +6,7 @@ use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_input::table::Location;
-use stampede_reconciliation::payouts::{self, Mode, Payout, Recorder, Verdict};
+use stampede_reconciliation::payouts::{self, Mode, Payout, Recorder, RowOutcome};
 
 use crate::Global;
 use crate::ledger::approve::ApproveArgs;
@@ -103,23 +103,23 @@ pub(super) async fn run(
     }
 }
 
-const fn outcome(verdict: &Verdict) -> &'static str {
+const fn outcome(verdict: &RowOutcome) -> &'static str {
     match verdict {
-        Verdict::Recorded { .. } => "settled",
-        Verdict::AlreadyRecorded => "already_settled",
-        Verdict::Bounced(_) => "bounced",
-        Verdict::AlreadyBounced => "already_bounced",
-        Verdict::NotPaidOut | Verdict::Pending | Verdict::WouldRecord => "not_paid_out",
-        Verdict::Approved => "approved",
-        Verdict::CameBack
-        | Verdict::Deferred
-        | Verdict::PaymentUnknown(_)
-        | Verdict::Refused(_) => "refused",
+        RowOutcome::Recorded { .. } => "settled",
+        RowOutcome::AlreadyRecorded => "already_settled",
+        RowOutcome::Bounced(_) => "bounced",
+        RowOutcome::AlreadyBounced => "already_bounced",
+        RowOutcome::NotPaidOut | RowOutcome::Pending | RowOutcome::WouldRecord => "not_paid_out",
+        RowOutcome::Approved => "approved",
+        RowOutcome::CameBack
+        | RowOutcome::Deferred
+        | RowOutcome::PaymentUnknown(_)
+        | RowOutcome::Refused(_) => "refused",
     }
 }
 
-fn describe((payout, verdict): (&Payout, &Verdict)) -> Record {
-    let pending = matches!(verdict, Verdict::Pending)
+fn describe((payout, verdict): (&Payout, &RowOutcome)) -> Record {
+    let pending = matches!(verdict, RowOutcome::Pending)
         .then(|| "it has no result yet, so its refund is still due".to_owned());
     let message = pending.or_else(|| verdict.message(payout));
     let sheet = payout.location.sheet;

@@ -22,7 +22,7 @@ use crate::ledger::list::each_payment;
 use crate::ledger::payment::reason;
 use crate::ledger::payment::status::{non_empty, payer_name, state_name};
 use crate::ledger::recovery::WHY_HELD;
-use crate::output::pages::{self, Page, page_size};
+use crate::output::pages::{self, ListPage, page_size};
 use crate::output::{Format, Record, counted, note, rupiah};
 use crate::values::PeriodArgs;
 
@@ -221,7 +221,7 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
         skipped += page.refunds_skipped;
         let records =
             page.refunds.iter().map(|refund| describe(global.output, refund, columns)).collect();
-        Ok(Page { records, next_page_token: page.next_page_token })
+        Ok(ListPage { records, next_page_token: page.next_page_token })
     };
     let Some(printed) = pages::print(global.output, columns, limit, page).await? else {
         return Ok(());

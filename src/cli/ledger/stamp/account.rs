@@ -12,7 +12,7 @@ use stampede_proto::v1::{GetBalanceRequest, ListAccountStampsRequest, SeriesBala
 use super::document::{DocumentArgs, parse_reference};
 use crate::Global;
 use crate::connection::Call;
-use crate::output::pages::{self, Page};
+use crate::output::pages::{self, ListPage};
 use crate::output::{self, Format, Record, counted, note};
 
 const COLUMNS: [&str; 8] = [
@@ -95,7 +95,7 @@ pub(super) async fn list(global: &Global, args: ListArgs) -> Result<(), Failure>
             .filter(is_wanted)
             .map(|stamp| describe(global.output, stamp))
             .collect();
-        Ok(Page { records, next_page_token: page.next_page_token })
+        Ok(ListPage { records, next_page_token: page.next_page_token })
     };
     let mut columns = COLUMNS;
     if global.output == Format::Table {

@@ -21,7 +21,7 @@ use crate::output::Record;
 pub(super) const COLUMNS: [&str; 4] = ["code", "verdict", "face_value_idr", "stamped_at_ms"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Verdict {
+enum VerificationResult {
     Valid,
     /// A sealer made the file up to the stamp's end, and something else follows.
     Changed,
@@ -36,32 +36,32 @@ pub(super) struct Stamp {
     code: String,
     /// Length of the file as it was when this stamp was added.
     end: Option<usize>,
-    verdict: Verdict,
+    verdict: VerificationResult,
     answer: VerifySerialResponse,
 }
 
 impl Stamp {
     pub(super) fn is_valid(&self) -> bool {
-        self.verdict == Verdict::Valid
+        self.verdict == VerificationResult::Valid
     }
 
     /// Proof of a false stamp outranks what a restore may explain, and that outranks a change.
     fn severity(&self) -> u8 {
         match (self.verdict, self.answer.status()) {
-            (Verdict::Valid, _) => 0,
-            (Verdict::Changed, _) => 1,
-            (Verdict::SealMayBeLost, _) | (_, SerialStatus::Gap | SerialStatus::Issued) => 2,
-            (Verdict::NotThisDocument, _) => 3,
-            (Verdict::NotStamped, _) => 4,
+            (VerificationResult::Valid, _) => 0,
+            (VerificationResult::Changed, _) => 1,
+            (VerificationResult::SealMayBeLost, _) | (_, SerialStatus::Gap | SerialStatus::Issued) => 2,
+            (VerificationResult::NotThisDocument, _) => 3,
+            (VerificationResult::NotStamped, _) => 4,
         }
     }
 
     fn verdict_name(&self) -> Value {
         match self.verdict {
-            Verdict::Valid => json!("valid"),
-            Verdict::Changed => json!("changed_after_stamping"),
-            Verdict::NotThisDocument | Verdict::SealMayBeLost => json!("not_this_document"),
-            Verdict::NotStamped => code::status_name(&self.answer),
+            VerificationResult::Valid => json!("valid"),
+            VerificationResult::Changed => json!("changed_after_stamping"),
+            VerificationResult::NotThisDocument | VerificationResult::SealMayBeLost => json!("not_this_document"),
+            VerificationResult::NotStamped => code::status_name(&self.answer),
         }
     }
 
@@ -78,23 +78,23 @@ impl Stamp {
     fn problem(&self) -> Option<code::Problem> {
         const AS_STAMPED: &str = "ask the sender for the file exactly as it was stamped";
         Some(match self.verdict {
-            Verdict::Valid => return None,
-            Verdict::Changed => (
+            VerificationResult::Valid => return None,
+            VerificationResult::Changed => (
                 "the file was stamped, and then changed or signed; what was added can replace any \
                  page",
                 "save the file as it was stamped with --save-stamped FILE, and read that one",
             ),
-            Verdict::SealMayBeLost => (
+            VerificationResult::SealMayBeLost => (
                 "the stamp is genuine, but the ledger does not know this file: it was changed, or \
                  a restore lost its record",
                 REDEEM,
             ),
-            Verdict::NotThisDocument => (
+            VerificationResult::NotThisDocument => (
                 "the stamp is genuine, but not on this document: it was changed, compressed or \
                  saved again",
                 AS_STAMPED,
             ),
-            Verdict::NotStamped => match code::why_invalid(&self.answer, true)? {
+            VerificationResult::NotStamped => match code::why_invalid(&self.answer, true)? {
                 problem @ (_, REDEEM) => problem,
                 // No person has typed this code, so the advice on typing does not apply.
                 _ if self.answer.mistyped => {
@@ -129,16 +129,16 @@ impl SealedFile {
             let revision = end.map(|end| Sha256::digest(&file[..end]).to_vec()).unwrap_or_default();
             let answer = check(&code, &revision).await?;
             let verdict = match stamps.last() {
-                _ if answer.status() != SerialStatus::Stamped => Verdict::NotStamped,
-                _ if end.is_some() && answer.seal_may_be_lost => Verdict::SealMayBeLost,
-                _ if end.is_none() || !answer.seal_matches => Verdict::NotThisDocument,
-                _ if end == Some(file.len()) => Verdict::Valid,
+                _ if answer.status() != SerialStatus::Stamped => VerificationResult::NotStamped,
+                _ if end.is_some() && answer.seal_may_be_lost => VerificationResult::SealMayBeLost,
+                _ if end.is_none() || !answer.seal_matches => VerificationResult::NotThisDocument,
+                _ if end == Some(file.len()) => VerificationResult::Valid,
                 Some(next)
                     if next.is_valid() && is_its_original(&check(&next.code, &revision).await?) =>
                 {
-                    Verdict::Valid
+                    VerificationResult::Valid
                 }
-                _ => Verdict::Changed,
+                _ => VerificationResult::Changed,
             };
             stamps.push(Stamp { code, end, verdict, answer });
         }
@@ -167,7 +167,7 @@ impl SealedFile {
     /// Returns the length of the last revision that a sealer made and that was changed afterwards,
     /// or of the whole file if that is valid.
     pub(super) fn stamped_bytes(&self) -> Option<usize> {
-        let changed = self.stamps.iter().rfind(|stamp| stamp.verdict == Verdict::Changed);
+        let changed = self.stamps.iter().rfind(|stamp| stamp.verdict == VerificationResult::Changed);
         changed.or(self.worst().filter(|stamp| stamp.is_valid()))?.end
     }
 

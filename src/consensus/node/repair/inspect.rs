@@ -18,7 +18,7 @@ use crate::limits;
 use crate::node::Node;
 use crate::peer_link::{PeerLink, Peers};
 use crate::proto::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
-use crate::repair::survey::{Survey, Verdict};
+use crate::repair::survey::{Survey, RepairDecision};
 use crate::types::{Member, TypeConfig, wire};
 
 /// A member's response.
@@ -264,11 +264,11 @@ where
         };
         let tell = |(node_id, state): (&u64, &NodeState)| {
             let request = match verdict {
-                Verdict::Floor(term, at) => InspectRequest {
+                RepairDecision::Floor(term, at) => InspectRequest {
                     floor: Some(Floor { nonce: state.nonce, term, position: Some(at) }),
                     ..Default::default()
                 },
-                Verdict::HistoryLost => InspectRequest { history_lost: true, ..Default::default() },
+                RepairDecision::HistoryLost => InspectRequest { history_lost: true, ..Default::default() },
             };
             let member = others.get(node_id);
             let node_id = *node_id;

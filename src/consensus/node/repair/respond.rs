@@ -68,7 +68,7 @@ where
     async fn accept_floor(&self, floor: Floor) -> Result<(), PeerError> {
         let position = floor
             .position
-            .ok_or_else(|| PeerError::Refused("the floor has no position".to_owned()))?;
+            .ok_or_else(|| PeerError::Refused("the minimum vote has no position".to_owned()))?;
         if self.inner.log.term() < floor.term {
             let mut own = VoteRequest::new(
                 vote(floor.term, self.inner.settings.node_id, false),
@@ -83,7 +83,7 @@ where
                 .map_err(|error| PeerError::Stopped(error.to_string()))?;
         }
         if self.inner.log.term() < floor.term {
-            return Err(PeerError::Refused("the floor's term is not saved yet".to_owned()));
+            return Err(PeerError::Refused("the term of the minimum vote is not saved yet".to_owned()));
         }
         self.inner.gate.set_floor(wire::log_id_of(&position));
         Ok(())

@@ -14,7 +14,7 @@ use stampede_storage::LedgerStore;
 use crate::health::cluster_clock::ClusterClock;
 use crate::limits;
 use crate::proposer::Proposer;
-use crate::proposer::request::Origin;
+use crate::proposer::request::RequestSource;
 use crate::proposer::target::Target;
 use crate::types::TypeConfig;
 
@@ -51,7 +51,7 @@ async fn expire<RT: AsyncRuntime, T: Target<RT>>(
         Command::ExpireOrders { limit: stampede_domain::limits::EXPIRE_ORDERS_MAX }.in_drill(drill);
     // Submit as a peer, so that it is never forwarded: a new leader runs its own expiry.
     let submitted =
-        proposer.submit(vec![command], limits::EXPIRY_PROPOSE_TIMEOUT, Origin::Peer).await;
+        proposer.submit(vec![command], limits::EXPIRY_PROPOSE_TIMEOUT, RequestSource::Peer).await;
     submitted
         .inspect_err(|error| tracing::debug!(event = "orders_not_expired", %error, "failed to expire orders; will retry"))
         .is_ok_and(|submitted| expired(&submitted.replies) == stampede_domain::limits::EXPIRE_ORDERS_MAX)

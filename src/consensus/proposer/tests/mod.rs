@@ -21,7 +21,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::Proposer;
 use super::priority_queue::StreamOrder;
-use super::request::Origin;
+use super::request::RequestSource;
 use super::target::{Attempt, ReturnedCommands, Target};
 use crate::api::RetryReason;
 use crate::health::leadership::Leadership;
@@ -193,7 +193,7 @@ impl Harness {
         from_peer: bool,
     ) -> Submitting {
         let proposer = self.proposer.clone();
-        let sender = move || if from_peer { Origin::Peer } else { Origin::Unary };
+        let sender = move || if from_peer { RequestSource::Peer } else { RequestSource::Unary };
         Config::spawn(async move { proposer.submit(commands, within, sender()).await })
     }
 
@@ -213,7 +213,7 @@ impl Harness {
         let (polled, was_polled) = oneshot::channel();
         let submitting = Config::spawn(async move {
             let mut submitting =
-                std::pin::pin!(proposer.submit(vec![command], within, Origin::Stream(&stream)));
+                std::pin::pin!(proposer.submit(vec![command], within, RequestSource::Stream(&stream)));
             let answer = futures_util::poll!(&mut submitting);
             polled.send(()).expect("the test waits");
             assert!(answer.is_pending(), "{answer:?}");

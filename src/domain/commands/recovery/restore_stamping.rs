@@ -18,7 +18,7 @@ use crate::order::{Order, OrderState};
 use crate::recovery::{LostStamping, RecoveryCounts};
 use crate::series::SerialRange;
 use crate::stamping::reference::stamping_key;
-use crate::stamping::{Origin, SealedFile, Stamping, StampingRecovery};
+use crate::stamping::{SerialOrigin, SealedFile, Stamping, StampingRecovery};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -63,7 +63,7 @@ pub(super) fn decide<V: LedgerView>(
         earlier
     } else {
         let origin = use_stamp(&mut order, &mut totals.recovery.counts);
-        changes.extend((origin == Origin::Restored).then(|| Change::Order(order.clone())));
+        changes.extend((origin == SerialOrigin::Restored).then(|| Change::Order(order.clone())));
         totals.stampings += 1;
         let LostStamping { order, document, series, number, at, reference } = lost;
         let recovery = StampingRecovery { origin, ..StampingRecovery::default() };
@@ -109,14 +109,14 @@ pub(super) fn restore_seal<V: LedgerView>(
     })
 }
 
-fn use_stamp(order: &mut Order, counts: &mut RecoveryCounts) -> Origin {
+fn use_stamp(order: &mut Order, counts: &mut RecoveryCounts) -> SerialOrigin {
     if order.unused_stamps() > 0
         && let OrderState::Issued { stamped, .. } = &mut order.state
     {
         *stamped += 1;
-        return Origin::Restored;
+        return SerialOrigin::Restored;
     }
     counts.surplus_stamps += 1;
     counts.surplus_value = counts.surplus_value.plus(order.value_of(1));
-    Origin::Surplus
+    SerialOrigin::Surplus
 }

@@ -11,7 +11,7 @@ use crate::ledger::LedgerView;
 use crate::names::DocumentDigest;
 use crate::order::{Order, OrderState};
 use crate::series::Series;
-use crate::stamping::{DocumentRef, Origin, Stamping, StampingRecovery};
+use crate::stamping::{DocumentRef, SerialOrigin, Stamping, StampingRecovery};
 
 type Stamped = Result<(Stamping, Vec<Change>), Refusal>;
 
@@ -53,7 +53,7 @@ pub(super) fn use_next_stamp<V: LedgerView>(
             }
             stamping.series = series.code;
             stamping.number = series.issue_replacement();
-            stamping.recovery.origin = Origin::Replacement;
+            stamping.recovery.origin = SerialOrigin::Replacement;
             changes.push(Change::Series(series));
         }
     }

@@ -178,7 +178,7 @@ impl Channel {
     }
 
     #[must_use]
-    pub const fn of_link(link: u32) -> Self {
+    pub const fn from_link(link: u32) -> Self {
         if link == 0 { Self::Refund } else { Self::Link(link) }
     }
 }

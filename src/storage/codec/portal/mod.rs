@@ -127,7 +127,7 @@ fn terms_from_proto(what: &str, terms: &proto::QuotaTerms) -> Result<QuotaTerms,
     {
         None => Ok(Limit::Inherited),
         Some(LimitKind::Unlimited(_)) => Ok(Limit::Unlimited),
-        Some(LimitKind::Stamps(stamps)) => checked(what, field, Limit::of(stamps)),
+        Some(LimitKind::Stamps(stamps)) => checked(what, field, Limit::from_stamps(stamps)),
     };
     if terms.version == 0 {
         return Err(corrupt(what, "version is 0"));

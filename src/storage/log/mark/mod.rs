@@ -100,7 +100,7 @@ impl LogMark {
 }
 
 /// The mark of an open log. A log that is opened offline keeps it in memory only.
-pub(super) struct Mark {
+pub(super) struct OpenLogMark {
     /// Never locked during I/O, because consensus locks it too.
     value: Mutex<LogMark>,
     file: Option<MarkFile>,
@@ -114,7 +114,7 @@ struct MarkFile {
     failure: OnceLock<StorageError>,
 }
 
-impl Mark {
+impl OpenLogMark {
     pub(super) fn in_memory(value: LogMark) -> Self {
         Self { value: Mutex::new(value), file: None }
     }
@@ -163,7 +163,7 @@ pub(super) struct Syncer {
 }
 
 impl Syncer {
-    pub(super) fn start(mark: Arc<Mark>) -> Result<Self, StorageError> {
+    pub(super) fn start(mark: Arc<OpenLogMark>) -> Result<Self, StorageError> {
         let (stop, stopped) = channel();
         let run = move || {
             let Some(MarkFile { written, failure, .. }) = &mark.file else { return };
@@ -219,7 +219,7 @@ mod tests {
     /// A directory whose mark was written for `log(2, 7)`, and not synced.
     fn after_a_kill() -> tempfile::TempDir {
         let dir = tempfile::tempdir().unwrap();
-        let mark = Mark::create(dir.path(), LogMark::default()).unwrap();
+        let mark = OpenLogMark::create(dir.path(), LogMark::default()).unwrap();
         mark.with(|mark| *mark = LogMark::default().moved_to(&log(2, 7)));
         mark.write().unwrap();
         dir

@@ -25,7 +25,7 @@ use crate::{
 pub(super) struct DiskReplay {
     pub(super) ledger: RocksLedger,
     dir: PathBuf,
-    page: Page,
+    page: ReplayBatch,
     in_flight: Option<JoinHandle<Result<(), VerifyError>>>,
 }
 
@@ -42,7 +42,7 @@ impl DiskReplay {
                 dir.display()
             )));
         }
-        Ok(Self { ledger, dir: dir.to_owned(), page: Page::default(), in_flight: None })
+        Ok(Self { ledger, dir: dir.to_owned(), page: ReplayBatch::default(), in_flight: None })
     }
 
     /// Like [`Self::open`], but takes over a closed checkpoint as the ledger.
@@ -119,14 +119,14 @@ impl Drop for DiskReplay {
 }
 
 #[derive(Default)]
-struct Page {
+struct ReplayBatch {
     entries: Vec<CommittedEntry>,
     /// The audit record that each entry must produce.
     records: Vec<Vec<u8>>,
     size_bytes: usize,
 }
 
-impl Page {
+impl ReplayBatch {
     fn apply(self, ledger: &RocksLedger) -> Result<(), VerifyError> {
         let (Some(first), Some(last)) = (self.entries.first(), self.entries.last()) else {
             return Ok(());

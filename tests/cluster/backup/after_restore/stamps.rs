@@ -143,7 +143,7 @@ fn receipts_put_lost_sales_back_into_a_sealed_series() {
         json!([4, 3, 0, true])
     );
     assert!(
-        stderr_of(&new, &["series", "open", "CPN", "--capacity", "1000000"]).contains("sealed")
+        stderr_of(&new, &["series", "open", "CPN", "--capacity", "1000000"]).contains("retired")
     );
     assert_refused(
         &new.stampede(&["stamp", "apply", &kept, "--sha256", &"e".repeat(64)]),

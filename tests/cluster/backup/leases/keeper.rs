@@ -152,7 +152,7 @@ fn lost_records_are_written_again_and_an_unknown_damaged_one_stops_renewals() {
     }
     let unknown = volume.target().join(format!("leases/{:020}.json", 99));
     fs::write(&unknown, "{").unwrap();
-    until_status_says(&cluster, &["is unreadable", "may be the mark of a restore"]);
+    until_status_says(&cluster, &["is unreadable", "may be a restore record"]);
     fs::remove_file(unknown).unwrap();
     pay(&cluster, &placed(&cluster, "CPN", 500));
 }

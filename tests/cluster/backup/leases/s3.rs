@@ -285,7 +285,7 @@ fn lease_in_s3_is_renewed_and_only_a_restore_that_can_write_takes_it() {
         "{gap}"
     );
     start_node(&mut old, &variables);
-    until_status_says(&old, &["the cluster has halted", "a restore has marked"]);
+    until_status_says(&old, &["the cluster has halted", "a restore is recorded in"]);
 }
 
 #[test]
@@ -309,7 +309,7 @@ fn store_without_conditional_writes_gets_no_lease_and_proves_no_ceiling() {
     stop_after_a_backup(&mut old);
     assert_eq!(restore("s3://backups/leased", &refusing)["gaps"][0]["basis"], "sealed");
     start_node(&mut old, &honest);
-    until_status_says(&old, &["the cluster has halted", "a restore has marked"]);
+    until_status_says(&old, &["the cluster has halted", "a restore is recorded in"]);
 }
 
 #[test]

@@ -162,7 +162,7 @@ fn copy_of_a_target_proves_nothing_once_the_original_is_gone() {
     let copy = folder.copy();
     fs::remove_dir_all(folder.arg()).unwrap();
     let output = NewCluster::of(1).run(&restore(&copy, &["-o", "json"]));
-    assert_refused(&output, 0, &["is sealed, because", "is a copy"]);
+    assert_refused(&output, 0, &["is retired, because", "is a copy"]);
     assert_eq!(gap(&serde_json::from_slice(&output.stdout).unwrap(), "CPN")["basis"], "sealed");
 }
 

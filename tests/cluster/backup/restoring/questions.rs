@@ -50,7 +50,7 @@ fn abandoning_pruning_and_restoring_ask_first() {
     answer(&rehearsal.command(&restore(&folder, &["--rehearsal"])), "", 0);
     let new = NewCluster::of(1);
     let command = new.command(&restore(&folder, &[]));
-    assert!(answer(&command, "\n", 5).contains("is sealed"));
+    assert!(answer(&command, "\n", 5).contains("is retired"));
     assert!(!new.data_dir().exists());
     assert_eq!(folder.names("leases"), ["probe"]);
     answer(&command, "y\n", 0);

@@ -13,7 +13,7 @@
 use prost::encoding::{decode_varint, encode_varint};
 use stampede_domain::{OrderId, Place, SeriesCode};
 
-use super::{Ends, Link, Page, Placed, Row, Unused, broken};
+use super::{Ends, Link, OrderPage, Placed, Row, Unused, broken};
 use crate::StorageError;
 
 /// Enough for any link, and so for any entry.
@@ -62,7 +62,7 @@ impl Row {
     }
 }
 
-impl Page {
+impl OrderPage {
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut value = Vec::with_capacity(size_of_val(self.orders.as_slice()));
         put_page(&mut value, self);
@@ -121,7 +121,7 @@ fn put_optional_place(value: &mut Vec<u8>, place: Option<Place>) {
     }
 }
 
-fn put_page(value: &mut Vec<u8>, page: &Page) {
+fn put_page(value: &mut Vec<u8>, page: &OrderPage) {
     put_optional_place(value, page.previous);
     encode_varint(page.orders.len() as u64, value);
     for placed in &page.orders {
@@ -178,7 +178,7 @@ impl Input<'_> {
         }
     }
 
-    fn fill_page(&mut self, page: &mut Page) -> Option<()> {
+    fn fill_page(&mut self, page: &mut OrderPage) -> Option<()> {
         page.previous = self.optional_place()?;
         for _ in 0..self.number::<usize>()? {
             let place = self.place()?;

@@ -64,7 +64,7 @@ impl Unused {
 /// The default is the row of an account without orders, which is not stored.
 #[derive(Default)]
 struct Row {
-    placed: Page,
+    placed: OrderPage,
     /// The ends of the linked part of the queue. While there is one, `unused` has one entry.
     linked: Option<Ends>,
     /// The rest of the queue, oldest first.
@@ -72,14 +72,14 @@ struct Row {
 }
 
 #[derive(Default)]
-struct Page {
+struct OrderPage {
     /// The place of the account's last order before these.
     previous: Option<Place>,
     /// Oldest first.
     orders: Vec<Placed>,
 }
 
-impl Page {
+impl OrderPage {
     fn newest(&self) -> Option<Place> {
         self.orders.last().map(|placed| placed.place)
     }

@@ -5,7 +5,7 @@
 
 use stampede_domain::{AccountId, Order, Place};
 
-use super::{Link, Page, Placed, Row, Unused};
+use super::{Link, OrderPage, Placed, Row, Unused};
 use crate::keys::{self, Key, Table};
 use crate::ledger::indexes::derive::for_each_row;
 use crate::ledger::source::{ReadSource, Records};
@@ -111,7 +111,7 @@ impl<V: FnMut(Vec<u8>, &[u8])> Check<V> {
     fn take(&mut self, table: Table, key: &[u8], value: &[u8]) -> Result<(), StorageError> {
         let (account, rest) = keys::decode_account(key)?;
         if table == Table::OrderPages {
-            self.take_page(&account, key, &Page::decode(value)?);
+            self.take_page(&account, key, &OrderPage::decode(value)?);
         } else if rest.is_empty() {
             self.take_row(&account, &Row::decode(value)?);
         } else {
@@ -144,7 +144,7 @@ impl<V: FnMut(Vec<u8>, &[u8])> Check<V> {
         Entry::Unused(link.entry).encode(account, &mut self.visit);
     }
 
-    fn take_page(&mut self, account: &AccountId, key: &[u8], page: &Page) {
+    fn take_page(&mut self, account: &AccountId, key: &[u8], page: &OrderPage) {
         let oldest = page.orders.first();
         self.is_sound &= oldest.is_some_and(|it| keys::order_page(account, it.place) == key);
         if let Some(newest) = page.newest() {
@@ -153,7 +153,7 @@ impl<V: FnMut(Vec<u8>, &[u8])> Check<V> {
         self.take_orders(account, page);
     }
 
-    fn take_orders(&mut self, account: &AccountId, page: &Page) {
+    fn take_orders(&mut self, account: &AccountId, page: &OrderPage) {
         let mut previous = page.previous;
         if let Some(place) = previous {
             self.references.add(&plain_key(account, PLACED, place), &[]);

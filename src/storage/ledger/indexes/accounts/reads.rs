@@ -4,7 +4,7 @@ use std::iter::from_fn;
 
 use stampede_domain::{AccountId, Place};
 
-use super::{Link, NAME, Page, Placed, Row, Unused, broken};
+use super::{Link, NAME, OrderPage, Placed, Row, Unused, broken};
 use crate::StorageError;
 use crate::files::rocks;
 use crate::keys::{self, Key, Table};
@@ -78,7 +78,7 @@ impl<'a, S: ReadSource> AccountIndex<'a, S> {
 /// A cursor over an account's orders, newest first.
 pub(in crate::ledger) struct NewestOrders<'a> {
     from: Place,
-    page: Page,
+    page: OrderPage,
     older: Cursor<'a>,
 }
 
@@ -91,9 +91,9 @@ impl NewestOrders<'_> {
                 }
             }
             self.older.status().map_err(rocks("list the ledger"))?;
-            let older = self.older.value().map(Page::decode).transpose()?;
+            let older = self.older.value().map(OrderPage::decode).transpose()?;
             let may_skip_pages = self.page.previous > Some(self.from);
-            let is_adjacent = self.page.previous == older.as_ref().and_then(Page::newest);
+            let is_adjacent = self.page.previous == older.as_ref().and_then(OrderPage::newest);
             require(may_skip_pages || is_adjacent, NAME)?;
             let Some(older) = older else { return Ok(None) };
             self.page = older;

@@ -5,12 +5,12 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
 use std::path::Path;
 
-use stampede_backup::leases::RestoreMark;
+use stampede_backup::leases::RestoreRecord;
 
 const RECOVERED: &str = "RECOVERED";
 
 /// Returns the restores that have read `dir`, oldest first.
-pub(super) fn read(dir: &Path) -> Result<Vec<RestoreMark>, String> {
+pub(super) fn read(dir: &Path) -> Result<Vec<RestoreRecord>, String> {
     let path = dir.join(RECOVERED);
     let marks = match fs::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
@@ -22,7 +22,7 @@ pub(super) fn read(dir: &Path) -> Result<Vec<RestoreMark>, String> {
 }
 
 /// Durably adds a restore. An unreadable file stays as it is, because it is a warning too.
-pub(super) fn add(dir: &Path, mark: &RestoreMark) -> Result<(), String> {
+pub(super) fn add(dir: &Path, mark: &RestoreRecord) -> Result<(), String> {
     let mut marks = read(dir)?;
     marks.push(mark.clone());
     let write = || -> io::Result<()> {
@@ -32,5 +32,5 @@ pub(super) fn add(dir: &Path, mark: &RestoreMark) -> Result<(), String> {
         file.persist(dir.join(RECOVERED))?;
         File::open(dir)?.sync_all()
     };
-    write().map_err(|error| format!("{} was not marked: {error}", dir.display()))
+    write().map_err(|error| format!("the restore record was not written to {}: {error}", dir.display()))
 }
