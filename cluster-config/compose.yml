@@ -50,7 +50,7 @@ x-mounts:
 x-environment: &environment
   # The health check and `docker compose exec` use the node's local socket, without credentials.
   STAMPEDE_ADMIN: unix:/var/lib/stampede/admin.sock
-  # Most unpaid stamps of a portal and of an account. Only `stampede init` reads these.
+  # Limits on the unpaid stamps of a portal and of an account. Only `stampede init` reads these.
   STAMPEDE_PORTAL_LIMIT: "100000"
   STAMPEDE_ACCOUNT_LIMIT: "10000"
 
@@ -114,7 +114,7 @@ services:
       STAMPEDE_SEALER_WORKERS: "2"
     depends_on:
       sealer-certificate: {condition: service_completed_successfully}
-      # It succeeds only once. A sealer that finds no key yet is restarted.
+      # That service succeeds only once. A sealer that finds no key yet is restarted.
       signing-certificate: {condition: service_started}
     restart: unless-stopped
     # Longer than the 25 s that requests in flight get.

@@ -286,8 +286,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Free disk space on node {{ $labels.instance }} is below the floor'
-          description: 'Node {{ $labels.instance }} has less free space than node.disk_floor (value {{ $value }}). New orders are rejected unless a majority of the voters is above the floor.'
+          summary: 'Free disk space on node {{ $labels.instance }} is below the minimum'
+          description: 'Node {{ $labels.instance }} has less free space than node.disk_floor (value {{ $value }}). New orders are rejected unless a majority of the voters has at least that much.'
           runbook_url: runbooks/StampedeDiskBelowFloor.md
       - alert: StampedeNewOrdersRefused
         expr: max by (cluster, job) (stampede_admission_new_orders_refused) == 1
@@ -345,7 +345,8 @@ groups:
           description: 'The node began or finished a repair {{ $value | humanizeDuration }} ago, because it may have lost data. Find out why.'
           runbook_url: runbooks/StampedeNodeRepaired.md
       - alert: StampedeRepairStuck
-        # The state is dropped, so that a change of state does not restart the 15 minutes.
+        # The query drops the label of the repair's state, so that a change of state does not
+        # restart the 15 minutes.
         expr: |
           max by (cluster, job, instance) (stampede_repair_state) == 1
           unless on (cluster, job) (stampede_history_forked == 1 or stampede_history_lost == 1)
@@ -366,7 +367,8 @@ groups:
           description: 'The node waits for its files or for a leader (value {{ $value }}). Run stampede status for the path. Put back what was moved or is not mounted, and start the members that are down.'
           runbook_url: runbooks/StampedeNodeWithoutStores.md
       - alert: StampedeRepairWaitsForMember
-        # A node that is cut off from a working cluster waits for members too.
+        # This needs a cluster without a leader, because a node that is cut off from a working
+        # cluster also waits for members.
         expr: |
           max by (cluster, job, peer) (stampede_repair_waits_for) == 1
           unless on (cluster, job) (stampede_raft_has_leader == 1 or stampede_history_forked == 1 or stampede_history_lost == 1)
@@ -392,7 +394,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Cluster {{ $labels.cluster }} has halted: {{ $labels.cause }}'
-          description: 'The backup target knows a history that the cluster lacks (value {{ $value }}). The cluster has stopped issuing, so that no code is sold twice.'
+          description: 'The backup target shows writes that the cluster lacks, or a restore (value {{ $value }}). The cluster has stopped issuing, so that no code is sold twice.'
           runbook_url: runbooks/StampedeClusterHalted.md
       - alert: StampedeHistoryUnchecked
         expr: stampede_history_unchecked == 1
@@ -410,7 +412,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Cluster {{ $labels.cluster }} cannot keep its serial lease'
-          description: 'The leader has failed to start or renew the lease for 15 minutes (value {{ $value }}). Each series stops at its ceiling.'
+          description: 'The leader has failed to start or renew the lease for 15 minutes (value {{ $value }}). Each series stops selling when its leased serials run out.'
           runbook_url: runbooks/StampedeLeaseNotKept.md
       - alert: StampedeLeaseRunningOut
         expr: |
@@ -431,11 +433,12 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Series {{ $labels.series }} of {{ $labels.cluster }} has reached its ceiling'
+          summary: 'Series {{ $labels.series }} of {{ $labels.cluster }} has used up its serial lease'
           description: 'The series has {{ $value }} free stamps, but takes no order until its lease is renewed.'
           runbook_url: runbooks/StampedeLeaseExhausted.md
       - alert: StampedeBackupOld
-        # Only the leader reports the timestamp, so the maximum counts. It is 0 while a restore would fail.
+        # Only the leader reports the timestamp, so the query takes the maximum. The timestamp is 0
+        # while a restore would fail.
         expr: time() - max by (cluster) (stampede_backup_timestamp_seconds) > 2 * max by (cluster) (stampede_backup_interval_seconds > 0)
         for: 30m
         labels:
@@ -454,14 +457,15 @@ groups:
           description: 'The writes of the last {{ $value | humanizeDuration }} may exist only in the cluster.'
           runbook_url: runbooks/StampedeAuditArchiveBehind.md
       - alert: StampedeBackupTargetProblem
-        # The leader repairs most damage sooner. A change of leader moves the problem to another node.
+        # The delay gives the leader time to repair the damage. The alert is per cluster, because a
+        # change of leader moves the problem to another node.
         expr: sum by (cluster) (stampede_backup_target_problem) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: 'The backup target of cluster {{ $labels.cluster }} has a problem'
-          description: 'A restore may fail. Nodes that report a problem, which `stampede health` names: {{ $value }}.'
+          description: 'A restore may fail. Run `stampede health` for the cause. Nodes that report a problem: {{ $value }}.'
           runbook_url: runbooks/StampedeBackupTargetProblem.md
       - alert: StampedeDescriptorsLow
         expr: process_open_fds{job="stampede"} / process_max_fds{job="stampede"} > 0.8
@@ -532,8 +536,9 @@ groups:
   - name: stampede-alerts-security
     rules:
       - alert: StampedeCertificateExpiresSoon
-        # The last quarter of the lifetime, but 5 minutes to 30 days: cert-manager renews with a third
-        # left. `stampede cert` backdates by an hour, which does not count. 0 means no certificate.
+        # Fires in the last quarter of the lifetime, because cert-manager renews with a third left.
+        # That period is clamped to between 5 minutes and 30 days. The lifetime excludes the hour by
+        # which `stampede cert` backdates. A timestamp of 0 means that there is no certificate.
         expr: |
           (stampede_certificate_expiry_timestamp_seconds > 0) - time()
           < clamp((stampede_certificate_lifetime_seconds - 3600) / 4, 300, 30 * 86400)
@@ -544,7 +549,7 @@ groups:
           description: 'The certificate has {{ $value | humanizeDuration }} left.'
           runbook_url: runbooks/StampedeCertificateExpiresSoon.md
       - alert: StampedeCertificateExpiresVerySoon
-        # The last tenth of the lifetime, but 2 minutes to 7 days.
+        # Fires in the last tenth of the lifetime, clamped to between 2 minutes and 7 days.
         expr: |
           (stampede_certificate_expiry_timestamp_seconds > 0) - time()
           < clamp((stampede_certificate_lifetime_seconds - 3600) / 10, 120, 7 * 86400)
@@ -555,7 +560,7 @@ groups:
           description: 'The certificate has {{ $value | humanizeDuration }} left.'
           runbook_url: runbooks/StampedeCertificateExpiresVerySoon.md
       - alert: StampedeApiKeyExpiresSoon
-        # The last quarter of the lifetime, but at most 14 days.
+        # Fires in the last quarter of the lifetime, but at most 14 days before the expiry.
         expr: |
           max by (cluster, job, key_id, role) (stampede_api_key_expiry_timestamp_seconds) - time()
           < clamp_max(max by (cluster, job, key_id, role) (stampede_api_key_lifetime_seconds) / 4, 14 * 86400)
@@ -588,9 +593,10 @@ groups:
   # burn is significant, the short window that it is still going on. Below 0.05 requests per second
   # there is too little traffic to measure an SLI.
   # On a quiet cluster, the few seconds of a failover exceed any burn rate for the length of the
-  # short window. So a page also needs five bad minutes among the last thirty. A minute is measured
-  # over two, which is the shortest window at Prometheus' default scrape interval, so trouble that
-  # lasts less than two minutes makes at most four. No alert asks whether a drill is running.
+  # short window. So a page also needs five bad minutes among the last thirty. Each minute is
+  # measured over a two-minute window, the shortest that Prometheus' default scrape interval allows.
+  # An outage of under two minutes therefore causes at most four bad minutes. The alerts also fire
+  # during a drill.
   - name: stampede-alerts-service-levels
     rules:
       - alert: StampedeAvailabilityBurnFast
@@ -843,8 +849,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The ledger of cluster {{ $labels.cluster }} contradicts a genuine receipt'
-          description: '{{ $value | humanize }} receipts in 30 minutes named a serial that the ledger has elsewhere, or lacks without a restore.'
+          summary: 'The ledger of cluster {{ $labels.cluster }} contradicts a genuine recovery receipt'
+          description: '{{ $value | humanize }} receipts in 30 minutes named a serial that the ledger has on another order or document, or that it lacks although there was no restore.'
           runbook_url: runbooks/StampedeReceiptConflict.md
       - alert: StampedeStockLow
         expr: cluster:stampede_stock:days_left < 7
@@ -898,7 +904,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The webhooks of portal {{ $labels.portal }} of cluster {{ $labels.cluster }} are behind'
-          description: 'Its oldest event has waited for {{ $value | humanizeDuration }}.'
+          description: 'The oldest undelivered event has waited for {{ $value | humanizeDuration }}.'
           runbook_url: runbooks/StampedePortalWebhookBehind.md
       - alert: StampedePortalWebhookHeld
         expr: max by (cluster, job, portal) (stampede_portal_webhook_held) > 0
@@ -917,7 +923,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The endpoint of portal {{ $labels.portal }} of cluster {{ $labels.cluster }} refuses events'
-          description: 'It has answered 410, or keeps failing on some events: {{ $value }} in all.'
+          description: 'The endpoint has answered HTTP 410, or keeps failing on some events: {{ $value }} in all.'
           runbook_url: runbooks/StampedePortalWebhookFailing.md
       - alert: StampedePaymentsSilent
         expr: sum without (outcome) (cluster:stampede_payments:delta30m) == 0 and cluster:stampede_orders_placed:delta30m > 20
@@ -949,7 +955,8 @@ groups:
   - name: stampede-alerts-sealers
     rules:
       - alert: StampedeNoSealerReady
-        # A pod without an address is no target, so sealers that have vanished count for an hour.
+        # Prometheus has no target for a pod without an address. A sealer that has vanished
+        # therefore counts as down for an hour.
         expr: |
           (cluster:stampede_sealer_ready:sum or 0 * last_over_time(cluster:stampede_sealer_ready:sum[1h])) == 0
         for: 3m

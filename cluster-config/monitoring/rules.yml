@@ -45,7 +45,8 @@ groups:
         expr: max by (cluster, job) (stampede_raft_term)
       - record: cluster:stampede_raft_applied_index:max
         expr: max by (cluster, job) (stampede_raft_applied_index)
-      # The followers' 0 would hide the leader's NaN, which stands for a lag that is not known.
+      # Followers are excluded. They report 0, which would hide the NaN that the leader reports for
+      # an unknown lag.
       - record: cluster:stampede_raft_replication_lag_entries:max
         expr: max by (cluster, job, peer) (stampede_raft_replication_lag_entries unless on (cluster, job, instance) stampede_raft_is_leader == 0)
       - record: cluster:stampede_raft_leader_changes:increase15m
@@ -88,7 +89,7 @@ groups:
         expr: max by (cluster, job) (stampede_lost_idr)
       - record: cluster:stampede_refund_due_to_paid_seconds_bucket:max
         expr: max by (cluster, job, le) (stampede_refund_due_to_paid_seconds_bucket)
-      # The survey of the refunds due. A node without a leader is left out, because its refunds
+      # Statistics of the refunds due. A node without a leader is left out, because its refunds
       # would go on ageing after the others have paid them.
       - record: cluster:stampede_refunds_unpaid:max
         expr: max by (cluster, job, state, payer) (stampede_refunds_unpaid and on (cluster, job, instance) stampede_raft_has_leader == 1)
@@ -358,7 +359,8 @@ groups:
         expr: sum by (cluster, job) (instance:stampede_sealer_ready:bool)
       - record: cluster:stampede_sealer_succeeded:rate5m
         expr: sum by (cluster, job) (rate(stampede_sealer_requests_total{reason="OK"}[5m]))
-      # Faults of the sealer or the cluster. A refused file and a slow upload are the caller's.
+      # Faults of the sealer or the cluster. A refused file and a slow upload are the caller's
+      # fault.
       - record: cluster:stampede_sealer_failed:rate5m
         expr: sum by (cluster, job) (rate(stampede_sealer_requests_total{reason=~"SEALER_UNAVAILABLE|OUTCOME_UNKNOWN|NO_LEADER|NOT_LEADER|LEADER_UNREACHABLE|CATCHING_UP|DRAINING|DISK_LOW|LEDGER_DIFFERS|TRAFFIC_HELD|LEASE_EXHAUSTED"}[5m]))
       - record: cluster:stampede_sealer_shed:rate5m

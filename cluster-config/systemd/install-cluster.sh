@@ -4,7 +4,7 @@
 set -eu
 
 folder=$(CDPATH='' cd "$(dirname "$0")" && pwd)
-# Exists from `stampede generate cluster --restore` until the backup is restored.
+# This file exists from `stampede generate cluster --restore` until the backup is restored.
 before_restore=$folder/shared.toml.before-restore
 backup_host=$(cat "$folder/backup-host/host" 2>/dev/null || true)
 usage="usage: sh $0 [--any-host] [--replace] [HOST... | --restore TARGET [OPTIONS OF backup restore]]"
@@ -70,7 +70,7 @@ install_named() {
 }
 
 # The first member gets the backup. It is installed last, so that every node's machine has passed
-# its checks before the restore marks the old target.
+# its checks before the restore writes its restore record to the old target.
 restore() {
     [ $# -gt 1 ] || fail 2 "--restore needs the target that holds the backups" "$usage"
     [ -e "$before_restore" ] ||

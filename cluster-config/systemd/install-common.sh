@@ -44,7 +44,8 @@ END
     done
 }
 
-# Lists a target, and prints the cause if that fails. One without backups exits with 7, and passes.
+# Lists a target, and prints the cause if that fails. Exit code 7 means that the target has no
+# backups, which counts as success.
 read_target() {
     status=0
     cause=$(./stampede backup list "$1" --context none --timeout 30s 2>&1) || status=$?

@@ -13,7 +13,8 @@ etc=/etc/stampede
 drop_ins=/etc/systemd/system/stampede.service.d
 # Checksums of all that this script has ever installed. Any other content is an operator's edit.
 installed=$etc/installed.sha256
-# Exists from a change until the node has started with it, so that an interrupted run is completed.
+# This file exists from a change until the node has started with that change. It lets the next run
+# complete an interrupted one.
 pending=$etc/restart-pending
 # Describes the restore that this script last made, so that a repeat recognises its result.
 last_restore=$etc/last-restore
@@ -21,7 +22,8 @@ usage="usage: sh install.sh [--any-host] [--replace] [--empty | --restore TARGET
 
 any_host=no
 replace=no
-# A restore needs machines without data. One has the mode `restore`, and the others `empty`.
+# A restore needs machines without data. One machine has the mode `restore`, and the others have
+# `empty`.
 mode=update
 while [ $# -gt 0 ] && [ $mode != restore ]; do
     case $1 in
@@ -132,7 +134,8 @@ is_running_empty() {
     echo "$report" | grep -qE '^  role: .?uninitialized' && echo "$report" | grep -qx '  applied: 0'
 }
 
-# An old member must never start with the new target, in which it would not see the restore's mark.
+# An old member must never start with the new target. Only the old target has the restore record
+# that would halt it.
 check_no_data() {
     if has_node && ! is_running_empty; then
         fail 5 "$data may hold a cluster's data, which a restore never replaces" \

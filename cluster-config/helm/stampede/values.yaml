@@ -13,8 +13,8 @@ clusterName: ""
 # files: a second cluster in place of a lost one sells the same serial numbers again.
 init: false
 
-# Most unpaid stamps of each portal and each account in a new cluster, or null for no limit. Only
-# the init job sets them; change them later with `stampede portal quota set`.
+# Limits on the unpaid stamps of each portal and each account in a new cluster, or null for no
+# limit. Only the init job sets them; change them later with `stampede portal quota set`.
 quotas:
   portalLimit: 100000
   accountLimit: 10000
@@ -97,7 +97,8 @@ sealer:
   # A Secret with a public certificate for port 7705, in tls.crt and tls.key. Without it, the port
   # has the certificate of tls.secrets.sealer.
   httpsSecret: ""
-  # Raise the memory with either: see "Limits and sizing" in docs/operate/sealer.md.
+  # If you raise either of these, raise the memory too: see "Limits and sizing" in
+  # docs/operate/sealer.md.
   workers: 2
   maxFileSizeMiB: 25
   resources:
@@ -180,8 +181,9 @@ backup:
   # Verifying needs up to 1 GiB of memory.
   resources:
     requests: {cpu: 500m, memory: 1Gi}
-  # Room for verifying: 3 times the backup. It is requested as ephemeral storage, unless
-  # `resources` names that, or with `volume` as a claim that lives as long as the pod.
+  # Disk space for verifying, which needs 3 times the size of the backup. The job requests it as
+  # ephemeral storage, unless `resources` already has such a request. With `volume`, the job uses a
+  # volume claim that lives as long as the pod.
   work: {size: 5Gi, volume: false, storageClass: ""}
   # Alerts for a job that fails or does not start, if the Prometheus Operator is installed. They
   # need kube-state-metrics, and take monitoring.rules.labels.

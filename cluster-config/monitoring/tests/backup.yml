@@ -97,7 +97,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c'}
             exp_annotations:
-              description: 'A restore may fail. Nodes that report a problem, which `stampede health` names: 1.'
+              description: 'A restore may fail. Run `stampede health` for the cause. Nodes that report a problem: 1.'
               runbook_url: 'runbooks/StampedeBackupTargetProblem.md'
               summary: 'The backup target of cluster c has a problem'
       - {eval_time: 32m, alertname: StampedeBackupTargetProblem, exp_alerts: []}

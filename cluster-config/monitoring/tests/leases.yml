@@ -34,7 +34,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede', cause: 'restored_elsewhere'}
             exp_annotations:
-              description: 'The backup target knows a history that the cluster lacks (value 1). The cluster has stopped issuing, so that no code is sold twice.'
+              description: 'The backup target shows writes that the cluster lacks, or a restore (value 1). The cluster has stopped issuing, so that no code is sold twice.'
               runbook_url: 'runbooks/StampedeClusterHalted.md'
               summary: 'Cluster c has halted: restored_elsewhere'
       - {eval_time: 6m, alertname: StampedeHistoryForked, exp_alerts: []}
@@ -65,7 +65,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'The leader has failed to start or renew the lease for 15 minutes (value 1). Each series stops at its ceiling.'
+              description: 'The leader has failed to start or renew the lease for 15 minutes (value 1). Each series stops selling when its leased serials run out.'
               runbook_url: 'runbooks/StampedeLeaseNotKept.md'
               summary: 'Cluster c cannot keep its serial lease'
       - {eval_time: 34m, alertname: StampedeLeaseRunningOut, exp_alerts: []}
@@ -85,7 +85,7 @@ tests:
             exp_annotations:
               description: 'The series has 900 free stamps, but takes no order until its lease is renewed.'
               runbook_url: 'runbooks/StampedeLeaseExhausted.md'
-              summary: 'Series CPN of c has reached its ceiling'
+              summary: 'Series CPN of c has used up its serial lease'
       - {eval_time: 62m, alertname: StampedeHistoryUnchecked, exp_alerts: []}
       - {eval_time: 62m, alertname: StampedeLeaseNotKept, exp_alerts: []}
       - {eval_time: 62m, alertname: StampedeLeaseRunningOut, exp_alerts: []}

@@ -33,7 +33,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', portal: 'shop'}
             exp_annotations:
-              description: 'Its oldest event has waited for 17m 0s.'
+              description: 'The oldest undelivered event has waited for 17m 0s.'
               runbook_url: 'runbooks/StampedePortalWebhookBehind.md'
               summary: 'The webhooks of portal shop of cluster c are behind'
   - name: 'Lasting failures and a 410 fire, and failures that a retry ends do not'
@@ -52,12 +52,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', portal: 'shop'}
             exp_annotations:
-              description: 'It has answered 410, or keeps failing on some events: 3 in all.'
+              description: 'The endpoint has answered HTTP 410, or keeps failing on some events: 3 in all.'
               runbook_url: 'runbooks/StampedePortalWebhookFailing.md'
               summary: 'The endpoint of portal shop of cluster c refuses events'
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', portal: 'left'}
             exp_annotations:
-              description: 'It has answered 410, or keeps failing on some events: 1 in all.'
+              description: 'The endpoint has answered HTTP 410, or keeps failing on some events: 1 in all.'
               runbook_url: 'runbooks/StampedePortalWebhookFailing.md'
               summary: 'The endpoint of portal left of cluster c refuses events'
   - name: 'A hold fires unless an admin ends it soon'

@@ -68,7 +68,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '30 receipts in 30 minutes named a serial that the ledger has elsewhere, or lacks without a restore.'
+              description: '30 receipts in 30 minutes named a serial that the ledger has on another order or document, or that it lacks although there was no restore.'
               runbook_url: 'runbooks/StampedeReceiptConflict.md'
-              summary: 'The ledger of cluster c contradicts a genuine receipt'
+              summary: 'The ledger of cluster c contradicts a genuine recovery receipt'
       - {eval_time: 120m, alertname: StampedeReceiptConflict, exp_alerts: []}

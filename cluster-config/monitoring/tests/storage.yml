@@ -45,7 +45,7 @@ tests:
     alert_rule_test:
       - {eval_time: 20m, alertname: StampedeDiskLow, exp_alerts: []}
       - {eval_time: 20m, alertname: StampedeDiskWillFill, exp_alerts: []}
-  - name: 'One disk is below the floor for minutes, another briefly: orders are still accepted'
+  - name: 'One disk is low on space for minutes, another briefly: orders are still accepted'
     interval: 1m
     input_series:
       - {series: 'stampede_storage_disk_below_floor{cluster="c",job="stampede",instance="1"}', values: '0x10 1x20 0x30'}
@@ -59,9 +59,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Node 1 has less free space than node.disk_floor (value 1). New orders are rejected unless a majority of the voters is above the floor.'
+              description: 'Node 1 has less free space than node.disk_floor (value 1). New orders are rejected unless a majority of the voters has at least that much.'
               runbook_url: 'runbooks/StampedeDiskBelowFloor.md'
-              summary: 'Free disk space on node 1 is below the floor'
+              summary: 'Free disk space on node 1 is below the minimum'
       - {eval_time: 15m, alertname: StampedeNewOrdersRefused, exp_alerts: []}
       - {eval_time: 40m, alertname: StampedeDiskBelowFloor, exp_alerts: []}
   - name: 'New orders are rejected on one node, then on both, then accepted again'

@@ -45,7 +45,7 @@ volumeMounts:
   - {name: claim-{{ $index }}, mountPath: /claims/{{ $claim }}}
   {{- end }}
   {{- if and $values.backup.claim (include "stampede.namesBackups" (last .)) }}
-  {{- /* A restore marks its target, which a rehearsal must never do. */}}
+  {{- /* A restore writes a restore record to its target, which a rehearsal must never do. */}}
   - {name: backups, mountPath: /backups, readOnly: {{ has "--rehearsal" (last .) }}}
   {{- end }}
   {{- if include "stampede.offlineIdentity" . }}

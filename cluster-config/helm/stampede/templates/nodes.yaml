@@ -88,8 +88,8 @@ spec:
             - {name: webhook, containerPort: 7702}
             - {name: admin, containerPort: 7703}
             - {name: metrics, containerPort: 9464}
-          # A day: a node replays its log, and may build its indexes, before it opens this port. A
-          # restart would only make it start over.
+          # The probe allows a day, because a node replays its log, and may build its indexes,
+          # before it opens this port. A restart would only make it start over.
           startupProbe:
             httpGet: {path: /startupz, port: metrics, scheme: HTTPS}
             periodSeconds: 2
