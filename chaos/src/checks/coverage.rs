@@ -74,8 +74,8 @@ fn effective_faults(evidence: &Evidence) -> Vec<EffectiveFault> {
         let new = || EffectiveFault { fault, kind: event.kind.clone(), nodes: BTreeSet::new() };
         faults.entry(fault).or_insert_with(new).nodes.insert(event.node);
     }
-    let of_all = [FaultKind::KillAll, FaultKind::PowerCutAll, FaultKind::TearPageAll];
-    let wants_all = |fault: &EffectiveFault| of_all.iter().any(|all| *fault.kind == *all.name());
+    let all_node_kinds = [FaultKind::KillAll, FaultKind::PowerCutAll, FaultKind::TearPageAll];
+    let wants_all = |fault: &EffectiveFault| all_node_kinds.iter().any(|all| *fault.kind == *all.name());
     let is_whole =
         |fault: &EffectiveFault| evidence.facts.nodes.iter().all(|node| fault.nodes.contains(node));
     faults.into_values().filter(|fault| !wants_all(fault) || is_whole(fault)).collect()

@@ -1,9 +1,9 @@
 //! The five failures of September 2024, each checked by name.
 //!
-//! For each one, the checker counts the times that the run was in the situation that failed then,
-//! and the times that it failed now. The invariants say what broke in the ledger; these say what
-//! that means to a buyer. If the scenario should have provoked a situation and did not, the run is
-//! inconclusive.
+//! For each failure, the checker counts how often the run reached the situation that failed in
+//! 2024, and how often the cluster failed in that situation. The invariants say what broke in the
+//! ledger, and these checks say what a buyer would have noticed. If the scenario should have
+//! provoked a situation and did not, the run is inconclusive.
 
 use std::ops::Range;
 
@@ -35,7 +35,7 @@ pub struct Failure2024 {
     pub what: String,
     /// The ids of the invariants that this failure violates.
     pub shown_by: Vec<String>,
-    /// How often the run was in that situation.
+    /// How often the run reached the situation that failed in 2024.
     pub checked: u64,
     /// Counts all violations, including those that are not shown.
     pub violations: u64,
@@ -135,13 +135,13 @@ impl Default for OrderFailures {
 impl OrderFailures {
     #[must_use]
     pub fn of(case: &Case) -> Self {
-        let mut of_orders = Self::default();
-        let [no_quota, twice, burned] = &mut of_orders.0;
+        let mut order_failures = Self::default();
+        let [no_quota, twice, burned] = &mut order_failures.0;
         let taken = accepted_payments(case);
         paid_but_no_quota(case, &taken, no_quota);
         paid_twice(case, &taken, twice);
         burned_stamp(case, burned);
-        of_orders
+        order_failures
     }
 
     pub fn merge(&mut self, other: Self) {
@@ -155,13 +155,14 @@ pub fn failures_2024(
     evidence: &Evidence,
     replay: &Replay,
     writes: &[Acknowledged],
-    of_orders: OrderFailures,
+    order_failures: OrderFailures,
     findings: &[Finding],
 ) -> Vec<Failure2024> {
-    let of = |invariant: Invariant| findings.iter().find(|finding| finding.id == invariant.id());
-    let [no_quota, twice, burned] = of_orders.0;
-    let unreachable = unreachable(evidence, writes, of(Invariant::Recovery));
-    let unknown = unknown(evidence, replay, of(Invariant::UnknownsResolve));
+    let finding_for =
+        |invariant: Invariant| findings.iter().find(|finding| finding.id == invariant.id());
+    let [no_quota, twice, burned] = order_failures.0;
+    let unreachable = unreachable(evidence, writes, finding_for(Invariant::Recovery));
+    let unknown = unknown(evidence, replay, finding_for(Invariant::UnknownsResolve));
     let failures: [(Finding, &[Invariant]); 5] = [
         (no_quota, &[Invariant::Durability, Invariant::IssuedOrRefunded]),
         (
@@ -188,7 +189,7 @@ struct AcceptedPayment {
 /// The payments that were acknowledged, and those in the committed log whose responses were lost.
 /// A clerk's wrong entry is no payment.
 fn accepted_payments<'a>(case: &Case<'a>) -> Map<&'a PaymentName, AcceptedPayment> {
-    let of = |request: &'a Request, log_index| match request {
+    let as_payment = |request: &'a Request, log_index| match request {
         Request::RecordPayment { payment, order, amount_idr, .. }
             if !case.mistakes.includes(request) =>
         {
@@ -199,8 +200,9 @@ fn accepted_payments<'a>(case: &Case<'a>) -> Map<&'a PaymentName, AcceptedPaymen
     let is_first =
         |command: &&Command| !command.reply.replayed && command.reply.answer.has_effect();
     let logged = case.lot.commands.iter().filter(is_first);
-    let logged = logged.filter_map(|command| of(&command.request, command.place.log_index));
-    let accepted = case.lot.ops.iter().filter_map(|op| of(&op.invoke.request, op.accepted_at()?));
+    let logged = logged.filter_map(|command| as_payment(&command.request, command.place.log_index));
+    let accepted =
+        case.lot.ops.iter().filter_map(|op| as_payment(&op.invoke.request, op.accepted_at()?));
     let mut taken = case.lot.map();
     taken.extend(accepted.chain(logged));
     taken
@@ -381,8 +383,9 @@ fn unreachable(
     finding
 }
 
-/// Checks that both orders and payments are accepted; V14 is satisfied by any write. Only outages
-/// that last longer than an election may take, and that no second fault overlaps, are checked.
+/// Checks that both orders and payments are accepted during an outage, because V14 is satisfied by
+/// any write. An outage is skipped if a second fault overlaps it, or if it ends within the time
+/// allowed for an election.
 fn orders_and_payments_continue(evidence: &Evidence, finding: &mut Finding) {
     let bound_ns = evidence.facts.bounds.first_success_ms.saturating_mul(MS);
     let faults = timeline::windows(evidence);

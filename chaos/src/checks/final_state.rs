@@ -1,6 +1,10 @@
-//! Checks of the state in which a run left the cluster: every record can be read back (V1), the
-//! product's own check passes (V13), service came back (V14), and no node had to rebuild an index
-//! or its books (V19). A rebuild leaves nothing for the first two to find, so it counts by itself.
+//! Checks of the state in which a run left the cluster:
+//!
+//! - V1: every record can be read back.
+//! - V13: the product's own check passes.
+//! - V14: service came back.
+//! - V19: no undamaged node rebuilt an index or its books. A rebuild hides a defect from V1 and
+//!   V13, so the rebuild itself is a violation.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
@@ -20,7 +24,7 @@ pub(crate) fn check_final_state(folder: &RunFolder, evidence: &Evidence, finding
     let rebuilds = faults_explain_rebuilds(folder, evidence);
     for mut result in [records, self_checks, service_came_back(folder), rebuilds] {
         if let Some(finding) = findings.iter_mut().find(|finding| finding.id == result.id) {
-            // These come first, because they have the nodes' own words.
+            // List these violations first, because they quote what the nodes reported.
             if result.violations > 0 {
                 std::mem::swap(finding, &mut result);
             }
@@ -59,7 +63,8 @@ fn records_can_be_read_back(folder: &RunFolder, evidence: &Evidence) -> [Finding
     [records, self_checks]
 }
 
-/// It needs no call, so it also holds for a run that a guard stopped.
+/// Reports an outage that never ended. The check uses no calls, so it also applies to a run that a
+/// guard stopped.
 pub(crate) fn service_came_back(folder: &RunFolder) -> Finding {
     let mut finding = Finding::of(Invariant::Recovery);
     match Outage::read(folder) {
@@ -75,7 +80,8 @@ pub(crate) fn service_came_back(folder: &RunFolder) -> Finding {
     finding
 }
 
-/// Only flipped bits explain a faulty row. Every other fault leaves the ledger as of some entry.
+/// Checks that a node rebuilt derived data only if a fault corrupted its files. Every other fault
+/// leaves a ledger that is consistent at some log index, and so needs no rebuild.
 pub(crate) fn faults_explain_rebuilds(folder: &RunFolder, evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
     for &node in evidence.facts.nodes.iter().filter(|node| !was_damaged(evidence, **node)) {

@@ -33,8 +33,9 @@ impl Violation {
 }
 
 /// The part of a [`Finding`] that concerns objectives: recovery time, latency and goodput.
-/// Everything here is also in the finding's own fields of the same names; the rest of those
-/// concerns safety.
+///
+/// Each field is a subset of the finding's field with the same name. Whatever is in the finding but
+/// not here concerns safety.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObjectiveResults {
     pub violations: u64,
@@ -56,10 +57,11 @@ pub struct Finding {
     pub inconclusive: Vec<String>,
     #[serde(default)]
     pub objectives: ObjectiveResults,
-    /// The bounds that it tested, each with its worst value.
+    /// The bounds that the check tested, each with the worst value measured.
     #[serde(default, skip_serializing_if = "Measurements::is_empty")]
     pub measurements: Measurements,
-    /// What the run lacked to put it to the test. Present only if it otherwise held.
+    /// The condition that the run lacked to test the invariant. It is set only if the finding is
+    /// neither violated nor inconclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_provoked: Option<String>,
     /// The times that the check gave for its violations, by their text.
@@ -95,7 +97,7 @@ impl Finding {
         self.show(false, log_index, || Violation { text: text(), ops: ops.to_vec(), log_index });
     }
 
-    /// Records a safety violation that no call dates, with the time at which it was seen.
+    /// Records a safety violation that cites no call. `at_ns` is the time at which it was seen.
     pub fn violated_at(&mut self, at_ns: u64, log_index: Option<u64>, text: String) {
         self.seen_ns.entry(text.clone()).or_insert(at_ns);
         self.violated(&[], log_index, || text);
@@ -192,7 +194,8 @@ impl Finding {
         }
     }
 
-    /// Records a bound that was exceeded: missed, unless the tool or the machine gives an `excuse`.
+    /// Records an exceeded bound as a missed objective. If an `excuse` says that the tool or the
+    /// machine was too slow, records the objective as unmeasured instead.
     pub(crate) fn missed_unless(&mut self, excuse: Option<String>, ops: &[u64], why: String) {
         match excuse {
             Some(excuse) => self.unmeasured(format!("{why}; but {excuse}")),

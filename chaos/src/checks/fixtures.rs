@@ -40,7 +40,8 @@ pub(crate) fn serials() -> SerialsSeen {
     }
 }
 
-/// An order in the given state. If it was ever issued, then for the payment "one", at index 5.
+/// An order in the given state. An issued or voided order was paid by the payment "one", at index
+/// 5.
 pub(crate) fn order(state: OrderState) -> OrderSeen {
     let was_issued = matches!(state, OrderState::Issued | OrderState::Voided);
     let is_settled = state != OrderState::AwaitingPayment;

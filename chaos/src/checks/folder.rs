@@ -65,8 +65,8 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
     Ok(verdict)
 }
 
-/// Whether the faults, and what the nodes did and said, prove a violation without any call. An
-/// unreadable run proves none.
+/// Whether the nodes' exits and reports prove a violation, even if no call is checked. Returns
+/// `false` if the run cannot be read.
 #[must_use]
 pub fn exits_prove_violation(folder: &RunFolder) -> bool {
     let Ok(history) = HistoryReader::open(&folder.history()) else { return false };
@@ -84,8 +84,8 @@ pub fn exits_prove_violation(folder: &RunFolder) -> bool {
     finding.violations > 0
 }
 
-/// The checks that hold even for a run that a guard stopped. If only one is violated, it is
-/// returned alone.
+/// Runs V14 and V19 as far as they apply to a run that a guard stopped. Returns V14 if it is
+/// violated, and otherwise V19. If both are violated, the second value is V19.
 fn proved_without_calls(folder: &RunFolder, evidence: &Evidence) -> (Finding, Option<Finding>) {
     let mut damage = corruption::proved_by_exits(evidence);
     damage.merge(operator_mistakes::correction_is_enough(evidence));

@@ -34,53 +34,53 @@ pub fn narrowed(evidence: &Evidence, findings: &[Finding]) -> Vec<Narrowed> {
         UnknownsResolve, WatchStream,
     };
     let Some(live) = evidence.facts.live else { return Vec::new() };
-    let of = |checks: &[Invariant], why: String| Narrowed {
+    let limitation = |checks: &[Invariant], why: String| Narrowed {
         checks: checks.iter().map(|it| it.id().to_owned()).collect(),
         why,
     };
-    let is_of_records = |it: &Invariant| {
+    let checks_records = |it: &Invariant| {
         *it <= UnknownsResolve || matches!(it, Notifications | Expiry | WatchStream)
     };
-    let of_records: Vec<Invariant> =
-        findings.iter().filter_map(|it| Invariant::from_id(&it.id)).filter(is_of_records).collect();
+    let record_checks: Vec<Invariant> =
+        findings.iter().filter_map(|it| Invariant::from_id(&it.id)).filter(checks_records).collect();
     let others: u64 =
         evidence.log.outlines().iter().map(|entry| u64::from(entry.other_commands)).sum();
     let mut narrowed = vec![
-        of(
-            &of_records,
+        limitation(
+            &record_checks,
             "checked in full on the drill's own ledger only, because a drill reads no real record"
                 .into(),
         ),
-        of(
+        limitation(
             &[ReplicasAgree],
             "the digests cover all ledgers, but were not recomputed, because the real one is not \
              scanned"
                 .into(),
         ),
-        of(
+        limitation(
             &[RaftSafety],
             format!(
                 "logs were compared from index {}, without the commands of other ledgers",
                 live.first_index
             ),
         ),
-        of(
+        limitation(
             &[DiskFaults],
             "the tool cannot see the exit codes of nodes that it did not start".into(),
         ),
     ];
     if live.skips_webhooks {
-        narrowed.push(of(&[Notifications], "no notification was sent to the webhook port".into()));
+        narrowed.push(limitation(&[Notifications], "no notification was sent to the webhook port".into()));
     }
     if others > 0 {
         let why = format!(
             "{others} commands of other ledgers ran meanwhile, so a trace of the drill shows only \
              if it exceeds them"
         );
-        narrowed.push(of(&[RealLedger], why));
+        narrowed.push(limitation(&[RealLedger], why));
     }
     if evidence.earlier_runs.as_ref().is_some_and(Vec::is_empty) {
-        narrowed.push(of(
+        narrowed.push(limitation(
             &[EarlierRuns],
             "not checked, because the cluster has no earlier drill".into(),
         ));
@@ -152,7 +152,8 @@ fn wrong_move(
             ));
         }
     }
-    // A transfer that fails moves its money from the refunded to the due.
+    // A failed transfer moves money from refunded back to due, so only the sum of the two is
+    // checked.
     let owed = |totals: &LedgerTotals| totals.refunded_idr.saturating_add(totals.refund_due_idr);
     let money = [
         ("received", before.received_idr, after.received_idr),
@@ -171,8 +172,8 @@ enum Step {
     Any,
 }
 
-/// The counts that never fall. An order can leave every state but cancelled and voided, and a stamp
-/// can become void, so those are counted together with what they become.
+/// The counts that never fall. The count of a single state can fall, for example when an issued
+/// order is voided. So such a state is counted together with the states that can follow it.
 fn counts(totals: &LedgerTotals) -> [(&'static str, u128, Step); 13] {
     let sum = |counts: &[u64]| counts.iter().copied().map(u128::from).sum();
     let LedgerTotals {

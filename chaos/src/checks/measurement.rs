@@ -1,7 +1,7 @@
 //! Measurements of the objectives: each one's bound, and the worst value that was compared with it.
 //!
-//! A check records a value where it makes the comparison, so the two cannot drift apart.
-//! Measurements are only reported, and decide no verdict.
+//! A check records each value at the place where it tests the bound, so the reported value is the
+//! tested one. Measurements are only reported, and do not affect the verdict.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,7 +23,7 @@ pub(crate) enum Objective {
 }
 
 impl Objective {
-    /// Its key in a scenario, and what it measures.
+    /// Returns the objective's key in a scenario, and a description of what it measures.
     const fn describe(self) -> (&'static str, &'static str) {
         match self {
             Self::FirstSuccess => ("first_success", "from a healthy majority to a write"),
@@ -80,7 +80,7 @@ pub struct Measurement {
     pub worst: Option<f64>,
 }
 
-// No value is NaN: times come from integers, and a share needs a whole above zero.
+// No value is NaN: times come from integers, and a share is never divided by zero.
 impl Eq for Measurement {}
 
 impl Measurement {
@@ -146,8 +146,8 @@ impl Measurements {
         self.record(objective, Unit::Ms, float(bound_ms), Some(took_ms));
     }
 
-    /// Records `part` as a share of `whole`, rounded down. `share_min` is from 0 to 1. An empty
-    /// whole measures nothing.
+    /// Records `part` as a share of `whole`, rounded down. `share_min` is from 0 to 1. Records
+    /// nothing if `whole` is zero.
     pub(crate) fn share(&mut self, objective: Objective, share_min: f64, part: f64, whole: f64) {
         if whole > 0.0 {
             let percent = (1_000.0 * part / whole).floor() / 10.0;

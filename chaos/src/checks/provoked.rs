@@ -1,8 +1,9 @@
 //! Invariants that a run did not put to the test.
 //!
-//! Some invariants speak of a condition, such as a wrong clock. Their checks examine every run, and
-//! a violation always counts. But a run without the condition is no evidence that they hold. The
-//! mark changes no verdict: V20 checks that what the scenario requires did happen.
+//! Some invariants concern a condition, such as a wrong clock. Their checks examine every run, and
+//! a violation always counts. But a run without the condition is no evidence that they hold, so
+//! they are labelled *not provoked*. The label does not change the verdict, because V20 already
+//! checks that the scenario's required faults happened.
 
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_scenario::{FaultEffect, FaultKind};
@@ -65,7 +66,7 @@ mod tests {
         Evidence { faults: vec![event], ..Evidence::default() }
     }
 
-    /// The ids that are marked, although every check examined something.
+    /// Returns the ids that are labelled as not provoked when every check has examined something.
     fn unprovoked(evidence: &Evidence) -> Vec<String> {
         let mut findings: Vec<Finding> = Invariant::ALL.iter().copied().map(Finding::of).collect();
         for finding in &mut findings {

@@ -73,7 +73,7 @@ impl ShardResults {
         if self.findings.is_empty() {
             self.findings = other.findings;
         } else {
-            // The same checks, in the same order.
+            // Every shard runs the same checks in the same order, so the findings pair up.
             self.findings
                 .iter_mut()
                 .zip(other.findings)

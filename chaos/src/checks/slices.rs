@@ -12,7 +12,7 @@ use crate::verdict::is_answered;
 #[derive(Debug, Default, Clone)]
 pub struct Slice {
     pub acknowledged: u64,
-    /// First attempts.
+    /// The number of first attempts, whatever their outcome.
     pub ended: u64,
     /// First attempts that got a definite response.
     pub answered: u64,

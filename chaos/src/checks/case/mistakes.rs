@@ -13,7 +13,7 @@ use crate::evidence::{Op, Shard};
 #[derive(Debug, Default)]
 pub struct Mistakes<'a> {
     requests: Vec<&'a Request>,
-    /// Where they took effect.
+    /// The positions at which the wrong entries took effect.
     entries: Set<Place>,
     /// The position of each correction, and of the entry that it undid.
     corrections: Vec<(Place, Place)>,

@@ -32,7 +32,8 @@ pub struct Case<'a> {
     pub groups: Groups<'a>,
     pub mistakes: Mistakes<'a>,
     pub(crate) transfers: Transfers<'a>,
-    /// Orders with a reversal or a correction. Only these can have a void stamp without being void.
+    /// Orders with a reversal or a correction. Only such an order can have void stamps while the
+    /// order itself is not voided.
     pub revocable: Set<OrderId>,
     /// Every observation of a serial, sorted by series and number.
     pub sightings: Vec<Sighting>,
@@ -74,8 +75,9 @@ impl<'a> Case<'a> {
 
     /// The distinct final scans, each with its node and its records in this shard.
     pub fn scans(&self) -> impl Iterator<Item = (u16, &Scan, &ScanRecords)> {
-        let of = |(node, scan)| (node, scan, self.lot.scans.get(&node).unwrap_or(&self.nothing));
-        self.evidence.distinct_scans().map(of)
+        let with_records =
+            |(node, scan)| (node, scan, self.lot.scans.get(&node).unwrap_or(&self.nothing));
+        self.evidence.distinct_scans().map(with_records)
     }
 }
 

@@ -25,19 +25,19 @@ pub enum NaturalId<'a> {
     SellerVoid(OrderId),
     RefundPolicy(u32),
     RefundStep(&'a PaymentName, &'a RefundStep),
-    /// The whole call. V11 checks a reference that is used again with another document.
+    /// The whole call is the id. V11 checks a reference that is used again with another document.
     Document(&'a DocumentCall),
-    /// The new key.
+    /// A rotation is identified by its new key.
     KeyRotation(&'a Text),
     /// A wrong payment, whose correction frees its id for the true one.
     WrongPayment(&'a PaymentName),
-    /// Likewise for a settlement.
+    /// A wrong settlement, whose correction frees its id for the true one.
     WrongSettlement(&'a PaymentName),
 }
 
 impl<'a> NaturalId<'a> {
-    /// Returns `None` for a read, for a receipt, which repeats another write, and for a step that
-    /// only a node takes.
+    /// Returns `None` for requests without an id of their own: reads, recovery receipts (which
+    /// repeat another write), and refund steps that only the leader proposes.
     #[must_use]
     pub fn of(request: &'a Request) -> Option<Self> {
         match request {

@@ -1,8 +1,9 @@
-//! The transfers to buyers in one shard that outlive the rule of one record for each id.
+//! Index of one shard's failed and automatic transfers to buyers.
 //!
-//! A transfer that fails makes its refund due again, so a second settlement follows the first, and
-//! a repeat of the first is refused. Checks use this index to tell that from a fault. It comes from
-//! the log and the provider's books, never from the responses that are being checked.
+//! Most checks expect one settlement for each payment. But a failed transfer makes its refund due
+//! again, so a second settlement follows, and a repeat of the first is refused. Checks use this
+//! index to tell that case from a defect. The index is built from the log and the provider's books,
+//! never from the responses that are being checked.
 
 use stampede_chaos_history::{PaymentName, Place, ProviderStep, RefundStep, Request};
 use stampede_chaos_model::Answer;
@@ -14,7 +15,8 @@ use crate::evidence::Shard;
 pub(crate) struct Transfers<'a> {
     /// Where the ledger recorded each failure, by payment and reference.
     failed: Map<(&'a PaymentName, &'a str), Place>,
-    /// The payments for which money came back, and whether that undid a reversal.
+    /// The payments for which a failed transfer returned money. The value says whether the failure
+    /// undid a reversal.
     came_back: Map<&'a PaymentName, bool>,
     /// The failures in the provider's books.
     failed_at_provider: Set<(&'a PaymentName, &'a str)>,
@@ -32,7 +34,8 @@ fn failed_reference(request: &Request) -> Option<(&PaymentName, &str)> {
 }
 
 impl<'a> Transfers<'a> {
-    /// If the log is short, any failure that was reported may be in its missing part.
+    /// If the exported log is incomplete, every failure that a call reported counts as recorded,
+    /// because it may be in the missing part.
     pub(super) fn from_shard(shard: &'a Shard, log_is_short: bool) -> Self {
         let mut transfers = Self::default();
         for command in &shard.commands {

@@ -36,14 +36,15 @@ fn same_response(one: &Written, two: &Written) -> bool {
     one.receipt.place == two.receipt.place && one.answer == answer
 }
 
-/// When a transfer fails, the money of another reversal may pay the refund in its place. That
-/// reversal keeps its position, and V11 checks the rest.
+/// Whether a failed transfer explains why two responses to one reversal differ. After such a
+/// failure, the ledger may use this reversal's money to pay the refund instead. The reversal must
+/// still keep its log position. V11 checks the other fields.
 fn is_revised(case: &Case, op: &Op, one: &Written, two: &Written) -> bool {
-    matches!(&op.invoke.request, Request::ReversePayment { payment, .. } if case.transfers.has_come_back(payment))
-        && one.receipt.place == two.receipt.place
+    let Request::ReversePayment { payment, .. } = &op.invoke.request else { return false };
+    case.transfers.has_come_back(payment) && one.receipt.place == two.receipt.place
 }
 
-/// What sets a record apart from others with its id.
+/// Identifies an undone record, to tell it apart from the later record with the same id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Undone<'a> {
     /// The entry of a payment that a recovery has recorded again.
@@ -52,8 +53,10 @@ enum Undone<'a> {
     Settlement(&'a str),
 }
 
-/// The calls about each record. Those that name an entry which was undone are about another record.
-/// Steps that set a state have none, so V11 alone says what a repeat of one must get.
+/// Groups the calls by the ledger record that they wrote. Calls with one id form separate groups if
+/// the first record was undone.
+///
+/// Commands that only set a state leave no record, and are left out. V11 checks their repeats.
 fn records<'a>(case: &'a Case) -> impl Iterator<Item = (&'a NaturalId<'a>, SmallVec<[&'a Op; 2]>)> {
     let undone = |op: &'a Op| match (&op.invoke.request, &op.known()?.outcome) {
         (Request::SettleRefund { payment, reference, .. }, _)
@@ -237,11 +240,8 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
                 continue;
             }
             finding.checked += 1;
-            if case
-                .lot
-                .execution(place, &op.invoke.request)
-                .is_none_or(|there| there.request != op.invoke.request)
-            {
+            let logged = case.lot.execution(place, &op.invoke.request);
+            if logged.is_none_or(|logged| logged.request != op.invoke.request) {
                 report_uncommitted(op, place, &mut finding);
             }
         }
@@ -250,7 +250,8 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
 }
 
 fn report_uncommitted(op: &Op, place: Place, finding: &mut Finding) {
-    // A later loss can explain a wrong position, but not a response that names none.
+    // A wrong position may mean that the entry was lost later. But a response without any position
+    // proves that the node answered before the commit.
     if place.log_index == 0
         && let Some(answer) = op.known()
     {

@@ -68,7 +68,7 @@ fn place_of(outcome: &Outcome) -> Option<(Place, bool)> {
     }
 }
 
-/// The log has other commands for a receipt, which [`receipts`] checks.
+/// A `RedeemReceipt` appears in the log as different commands, so [`receipts`] checks it instead.
 const fn is_logged_as_sent(op: &&Op) -> bool {
     !matches!(op.invoke.request, Request::RedeemReceipt { .. })
 }
@@ -114,7 +114,8 @@ fn check_positions(case: &Case, finding: &mut Finding) {
                 }
                 Some(Command { reply, .. }) => {
                     // A repeated command in the log is a replay. Its response must name the
-                    // position of the first execution, not this one, unless the ledger keeps none.
+                    // position of the first execution. It may name the repeat's own position only
+                    // if the ledger does not store the first position.
                     let fault = if reply.replayed && (first || reply.place != place) {
                         Some(format!(
                             "the response names {place} as the first execution, but that is a \
@@ -142,8 +143,8 @@ fn check_positions(case: &Case, finding: &mut Finding) {
     }
 }
 
-/// Every read reports its log index, if its response has one. Only a forged code is recognised
-/// without reading the ledger.
+/// Checks that every read reports its log index, if its response type has that field. A forged code
+/// is exempt, because a node recognises it without reading the ledger.
 fn reads_report_their_index(case: &Case, finding: &mut Finding) {
     for op in case
         .lot

@@ -3,9 +3,9 @@
 //! reasoning of [`super::linearizability`].
 //!
 //! The algorithm is Wing and Gong's, with Lowe's cache of visited states. Orders are independent
-//! objects except for the stock, the quotas and the clock, so their refusals and an expiry may
-//! happen at any time. The search covers every order with an unknown call, and one in a hundred of
-//! the rest.
+//! objects, except that they share the stock, the quotas and the clock. The search does not model
+//! those three, so it allows an expiry, or a refusal for stock or quota, at any time. It covers
+//! every order with an unknown call, and one in a hundred of the rest.
 
 mod recovery;
 
@@ -55,7 +55,7 @@ struct Call<'a> {
     reported: Option<PaymentOutcome>,
     /// A restored cluster responded, so a gap may have taken the stamps that an order reserved.
     is_after_restore: bool,
-    /// It took effect after a recovery began, so a stamp may be outside the order's serials.
+    /// The call took effect after a recovery began, so a stamp may be outside the order's serials.
     is_after_recovery: bool,
 }
 
@@ -115,35 +115,35 @@ fn search(ops: &[Op], restore: &Restore, finding: &mut Finding) {
 /// All orders with an unknown call, and the sample.
 fn select_orders(ops: &[Op]) -> Map<OrderId, Vec<&Op>> {
     let revocations = revocations(ops);
-    let of_orders = || {
+    let order_calls = || {
         ops.iter()
             .filter_map(|op| Some((order_of(&op.invoke.request)?, op)))
             .chain(revocations.iter().copied())
     };
     let in_sample =
         |order: OrderId| u16::from_be_bytes([order[14], order[15]]).is_multiple_of(SAMPLE_ONE_IN);
-    let of_account = |op: &Op| match &op.invoke.request {
+    let account_order = |op: &Op| match &op.invoke.request {
         Request::PlaceOrder { order, account, .. } if account.contains(ACCOUNT_TAG) => {
             Some(*order)
         }
         _ => None,
     };
-    let of_accounts: Set<OrderId> = ops.iter().filter_map(of_account).collect();
-    let mut wanted: Set<OrderId> = of_orders()
+    let account_orders: Set<OrderId> = ops.iter().filter_map(account_order).collect();
+    let mut wanted: Set<OrderId> = order_calls()
         .filter(|(order, op)| in_sample(*order) || op.known().is_none())
         .map(|(order, _)| order)
         .collect();
-    // Orders that an account stamps from are not independent of each other.
+    // Skip the orders that an account stamps from, because they are not independent of each other.
     for op in ops {
         if let Request::GetOrder { order, .. } | Request::StampDocument { order, .. } =
             &op.invoke.request
-            && of_accounts.contains(order)
+            && account_orders.contains(order)
         {
             wanted.remove(order);
         }
     }
     let mut by_order: Map<OrderId, Vec<&Op>> = Map::default();
-    for (order, op) in of_orders().filter(|(order, _)| wanted.contains(order)) {
+    for (order, op) in order_calls().filter(|(order, _)| wanted.contains(order)) {
         by_order.entry(order).or_default().push(op);
     }
     by_order
@@ -175,7 +175,7 @@ fn order_of(request: &Request) -> Option<OrderId> {
 
 fn calls<'a>(ops: &[&'a Op], restore: &Restore) -> Vec<Call<'a>> {
     let mut bodies: Vec<&Request> = Vec::new();
-    // A wrong entry is another payment than the true one with its id.
+    // A clerk's wrong entry and the true payment share an id, but count as two payments.
     let mut payments: Vec<(&PaymentName, bool, Option<Place>)> = Vec::new();
     let mut calls = Vec::new();
     for op in ops {

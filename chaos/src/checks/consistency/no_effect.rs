@@ -56,22 +56,25 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         if same().any(|op| !is_forged(&op) && is_cause(op, place, case.reach)) {
             continue;
         }
-        // A notification of a refund also describes its charge, which a restore may have lost.
-        let is_described = matches!(request, Request::RecordPayment { payment, .. } if case.transfers.is_automatic(payment))
-            && evidence
-                .loss
-                .as_ref()
-                .is_some_and(|loss| same().any(|op| loss.covers_write(op.id())));
+        // A refund's notification also describes the charge, so a node can record a lost payment
+        // again from the notification alone.
+        let has_automatic_refund = matches!(
+            request,
+            Request::RecordPayment { payment, .. } if case.transfers.is_automatic(payment)
+        );
+        let loss = evidence.loss.as_ref();
+        let is_described = has_automatic_refund
+            && loss.is_some_and(|loss| same().any(|op| loss.covers_write(op.id())));
         let has_no_call = same().next().is_none();
         let is_from_account_buyer =
             matches!(request, Request::StampDocument { document, .. } if is_direct(document));
-        let may_be_of_sealer =
+        let may_be_from_sealer =
             has_no_call && !is_from_account_buyer && !evidence.facts.required_documents.is_empty();
-        let is_checked_elsewhere = (may_be_of_sealer || case.lot.derived.contains(&place))
-            && is_of_document_buyer(case, request);
+        let is_checked_elsewhere = (may_be_from_sealer || case.lot.derived.contains(&place))
+            && stamps_account_order(case, request);
         if is_described
             || is_checked_elsewhere
-            || (has_no_call && is_of_paying_provider(case, request))
+            || (has_no_call && concerns_automatic_refund(case, request))
         {
             continue;
         }
@@ -109,8 +112,8 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
 }
 
 /// Whether the command may come from a notification about an automatic refund, or from a node's
-/// look at the provider's books. The history has no calls for these, and V30 checks their effects.
-fn is_of_paying_provider(case: &Case, request: &Request) -> bool {
+/// lookup at the provider. The history has no calls for these, and V30 checks their effects.
+fn concerns_automatic_refund(case: &Case, request: &Request) -> bool {
     match request {
         Request::ReversePayment { payment, .. } | Request::SettleRefund { payment, .. } => {
             case.transfers.is_automatic(payment)
@@ -136,12 +139,15 @@ fn is_of_paying_provider(case: &Case, request: &Request) -> bool {
     }
 }
 
-/// Whether the command stamps with the order of a buyer who has documents. V31 checks a sealer's
-/// stampings, and shard 0 checks those that the drill sent.
-fn is_of_document_buyer(case: &Case, request: &Request) -> bool {
+/// Whether the command uses a stamp of a buyer who stamps from an account. Such a stamping is
+/// checked elsewhere: by V31 if a sealer sent it, and in shard 0 if the drill sent it.
+fn stamps_account_order(case: &Case, request: &Request) -> bool {
     let Request::StampDocument { order, .. } = request else { return false };
     let mut placings = case.groups.get(&NaturalId::Order(*order)).into_iter().flatten();
-    placings.any(|op| matches!(&op.invoke.request, Request::PlaceOrder { account, .. } if account.contains(ACCOUNT_TAG)))
+    placings.any(|op| {
+        let Request::PlaceOrder { account, .. } = &op.invoke.request else { return false };
+        account.contains(ACCOUNT_TAG)
+    })
 }
 
 /// Whether the ledger forgets where the request took effect, so that a replay names its own
@@ -183,8 +189,8 @@ fn denied(op: &Op) -> Option<String> {
         .then(|| describe::outcome(outcome))
 }
 
-/// The drill sends only valid requests, which only the ledger may refuse, and forged notifications,
-/// which must never reach it.
+/// Checks where each refusal came from. The drill sends two kinds of request. Valid requests may be
+/// refused only by the ledger. Forged notifications must be refused before they reach the ledger.
 fn refusals_come_from_the_ledger(case: &Case, finding: &mut Finding) {
     let (forged, genuine): (Vec<&Op>, Vec<&Op>) =
         case.lot.ops.iter().partition(|op| op.invoke.purpose == Purpose::Forged);
@@ -260,7 +266,8 @@ fn is_new_work(invoke: &Invoke) -> bool {
 }
 
 /// The refusal reasons that the proto files list. A read is never refused, because "not found" is a
-/// valid response. A list, however, may expire between two pages. No drill calls a rehearsal.
+/// valid response. A list, however, may expire between two pages. The refusal that a rehearsal
+/// cluster gives is left out, because no drill calls such a cluster.
 fn refusals(request: &Request) -> &'static [&'static str] {
     match request {
         Request::OpenSeries { .. } => {

@@ -13,32 +13,32 @@ type IndexLowerBound = (u64, u32);
 /// Returns the findings for V10 (within each session) and V11 (across the run).
 #[must_use]
 pub fn check_real_time_order(evidence: &Evidence) -> [Finding; 2] {
-    let mut of_run = linearizability::finding();
-    let mut of_sessions = sessions::finding();
+    let mut run_finding = linearizability::finding();
+    let mut sessions_finding = sessions::finding();
     let (calls, answers) = sorted_by_time(&evidence.moments);
     let mut answers = answers.into_iter().peekable();
     let mut lower_bound: IndexLowerBound = (0, 0);
     let mut session_bounds: Map<u32, IndexLowerBound> = Map::default();
     for call in calls {
-        // At equal times the call comes first: the two overlap.
+        // A response at the very time of the call counts as concurrent with it, and sets no bound.
         while let Some(answer) = answers.next_if(|answer| answer.known_ns < call.invoked_ns) {
             let reached = (answer.index, answer.op);
             lower_bound = lower_bound.max(reached);
             if answer.is_written() || is_linearizable_read(answer) {
-                let of_session = session_bounds.entry(answer.session).or_default();
-                *of_session = reached.max(*of_session);
+                let session_bound = session_bounds.entry(answer.session).or_default();
+                *session_bound = reached.max(*session_bound);
             }
         }
-        follows_completed_calls(call, lower_bound, &mut of_run);
+        follows_completed_calls(call, lower_bound, &mut run_finding);
         if is_linearizable_read(call) {
             session_is_monotonic(
                 call,
                 session_bounds.get(&call.session).copied().unwrap_or_default(),
-                &mut of_sessions,
+                &mut sessions_finding,
             );
         }
     }
-    [of_sessions, of_run]
+    [sessions_finding, run_finding]
 }
 
 /// The calls whose response names an index, sorted once by send time and once by response time.
@@ -57,7 +57,6 @@ fn sorted_by_time(summaries: &[CallSummary]) -> (Vec<&CallSummary>, Vec<&CallSum
     (calls, answers)
 }
 
-/// Whether the call is a linearizable read.
 fn is_linearizable_read(summary: &CallSummary) -> bool {
     summary.known == Known::Read
         && matches!(summary.asked, RequestKind::Read | RequestKind::RefundsDue)
@@ -71,8 +70,8 @@ fn follows_completed_calls(call: &CallSummary, lower_bound: IndexLowerBound, fin
         return;
     }
     finding.checked += 1;
-    // A write must be strictly higher: all commands of an entry were proposed before any of them
-    // completed.
+    // A write's index must be strictly higher, because all commands of an entry were proposed
+    // before any of them completed.
     let holds = if is_first { call.index > index } else { call.index >= index };
     if !holds {
         finding.violated(&[op.into(), call.op.into()], Some(call.index), || {
@@ -134,9 +133,9 @@ mod tests {
     fn behind(second: Op) -> ([u64; 2], [u64; 2]) {
         let ops = [write(1, [10, 20], FIRST_WRITE), second];
         let summaries = ops.iter().map(CallSummary::of).collect();
-        let [of_sessions, of_run] =
+        let [sessions_finding, run_finding] =
             check_real_time_order(&Evidence { moments: summaries, ..Evidence::default() });
-        ([of_sessions.checked, of_sessions.violations], [of_run.checked, of_run.violations])
+        ([sessions_finding.checked, sessions_finding.violations], [run_finding.checked, run_finding.violations])
     }
 
     fn in_another_session(mut op: Op) -> Op {
@@ -179,11 +178,11 @@ mod tests {
 
     #[test]
     fn lower_bound_is_the_highest_index_not_the_latest() {
-        let of_run = |ops: &[Op]| {
+        let violations = |ops: &[Op]| {
             let summaries = ops.iter().map(CallSummary::of).collect();
-            let [of_sessions, of_run] =
+            let [sessions_finding, run_finding] =
                 check_real_time_order(&Evidence { moments: summaries, ..Evidence::default() });
-            (of_sessions.violations, of_run.violations)
+            (sessions_finding.violations, run_finding.violations)
         };
         // The third call is sent after the first (index 12) and the second (index 10) completed.
         // The history lists them in another order.
@@ -195,7 +194,7 @@ mod tests {
             (read(3, [25, 30], 9, Consistency::Linearizable), (1, 1)),
         ] {
             assert_eq!(
-                of_run(&[third.clone(), second.clone(), first.clone()]),
+                violations(&[third.clone(), second.clone(), first.clone()]),
                 expected,
                 "{third:?}"
             );
@@ -203,6 +202,6 @@ mod tests {
         // A read at a higher index than its session's later write.
         let far = read(1, [1, 20], 12, Consistency::Linearizable);
         let near = read(3, [25, 30], 11, Consistency::Linearizable);
-        assert_eq!(of_run(&[far, second, near]), (1, 1));
+        assert_eq!(violations(&[far, second, near]), (1, 1));
     }
 }

@@ -21,7 +21,8 @@ fn calls<'a>(case: &Case<'a>) -> impl Iterator<Item = (&'a Op, Subject<'a>)> + u
     case.lot.ops.iter().filter_map(|op| Some((op, subject(&op.invoke.request)?)))
 }
 
-/// Whether a call with this subject sends the command. A stamping's receipt contains its sale.
+/// Whether redeeming the receipt for this subject proposes `command`. The receipt of a stamping
+/// also contains the order's sale, so it proposes a command for each.
 fn sends((order, stamping): Subject<'_>, command: &Command) -> bool {
     subject(&command.request)
         .is_some_and(|logged| logged == (order, stamping) || logged == (order, None))
@@ -49,7 +50,8 @@ pub(super) fn restored_writes_have_a_receipt(case: &Case, finding: &mut Finding)
     }
 }
 
-/// The model gives each response to one of the receipt's commands in the log.
+/// Checks that each response to `RedeemReceipt` is the model's reply to one of the commands that
+/// the receipt put in the log.
 pub(super) fn responses_match_the_log(case: &Case, finding: &mut Finding) {
     for (op, asked) in calls(case) {
         for answer in &op.answers {
@@ -66,12 +68,9 @@ pub(super) fn responses_match_the_log(case: &Case, finding: &mut Finding) {
                 | Outcome::Unknown { .. } => continue,
             };
             finding.checked += 1;
-            if case
-                .lot
-                .receipts
-                .iter()
-                .any(|command| sends(asked, command) && explains(case, command, asked, outcome))
-            {
+            let is_source =
+                |command: &Command| sends(asked, command) && explains(case, command, asked, outcome);
+            if case.lot.receipts.iter().any(is_source) {
                 continue;
             }
             if case.log_is_short {
@@ -135,7 +134,7 @@ mod tests {
         }
     }
 
-    /// The violations of both checks, if the log puts the sale back at index 7.
+    /// Counts the violations that both checks find in a log that puts the sale back at index 7.
     fn violations(response: Option<Outcome>) -> u64 {
         let mut shard = shard_with(
             response.map(|outcome| call(1, [1, 2], receipt(), outcome)).into_iter().collect(),

@@ -104,7 +104,7 @@ struct Observations<'a> {
     seen: Vec<Observed>,
     /// The last log index before a restore, if there was one.
     kept_through: Option<u64>,
-    /// Orders that a receipt has placed. They never awaited payment.
+    /// Orders that a recovery receipt put back. They never awaited payment.
     placed_again: Set<OrderId>,
     /// Orders with a document that a receipt put back without a stamp, whatever their state.
     with_surplus: Set<OrderId>,
@@ -116,8 +116,8 @@ impl Observations<'_> {
         self.seen.push(Observed { order, place, state, op });
     }
 
-    /// After a restore, an order that awaits payment may lack stock too, so that outcome no longer
-    /// implies that it has expired.
+    /// Whether a `NoStock` outcome leaves the order's state open. Normally it implies that the
+    /// order has expired. After a restore, an order that still awaits payment may lack stock too.
     fn is_ambiguous(&self, outcome: Option<PaymentOutcome>, place: Place) -> bool {
         outcome == Some(PaymentOutcome::NoStock)
             && self.kept_through.is_some_and(|index| place.log_index > index)
@@ -201,7 +201,9 @@ impl Observations<'_> {
     }
 
     fn see_refund(&mut self, seen: &RefundSeen, op: u64) {
-        // A void adds to the refund of an undone reversal, which keeps its earlier position.
+        // A void's refund normally falls due at the position of the void. But if an undone reversal
+        // had already made a refund due, the void adds to that refund and the earlier position
+        // stays.
         if seen.reason.is_void() && !self.transfers.has_undone_reversal(&seen.payment) {
             self.see(seen.order, seen.due, OrderState::Voided, op);
         }

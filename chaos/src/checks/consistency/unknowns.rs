@@ -79,9 +79,9 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         finding.checked += 1;
         // The outcome is revealed by the call's own late response, or by the response to a call
         // that was sent after this one was given up. That call must be a retry of the same request
-        // or a linearizable read. A read cannot resolve a stamp, because an order does not show
-        // which documents its stamps are on, nor a correction, an approval or the refund
-        // policy, which none of the tool's reads shows.
+        // or a linearizable read. The requests in `needs_retry` can be resolved only by a retry,
+        // because none of the tool's reads shows their effect. For example, an order does not show
+        // which documents its stamps are on.
         let asked = subject(&op.invoke.request)
             .and_then(|subject| by_subject.get(&subject))
             .into_iter()
@@ -119,7 +119,7 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
             _ => known_ns.saturating_sub(ended_ns),
         };
         let took_ns = known.min_by_key(|(known_ns, _)| *known_ns).map(took);
-        // An outcome that the tool never asked for measures nothing.
+        // If the tool never retried or looked up the call, there is no time to measure.
         if took_ns.is_some() || asked.len() > 1 {
             finding.measurements.time(Objective::Known, bound_ns / MS, took_ns);
         }

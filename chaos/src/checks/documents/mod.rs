@@ -1,9 +1,10 @@
 //! V31: each document sent to a sealer ends with one stamp for each reference, and verifies.
 //!
-//! Three records are compared, one account at a time: the uploads with their responses, the stamps
-//! and seals of a final scan, and what the nodes' public calls said. V1 vouches for the scan. An
-//! upload whose outcome is unknown may have used a stamp, and may have left a seal. After a
-//! `restore`, the receipts must have made all of that true again.
+//! Three sources are compared, one account at a time: the uploads with their responses, the stamps
+//! and seals of a final scan, and the nodes' responses to verifications and lists. V1 checks the
+//! scan itself. An upload whose outcome is unknown may have used a stamp, and may have left a seal.
+//! The same rules apply after a restore, because recovery receipts put the lost stampings and seals
+//! back.
 
 mod observed;
 mod restore;
@@ -37,8 +38,10 @@ pub(crate) fn documents_are_stamped_once(
     folder: &RunFolder,
     evidence: &Evidence,
 ) -> Option<(Finding, Option<DocumentResults>)> {
-    let required =
-        Some(&evidence.facts.required_documents).filter(|required| !required.is_empty())?;
+    let required = &evidence.facts.required_documents;
+    if required.is_empty() {
+        return None;
+    }
     Some(match read(folder, evidence) {
         Ok(seen) => {
             let results = DocumentResults::from_observed(&seen, &timeline::windows(evidence));
@@ -58,7 +61,7 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Observed> {
         |name: &'static str| move |cause: io::Error| io::Error::other(format!("{name}: {cause}"));
     let furthest = evidence.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index);
     let (node, scan) = furthest.ok_or_else(|| missing("no replica was scanned"))?;
-    // Otherwise a stamp that the replica has yet to apply would look lost.
+    // In an outdated scan, a stamp that the replica had not yet applied would look lost.
     if evidence.statuses.iter().any(|sample| sample.applied_index > scan.header.applied_index) {
         return Err(missing("every scan is behind a replica"));
     }
@@ -71,7 +74,7 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Observed> {
     let calls =
         entries.map(|entry| entry?.call.ok_or_else(|| missing("a call is of an unknown kind")));
     let items = DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(*node))?
-        .filter_map(|it| it.map(|it| it.item).transpose());
+        .filter_map(|message| message.map(|message| message.item).transpose());
     let calls = calls.map(|call| call.map_err(in_file("uploads.bin")));
     let mut seen = Observed::new(calls, items, &codes, &public_key)?;
     if let Some(loss) = &evidence.loss {
@@ -99,9 +102,10 @@ fn check(
         }
         finding.checked += (account.attempts.len() + account.stamps.len()) as u64;
         for stamp in &account.stamps {
-            let fault =
-                second_stamp(account, stamp).or_else(|| missing_cause(account, stamp, progress));
-            if let Some(fault) = fault.or_else(|| stray_seal(seen, account, stamp)) {
+            let fault = second_stamp(account, stamp)
+                .or_else(|| missing_cause(account, stamp, progress))
+                .or_else(|| stray_seal(seen, account, stamp));
+            if let Some(fault) = fault {
                 finding.violated(&[], Some(stamp.place.log_index), || {
                     format!("{id}: stamp {} {fault}", stamp.used.code)
                 });
@@ -154,7 +158,8 @@ fn is_unresolved(account: &Account, attempt: &Attempt) -> bool {
         .any(|other| other.upload.response.is_final() && other.request() == attempt.request())
 }
 
-/// Whether the request may get this stamp. Without a reference, it gets any on its document.
+/// Whether the request may get this stamp. A request without a reference may get any stamp that is
+/// on its document.
 fn is_asked_for(used: &UsedStamp, Attempt { upload, document, .. }: &Attempt) -> bool {
     used.document_sha256 == document
         && (upload.reference.is_empty() || upload.reference == used.document_ref)
@@ -183,7 +188,7 @@ fn missing_cause(
             && upload.reference == used.document_ref
             && progress.before(upload.sent_ns) < place.log_index
     };
-    let excuse = |attempt: &Attempt| match attempt.ending() {
+    let objection = |attempt: &Attempt| match attempt.ending() {
         _ if attempt.upload.is_preview => Some("was used by a preview".to_owned()),
         Ending::Refused | Ending::NotDone => Some(format!(
             "was used by a request that was reported to have no effect: {}",
@@ -194,8 +199,9 @@ fn missing_cause(
         }
         Ending::Served | Ending::Unknown => None,
     };
+    // One attempt without an objection explains the stamp, and `?` then returns `None`.
     let faults: Vec<String> =
-        account.attempts.iter().filter(could_cause).map(excuse).collect::<Option<_>>()?;
+        account.attempts.iter().filter(could_cause).map(objection).collect::<Option<_>>()?;
     Some(
         faults
             .into_iter()
@@ -204,8 +210,9 @@ fn missing_cause(
     )
 }
 
-/// A request is repeated until it has its file, so even a seal whose response was lost is known.
-/// Only a rise of the feature level can give its repeat another file.
+/// Reports a seal of a file that no request received. A lost response is no excuse, because the
+/// buyer retries and gets the same file. The exceptions are a request that never got a final
+/// response, and a rise of the feature level, after which the retry may get a different file.
 fn stray_seal(seen: &Observed, account: &Account, Stamp { used, .. }: &Stamp) -> Option<String> {
     let attempts = || account.attempts.iter().filter(|attempt| is_asked_for(used, attempt));
     let is_open = attempts()
@@ -259,7 +266,8 @@ fn wrong_file(seen: &Observed, account: &Account, attempt: &Attempt) -> Option<S
         .attempts
         .iter()
         .find(|other| other.ending() == Ending::Served && other.request() == attempt.request());
-    // Two attempts that are in flight while the level rises may get a layout each.
+    // The feature level decides a file's layout. So two concurrent attempts may get different files
+    // if the level rises meanwhile.
     let may_differ = |first: &Attempt| {
         first.overlaps(&(attempt.upload.sent_ns..attempt.upload.ended_ns))
             && [first, attempt].iter().any(|it| it.overlaps(&seen.level_change_ns))
@@ -297,7 +305,8 @@ fn wrong_verification_result(seen: &Observed, attempt: &Attempt, finding: &mut F
         response.status() == SerialStatus::Stamped
             && [response.seal_matches, response.document_matches] == [!is_of_changed_copy; 2]
     };
-    // An earlier check is judged with the uploads before it, whose seal a restore may have lost.
+    // Skip the checks that preceded this upload. They belong to earlier uploads of the same file,
+    // whose seal a restore may have lost.
     let wrong = checks[attempt.earlier_checks..]
         .iter()
         .find(|check| !is_right(check) && !seen.restore.explains_check(&attempt.upload, check))?;

@@ -24,7 +24,7 @@ pub(super) const UPDATE_BYTES_MAX: usize = 15_000;
 #[derive(Default)]
 pub(super) struct Observed {
     pub(super) accounts: BTreeMap<String, Account>,
-    /// By the code and the digest of their file, in the order of their responses.
+    /// The verifications of each stamp code and file digest, in the order of their responses.
     checks: Map<(String, Vec<u8>), Vec<Check>>,
     /// The codes of the stamps that have seals, but belong to none of these accounts.
     pub(super) sealed_elsewhere: Vec<String>,
@@ -44,18 +44,19 @@ pub(super) struct Account {
 }
 
 pub(super) struct Attempt {
-    /// Without its two files.
+    /// The upload, with its original and returned files emptied to save memory.
     pub(super) upload: Upload,
     pub(super) document: Digest,
     pub(super) file: Digest,
-    /// What is wrong with the file that it got.
+    /// What is wrong with the returned file, if anything.
     pub(super) flaw: Option<&'static str>,
-    /// The number of checks that its file already had, because an earlier upload got it too.
+    /// How often the returned file had been verified before this attempt. An earlier upload may
+    /// have received the same file.
     pub(super) earlier_checks: usize,
 }
 
 pub(super) struct Stamp {
-    /// As a list must show it.
+    /// The stamp as the account's list of stamps must show it.
     pub(super) used: UsedStamp,
     pub(super) place: Place,
     /// The position at which its order was placed.
@@ -88,10 +89,10 @@ impl Attempt {
         self.upload.sent_ns < time_ns.end && time_ns.start < self.upload.ended_ns
     }
 
-    /// Equal for the attempts of one request, within an account.
+    /// Identifies the request within its account. All retries of a request have the same value.
     pub(super) fn request(&self) -> (Digest, [&str; 4], bool) {
         let Upload { order_id, reference, options, is_preview, .. } = &self.upload;
-        // A sealer ignores the key beside a reference.
+        // A sealer ignores the idempotency key if the request has a reference.
         let key = if reference.is_empty() { self.upload.idempotency_key.as_str() } else { "" };
         (self.document, [order_id, reference, options, key], *is_preview)
     }
@@ -154,7 +155,7 @@ impl Observed {
         self.checks.get(&key).map_or(&[][..], Vec::as_slice)
     }
 
-    /// Whether a restore lost the seal of the attempt's file, which the ledger has again.
+    /// Whether a restore lost the seal of the attempt's file, and the seal was later put back.
     pub(super) fn is_put_back(&self, attempt: &Attempt) -> bool {
         let index = self.seal_indexes.get(attempt.file.as_slice());
         self.restore.is_old(&attempt.upload)
@@ -165,7 +166,8 @@ impl Observed {
         self.accounts.entry(id.to_owned()).or_default()
     }
 
-    /// V1 reports a record that is malformed, or whose order is missing.
+    /// Adds the stamps and seals of a final scan. A malformed record or a missing order is not
+    /// reported here, because V1 reports it.
     fn add_scan(
         &mut self,
         scan: impl Iterator<Item = io::Result<Item>>,
@@ -186,8 +188,8 @@ impl Observed {
                 Item::Stamping(stamping) if !is_direct(&stamping.document_sha256) => {
                     stampings.push(stamping);
                 }
-                Item::Seals(of_stamp) => {
-                    for seal in of_stamp.files {
+                Item::Seals(stamp_seals) => {
+                    for seal in stamp_seals.files {
                         if !is_direct(&seal.sealed_sha256) {
                             let code = code(&seal.series_code, seal.number);
                             let index = place(seal.position).log_index;

@@ -1,23 +1,26 @@
-//! The evidence of V31 about a restore: whose orders it may have lost, and which receipts it got.
+//! The evidence of V31 about a restore: the accounts that may have lost orders, and the recovery
+//! receipts that the new cluster answered.
 
 use stampede_chaos_history::wire::uploads::{ACCOUNT_TAG, Check, Upload};
 use stampede_chaos_history::{Outcome, Record, Request};
 use stampede_chaos_proto::v1::SerialStatus;
 use stampede_chaos_util::hash::{Map, Set};
 
-/// The refusals of a buyer whose order is lost or unconfirmed. V1 reports a wrong one, because the
-/// model then has a stamping that the scans lack.
+/// The refusals that a buyer may get if the restore lost the order or left it unconfirmed. V31
+/// accepts them all. If such a refusal is wrong, the model has a stamping that the scans lack, and
+/// V1 reports that.
 const REFUSALS: [&str; 4] =
     ["BALANCE_EXHAUSTED", "ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "NO_REPLACEMENT"];
 
-/// Its default is that of a run without a restore.
+/// The default value describes a run without a restore.
 #[derive(Default)]
 pub(super) struct Restore {
     pub(super) restored_ns: u64,
     pub(super) kept_through: u64,
     /// The accounts that ordered before the restore.
     pub(super) old_accounts: Set<String>,
-    /// Each receipt with a definite response, and the time of that if it is an acknowledgement.
+    /// Each receipt that got a definite response. The value is the time of the acknowledgement, or
+    /// `None` if the receipt was refused.
     pub(super) receipts: Map<String, Option<u64>>,
 }
 
@@ -58,7 +61,8 @@ impl Restore {
         upload.ended_ns < self.restored_ns
     }
 
-    /// Whether the file's receipt is due, but got no response.
+    /// Whether the upload ended before the restore, and its recovery receipt has no definite
+    /// response.
     pub(super) fn awaits_receipt(&self, upload: &Upload) -> bool {
         let receipt = &upload.response.recovery_receipt;
         self.is_old(upload) && !receipt.is_empty() && !self.receipts.contains_key(receipt)
@@ -74,8 +78,9 @@ impl Restore {
             && REFUSALS.contains(&upload.response.reason.as_str())
     }
 
-    /// A buyer's first look at a file may reach the new cluster ahead of its receipt. That cluster
-    /// must then say that it cannot tell.
+    /// Whether the restore excuses a failed verification. A buyer may verify a file on the new
+    /// cluster before the file's receipt is redeemed. The cluster must then say that it cannot tell
+    /// whether the file is genuine.
     pub(super) fn explains_check(&self, upload: &Upload, check: &Check) -> bool {
         let response = &check.response;
         let cannot_tell = response.seal_may_be_lost

@@ -21,7 +21,7 @@ pub struct DocumentResults {
 }
 
 impl DocumentResults {
-    /// `faults` are those that took effect.
+    /// `faults` lists only the faults that took effect.
     pub(super) fn from_observed(seen: &Observed, faults: &[Window]) -> Self {
         let kills = || faults.iter().filter(|fault| *fault.kind == *FaultKind::KillSealer.name());
         let is_interrupted = |Attempt { upload, .. }: &&Attempt| {
@@ -48,11 +48,10 @@ impl DocumentResults {
                 attempts.iter().filter(|attempt| is_resolved_elsewhere(attempt, attempts)).count(),
             );
             let answered = attempts.iter().filter(|attempt| attempt.upload.response.is_final());
-            answered
-                .map(|attempt| &attempt.upload.use_case)
-                .collect::<BTreeSet<_>>()
-                .into_iter()
-                .for_each(|name| add(name, 1));
+            let use_cases: BTreeSet<_> = answered.map(|attempt| &attempt.upload.use_case).collect();
+            for use_case in use_cases {
+                add(use_case, 1);
+            }
         }
         let served = seen
             .accounts
@@ -72,7 +71,7 @@ impl DocumentResults {
     }
 }
 
-/// Whether its outcome was unknown, and a later attempt at another sealer had a final one.
+/// Whether the attempt's outcome was unknown, and a retry at another sealer got a final response.
 fn is_resolved_elsewhere(attempt: &Attempt, attempts: &[Attempt]) -> bool {
     let resolves = |Attempt { upload, .. }: &Attempt| {
         upload.response.is_final()

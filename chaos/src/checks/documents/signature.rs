@@ -32,7 +32,8 @@ pub(super) fn find(bytes: &[u8], text: &str) -> Option<usize> {
     bytes.windows(text.len()).position(|window| window == text.as_bytes())
 }
 
-/// Checks that the update which begins at `update_at` signs the whole file, in the name of `code`.
+/// Checks that the PDF update which begins at `update_at` has a signature that names the stamp
+/// `code` and covers the whole file.
 pub(super) fn verify(
     file: &[u8],
     update_at: usize,
@@ -66,8 +67,8 @@ pub(super) fn verify(
         .map_err(|_| "has a signature that the run's key did not make")
 }
 
-/// The bounds of the string that the byte range at `range_at` leaves out, if that is its own
-/// `/Contents` and the range has everything else.
+/// Returns the start and end of the bytes that the `/ByteRange` at `range_at` leaves unsigned.
+/// Returns `None` unless those bytes are exactly the signature's own `/Contents` string.
 fn hole(file: &[u8], range_at: usize) -> Option<(usize, usize)> {
     const CLOSING: &str = "]/Contents<";
     let range_end = range_at + find(&file[range_at..], CLOSING)?;
@@ -81,9 +82,11 @@ fn hole(file: &[u8], range_at: usize) -> Option<(usize, usize)> {
     (numbers == [0, hole_at, hole_end, file.len() - hole_end]).then_some((hole_at, hole_end))
 }
 
-/// Ignores the zeros that pad the string.
+/// Decodes a hexadecimal CMS signature, ignoring the zeros that pad it.
 fn signed_data(hex: &[u8]) -> Option<SignedData> {
     let byte = |pair| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
     let der: Vec<u8> = hex.chunks(2).map(byte).collect::<Option<_>>()?;
-    ContentInfo::decode(&mut SliceReader::new(&der).ok()?).ok()?.content.decode_as().ok()
+    let mut reader = SliceReader::new(&der).ok()?;
+    let info = ContentInfo::decode(&mut reader).ok()?;
+    info.content.decode_as().ok()
 }

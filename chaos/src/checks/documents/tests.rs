@@ -77,7 +77,7 @@ fn cms(key: &EcdsaKeyPair, message: &[u8]) -> Vec<u8> {
     ContentInfo { content_type, content: Any::encode_from(&signed).unwrap() }.to_der().unwrap()
 }
 
-/// `original`, then `label`, then a signature of it all.
+/// Builds a file from `original`, `label`, and a signature that covers both.
 fn signed(key: &EcdsaKeyPair, original: &str, label: &str) -> Vec<u8> {
     const HEX_DIGITS: usize = 600;
     let head = |range: &str| {
@@ -145,7 +145,7 @@ struct Run {
     uploads: Vec<Upload>,
     /// Stamp n was used at log index n.
     stamps: Vec<UsedStamp>,
-    /// `None`: as the ledger has them.
+    /// The account's list of stamps. `None` means that the list matches the ledger.
     listed: Option<Vec<UsedStamp>>,
     checks: Vec<Check>,
     /// The calls that follow `uploads` and `checks`.

@@ -18,7 +18,7 @@ pub struct Op {
 pub struct Answered {
     pub at_ns: u64,
     pub outcome: Outcome,
-    /// It arrived after the tool had abandoned the call.
+    /// The response arrived after the tool had abandoned the call.
     pub is_late: bool,
 }
 

@@ -15,13 +15,13 @@ pub const DISK_LOW: &str = "DISK_LOW";
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CallSummary {
     pub invoked_ns: u64,
-    /// The time at which it was scheduled to be sent.
+    /// The time at which the call was scheduled to be sent.
     pub intended_ns: u64,
-    /// The time at which it returned or was abandoned, or `u64::MAX` if neither happened.
+    /// The time at which the call returned or was abandoned, or `u64::MAX` if neither happened.
     pub ended_ns: u64,
     /// The time of the first definite response. Meaningless if `known` is [`Known::Nothing`].
     pub known_ns: u64,
-    /// The log index in that response, or 0.
+    /// The log index in the first definite response, or 0.
     pub index: u64,
     pub op: u32,
     pub session: u32,
@@ -145,7 +145,7 @@ impl OutcomeKind {
 }
 
 impl Known {
-    /// Also returns the log index in the response, or 0.
+    /// Returns the kind of the response, and its log index or 0.
     fn from_outcome(outcome: &Outcome) -> (Self, u64) {
         match outcome {
             Outcome::Written(written) => {

@@ -146,7 +146,8 @@ impl<'a> Calls<'a> {
         {
             self.evidence.series.entry(series).or_insert((first_number, capacity));
         }
-        // A duplicate is the receipt of a write that its cluster has, and puts nothing back.
+        // A receipt that is sent as a duplicate is for a write that the cluster still has, so it
+        // puts nothing back.
         if let (Some(loss), Request::RedeemReceipt { .. }) =
             (&mut self.evidence.loss, &invoke.request)
             && invoke.purpose != Purpose::Duplicate

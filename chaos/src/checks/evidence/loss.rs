@@ -1,9 +1,12 @@
 //! The part of a history that a restore announced as lost.
 //!
 //! A response is lost if the old cluster gave it, and it names a log index after `kept_through`.
-//! Nothing else is excused, but for that cluster's queries that name no index. The checks see such
-//! a call as *not done*, so V9 requires that it left no trace, and every other response must still
-//! be true of the new cluster. What the lost responses revealed is kept here for V24.
+//! The old cluster's responses to queries without an index count as lost too. No other response
+//! does.
+//!
+//! The checks see a call with a lost response as *not done*, so V9 requires that it left no trace.
+//! Every other response must still be true of the new cluster. What the lost responses revealed is
+//! kept here for V24.
 
 use stampede_chaos_history::restore::RecoveryFacts;
 use stampede_chaos_history::{
@@ -29,7 +32,8 @@ pub struct LostSerials {
     pub end: u64,
     pub order: OrderId,
     pub op: u64,
-    /// The response acknowledged their issue. Other lost responses may show an issue that was kept.
+    /// The lost response is the one that issued these serials, so the issue itself is lost. Any
+    /// other lost response may show serials whose issue was kept.
     pub is_issue: bool,
 }
 
@@ -97,7 +101,7 @@ impl Loss {
     }
 
     /// Whether the old cluster reported a replay. A restore may keep a command and lose its repeat,
-    /// which only the old log then has.
+    /// so the repeat may be only in the old cluster's log.
     pub(crate) const fn is_old_replay(&self, answer: &Answered) -> bool {
         self.is_old(answer.at_ns)
             && matches!(&answer.outcome, Outcome::Written(written) if written.receipt.replayed)
@@ -115,8 +119,8 @@ impl Loss {
         self.refunds.contains(payment)
     }
 
-    /// Whether this is a status, a digest or a present state from the lost history, whose indexes
-    /// and terms the new cluster uses again.
+    /// Whether the record is a status, a digest or a present state from the lost history. Such a
+    /// record must be ignored, because the new cluster reuses its indexes and terms.
     pub(super) fn covers_sample(&self, record: &Record) -> bool {
         match record {
             Record::Status(sample) => {
@@ -167,8 +171,8 @@ impl Loss {
 
     fn note_new(&mut self, invoke: &Invoke, outcome: &Outcome) {
         match (&invoke.request, outcome) {
-            // A node that has just joined has not applied the restore. V11 checks its answer at its
-            // index.
+            // A node that has just joined may serve a stale read before it has applied the restore.
+            // V11 checks that response at its read index.
             (Request::VerifySerial { .. }, Outcome::Read(read))
                 if !invoke.request.is_linearizable()
                     && read.read_index.is_some_and(|index| index <= self.kept_through()) => {}
@@ -267,12 +271,14 @@ impl Loss {
     pub fn count_as_served(&self, calls: &mut [CallSummary]) {
         for call in calls {
             let Some(kind) = self.responses.get(&call.op.into()) else { continue };
-            // A late response follows an unknown outcome, which stays.
+            // If the lost response came late, the call had already ended as unknown. Keep that
+            // outcome.
             if call.ended == OutcomeKind::NotDone {
                 call.ended = *kind;
             }
             if call.is_write() {
-                // Like a replay, it shows only that an index exists.
+                // Treat the write as a replay, which the checks of real-time order do not
+                // constrain.
                 call.known = Known::Replayed;
                 call.index = 0;
             }

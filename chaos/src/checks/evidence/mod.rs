@@ -89,7 +89,7 @@ pub struct Evidence {
     /// The history that a restore discarded, if the run had one. All other fields describe the
     /// history that survived.
     pub loss: Option<Loss>,
-    /// Only in a live drill.
+    /// Samples of the real ledger's totals. Only a live drill has them.
     pub real_totals: Vec<RealTotals>,
     /// The earlier drills whose requests a live drill retried. `None` if that is not recorded.
     pub earlier_runs: Option<Vec<EarlierRun>>,
@@ -206,8 +206,8 @@ impl Evidence {
             .map(|(node, scan)| (*node, scan))
     }
 
-    /// The index from which a scan shows the ledger's final state: that of the furthest scan, less
-    /// the entries before it that have no command for this ledger. Such entries belong to other
+    /// The lowest index at which a scan shows the ledger's final state. This is the last entry, up
+    /// to the furthest scan, that has a command for this ledger. Later entries belong to other
     /// ledgers or hold cluster-level commands, such as the audit record of a scan.
     pub(crate) fn final_index(&self) -> u64 {
         let furthest = self.scans.values().map(|scan| scan.header.applied_index).max().unwrap_or(0);
@@ -224,7 +224,8 @@ impl Evidence {
     }
 }
 
-/// The file is rightly missing in a live drill, and if the node or the tool is too old for books.
+/// Reads a node's final books. A missing file is not an error: live drills write none, and neither
+/// do older versions of the node or the tool.
 fn read_books(path: &Path) -> io::Result<Vec<GetBooksResponse>> {
     if !path.try_exists()? {
         return Ok(Vec::new());

@@ -9,12 +9,13 @@ use stampede_chaos_util::hash::Set;
 pub(crate) struct OpenOrders {
     /// Orders whose placing was acknowledged and kept.
     kept: Set<OrderId>,
-    /// How many of them were issued above their series' gap.
+    /// The number of kept orders that were issued serials above their series' gap.
     pub(crate) paid: u64,
 }
 
 impl OpenOrders {
-    /// Takes the responses of both clusters, in their order.
+    /// Records one response. Call it for the responses of both clusters, in the order of the
+    /// history.
     pub(super) fn note(&mut self, announced: &Announcement, request: &Request, outcome: &Outcome) {
         let Outcome::Written(Written { receipt, answer }) = outcome else { return };
         match (request, answer) {

@@ -16,7 +16,8 @@ const BUCKETS: u64 = 192;
 /// The fewest log indexes per bucket. Narrower buckets would be nearly empty.
 const WIDTH_MIN: u64 = 4_096;
 
-/// The index of a read that has none, and whose answer holds until the end of the log.
+/// Placeholder index for a read that reports none, and whose response must still be true at the end
+/// of the log.
 pub(crate) const AT_THE_END: u64 = u64::MAX;
 
 /// A read with its read index.
@@ -48,13 +49,14 @@ pub struct IndexBuckets {
     width: u64,
     /// The first bucket also holds the reads below this index.
     first_index: u64,
-    /// Each with the position of the first execution. Only repeats have one, so they fit in memory.
+    /// The present states in responses, each with the position of its write's first execution. Only
+    /// repeated writes have one, so the list fits in memory.
     pub(super) present_states: Vec<(Place, PresentState)>,
     feed_pages: Vec<FeedPage>,
 }
 
 impl IndexBuckets {
-    /// Divides the log's indexes evenly among the buckets, of which one at a time is loaded.
+    /// Divides the log's indexes evenly among the buckets. Only one bucket is loaded at a time.
     ///
     /// # Errors
     /// The file cannot be created.
@@ -88,7 +90,10 @@ impl IndexBuckets {
                 has_more: *has_more,
             });
         }
-        let is_final = matches!(&op.invoke.request, Request::Query(query) if matches!(**query, Query::CheckStamp { .. }));
+        let is_final = matches!(
+            &op.invoke.request,
+            Request::Query(query) if matches!(**query, Query::CheckStamp { .. })
+        );
         let Some(index) = read.read_index.or(is_final.then_some(AT_THE_END)) else { return };
         self.put_at(&ReadAt {
             index,

@@ -30,7 +30,8 @@ pub struct Scan {
     pub policies: Vec<PolicySeen>,
     /// The hash of the records' bytes.
     pub fingerprint: [u8; 32],
-    /// The node whose records are kept: replicas with the same bytes share them.
+    /// The node under which this scan's records are stored. Replicas with identical scans share one
+    /// copy.
     pub kept_as: u16,
 }
 
@@ -148,7 +149,8 @@ fn gap(node: u16, cause: &io::Error) -> String {
 pub struct Common {
     pub series: Vec<Series>,
     pub policies: Vec<PolicySeen>,
-    /// The stampings that have an origin or other serials, which their records in the shards lack.
+    /// The stampings that have an origin or further serials. They are kept whole here, because the
+    /// records in the shards lack those two fields.
     pub(crate) unusual_stampings: Vec<Stamping>,
     pub(crate) approvals: Vec<Approval>,
     pub(crate) seals: Vec<Seals>,
@@ -159,8 +161,8 @@ pub struct Common {
 pub struct ScanSorter {
     folder: RunFolder,
     sorter: Sorter<(u16, Scanned)>,
-    /// By node. If a scan cannot be read to its end, its records that are already sorted are
-    /// ignored.
+    /// The result of reading each node's scan. If a scan cannot be read to its end, the records
+    /// that were already sorted are ignored.
     read: BTreeMap<u16, io::Result<Common>>,
 }
 

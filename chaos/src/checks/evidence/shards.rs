@@ -23,7 +23,7 @@ const HISTORY_BYTES: u64 = 256 << 10;
 const GROUP_SHARDS_MAX: usize = 32;
 /// Groups that are checked concurrently, whatever the number of cores.
 pub const CONCURRENT_GROUPS: usize = 2;
-/// Each shard takes four bytes of memory for each sorted run in a file.
+/// Limits memory use: each shard takes four bytes for each sorted run in a file.
 const SHARDS_MAX: u64 = 16_384;
 /// A small run is sharded too, so that all runs take the same code path.
 const SHARDS_MIN: u64 = 3;
@@ -46,7 +46,7 @@ pub enum Piece {
     Expired(OrderId, Expiry),
     /// A command of a recovery, with the receipt that it stands for, if any.
     Recovery(Place, Option<Request>, Reply),
-    /// A stamping with a reference or from an account, as the `StampDocument` that it amounts to.
+    /// A stamping with a reference or from an account, converted to the equivalent `StampDocument`.
     Derived(Command),
 }
 
@@ -115,7 +115,7 @@ impl Shards {
         self.count.div_ceil(CONCURRENT_GROUPS).min(GROUP_SHARDS_MAX)
     }
 
-    /// Empty beyond the last group.
+    /// The shard numbers of a group. The range is empty if the group does not exist.
     fn shards_in(&self, group: usize) -> Range<usize> {
         let first = |group: usize| (group * self.group_size()).min(self.count);
         first(group)..first(group + 1)
@@ -154,17 +154,18 @@ pub struct Shard {
     pub commands: Vec<Command>,
     /// The index in `commands` of each log position.
     at: Map<Place, usize>,
-    /// Likewise for the calls about documents: by their own position and `false`, and replays also
-    /// by that of their first execution and `true`.
+    /// The indexes in `commands` of the document commands. Each is stored under `(its position,
+    /// false)`. A replay is also stored under `(position of the first execution, true)`.
     documents: Map<(Place, bool), Vec<usize>>,
     /// The positions of the commands that are a [`Piece::Derived`].
     pub(crate) derived: Set<Place>,
-    /// The commands that receipts led to, and the ordinary steps that the commands of a recovery
-    /// took. Several steps may share a position.
+    /// The commands that recovery receipts put in the log.
     pub(crate) receipts: Vec<Command>,
+    /// The ordinary steps that the commands of a recovery took. Several steps may share a position.
     pub(crate) steps: Vec<Command>,
-    /// The method that each call stated, by op. A node may derive one from a notification or a
-    /// statement, so the requests here have none and compare without it.
+    /// The payment method that each call stated, by op. The method is removed from this shard's
+    /// requests, so that calls and commands compare equal even if a node derived the method from a
+    /// notification or a statement.
     pub(crate) methods: Map<u64, Text>,
     pub expired: Map<OrderId, Expiry>,
     /// By node. Replicas with identical records share one entry.
@@ -272,8 +273,10 @@ impl Shard {
         }
     }
 
-    /// The command that a response to `request` stands for, if it names `place`. A call about a
-    /// document may replay another kind of request, so its replay is looked for instead.
+    /// Finds the logged command behind a response to `request` that names `place`.
+    ///
+    /// A document call can be a replay of a different kind of request. The command at `place` would
+    /// then not match, so the repeat in the log is returned instead.
     pub(crate) fn named_by(
         &self,
         place: Place,
@@ -294,7 +297,8 @@ impl Shard {
         self.at.get(&place).map(|at| &self.commands[*at])
     }
 
-    /// As [`Self::at`], or else the step of a recovery at that position which `request` repeats.
+    /// Returns the command at `place`, as [`Self::at`] does. If there is none, returns the recovery
+    /// step at `place` that equals `request`.
     pub(crate) fn execution(&self, place: Place, request: &Request) -> Option<&Command> {
         self.at(place).or_else(|| {
             self.steps.iter().find(|step| step.place == place && step.request == *request)

@@ -137,7 +137,7 @@ impl<T: Coded + 'static> Sorter<T> {
                 file.write_all_at(&run, at_byte)?;
                 at_byte += run.len() as u64;
             }
-            Ok(Sorted { file, runs, of: PhantomData })
+            Ok(Sorted { file, runs, value_type: PhantomData })
         });
         Self { unsorted: Unsorted::new(), full, emptied, writer }
     }
@@ -177,7 +177,7 @@ impl<T: Coded + 'static> Sorter<T> {
 pub struct Sorted<T> {
     file: File,
     runs: Vec<Run>,
-    of: PhantomData<fn() -> T>,
+    value_type: PhantomData<fn() -> T>,
 }
 
 impl<T: Coded> Sorted<T> {
@@ -192,14 +192,14 @@ impl<T: Coded> Sorted<T> {
     /// # Errors
     /// The file cannot be read.
     pub fn load(&self, buckets: &Range<usize>) -> io::Result<Loaded<'_, T>> {
-        let of_run = |run: &Run| {
+        let read_run = |run: &Run| {
             let at = run.byte_range(buckets);
             let mut bytes = vec![0; at.len()];
             self.file
                 .read_exact_at(&mut bytes, run.at_byte + at.start as u64)
                 .map(|()| (at.start, bytes))
         };
-        Ok(Loaded { sorted: self, parts: self.runs.iter().map(of_run).collect::<io::Result<_>>()? })
+        Ok(Loaded { sorted: self, parts: self.runs.iter().map(read_run).collect::<io::Result<_>>()? })
     }
 }
 

@@ -15,7 +15,7 @@ use crate::fixtures::{
     unknown, with_case, written,
 };
 
-/// How often each was tried and how often it happened.
+/// How often the run reached a failure's situation, and how often the failure happened.
 type Tally = (u64, u64);
 
 fn tallies(of_orders: &OrderFailures) -> [Tally; 3] {

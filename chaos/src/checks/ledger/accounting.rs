@@ -40,8 +40,8 @@ pub struct Accounts(BTreeMap<(u16, SeriesCode), SerialCounts>);
 
 impl Accounts {
     pub fn merge(&mut self, other: Self) {
-        for (of, held) in other.0 {
-            self.0.entry(of).or_default().add(held);
+        for (key, held) in other.0 {
+            self.0.entry(key).or_default().add(held);
         }
     }
 }
@@ -72,7 +72,7 @@ pub fn serial_accounting(evidence: &Evidence, mut accounts: Accounts) -> Finding
             let held = accounts.0.remove(&(node, code)).unwrap_or_default();
             adds_up(node, scan.header.applied_index, series, held, &mut finding);
         }
-        for (_, code) in accounts.0.keys().filter(|(of, _)| *of == node) {
+        for (_, code) in accounts.0.keys().filter(|(owner, _)| *owner == node) {
             let text = series_text(*code);
             finding.violated(&[], Some(scan.header.applied_index), || {
                 format!(
@@ -128,8 +128,9 @@ fn held_by_orders(
     }
 }
 
-/// Takes the sales that were put back out of the allocated numbers, and adds the replacements. A
-/// substitute in a gap was put back, and so was not allocated either.
+/// Adjusts `held.allocated` for a recovery, so that it holds only the numbers that the series
+/// allocated consecutively. Sales that were put back lie in a gap, and are removed. Replacement
+/// serials are added, unless they lie in a gap too.
 fn apply_recovery(
     node: u16,
     index: u64,
@@ -145,7 +146,7 @@ fn apply_recovery(
     };
     let mut restored = 0;
     let mut replacements = 0;
-    // A ledger without these counts has had no recovery, and every serial must be in turn.
+    // If both counts are zero, no recovery touched the series, and all serials must be consecutive.
     if series.restored > 0 {
         restored = held
             .allocated
@@ -196,7 +197,8 @@ fn adds_up(node: u16, index: u64, series: &Series, mut held: SerialCounts, findi
     }
     let sums = (held.issued, held.voided, held.reserved);
     let kept = (series.issued, series.voided, series.reserved);
-    if sums != kept || sums.0.saturating_add(sums.1).saturating_add(sums.2) > series.capacity {
+    let taken = held.issued.saturating_add(held.voided).saturating_add(held.reserved);
+    if sums != kept || taken > series.capacity {
         finding.violated(&[], Some(index), || {
             let capacity = series.capacity;
             format!(

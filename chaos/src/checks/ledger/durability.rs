@@ -42,7 +42,7 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
                 if lagging.contains(node) && place.log_index > scan.header.applied_index {
                     continue;
                 }
-                // The correction is the permanent record of an entry that a recovery undid.
+                // An entry that a recovery undid is not lost if the scan has its correction.
                 if case.lot.is_recorded_again(place) && records.corrections.contains_key(&place) {
                     continue;
                 }
@@ -88,7 +88,7 @@ pub fn replicas_match_log(evidence: &Evidence, replay: &Replay) -> Finding {
 
 fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> Option<String> {
     let place = written.receipt.place;
-    // The correction is the permanent record of an entry that it undid.
+    // A clerk's wrong entry is not lost if the scan has its correction.
     if op.invoke.purpose == Purpose::Mistake && records.corrections.contains_key(&place) {
         return None;
     }
@@ -210,8 +210,9 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
     }
 }
 
-/// The first execution of a report gives the payment its method. Midtrans' notifications name a
-/// bank transfer, which a node keeps from feature level 2 on.
+/// Checks that a payment is stored with the method that its first `RecordPayment` stated. The
+/// method `virtual_account` is also allowed after a notification, because from feature level 2 on a
+/// node derives it from Midtrans' bank transfers.
 fn find_wrong_method(
     case: &Case,
     records: &ScanRecords,

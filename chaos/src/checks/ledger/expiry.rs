@@ -147,7 +147,7 @@ mod tests {
     fn window_counts_from_the_first_call() {
         let slack_ms = CLOCK_SLACK_MS;
         assert_eq!(check(true, true, Some(62_000)), (1, 0));
-        // Clocks of one machine may differ by so much.
+        // The check tolerates a difference of this size between clocks.
         assert_eq!(check(true, true, Some(62_000 - slack_ms)), (1, 0));
         assert_eq!(check(true, true, Some(62_000 - slack_ms - 1)), (1, 1));
         assert_eq!(check(true, false, Some(3_000)), (1, 0));

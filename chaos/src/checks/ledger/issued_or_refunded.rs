@@ -15,8 +15,8 @@ use crate::case::{IN_A_SCAN, Mistakes, Transfers};
 use crate::evidence::{Listed, Op, Page, Scan, ScanRecords};
 use crate::{Case, Evidence, Finding, Invariant};
 
-/// A payment or a refund. Those that a wrong entry or a correction made have that position too,
-/// because they share the name with another record. So has a refund that may fall due again.
+/// Identifies a payment or a refund. The position is set if several records can share the name: for
+/// a wrong entry, for a correction, and for a refund that fell due again after a failed transfer.
 type Key<'a> = (&'a PaymentName, Option<Place>);
 
 /// Everything that was observed, each fact with the op that saw it first: the outcome and refund of
@@ -28,10 +28,11 @@ struct Observations<'a> {
     outcomes: Map<Key<'a>, (PaymentOutcome, u64)>,
     applied: Map<OrderId, (&'a PaymentName, u64)>,
     refunds: Map<Key<'a>, (&'a RefundSeen, u64)>,
-    /// Includes a log index at which the order was already voided.
+    /// For each voided order, a log index at which it was already voided, and the op that saw it.
     voided: Map<OrderId, (u64, u64)>,
     stamped: Map<OrderId, u64>,
-    /// Orders with a document that a receipt put back without a stamp. It counts as a loss.
+    /// Orders with a document that a receipt put back without a stamp. The ledger counts such a
+    /// document as a loss.
     with_surplus: Set<OrderId>,
 }
 
@@ -76,12 +77,12 @@ impl<'a> Observations<'a> {
     ) {
         finding.checked += 1;
         let id = &name.payment_id;
-        let first = *self.outcomes.entry(key).or_insert((outcome, op));
-        if first.0 != outcome {
-            finding.violated(&op_ids([first.1, op]), None, || {
+        let (first_outcome, first_op) = *self.outcomes.entry(key).or_insert((outcome, op));
+        if first_outcome != outcome {
+            finding.violated(&op_ids([first_op, op]), None, || {
                 format!(
                     "payment {id} was reported both as {} and as {}",
-                    plain(&first.0),
+                    plain(&first_outcome),
                     plain(&outcome)
                 )
             });
@@ -89,41 +90,42 @@ impl<'a> Observations<'a> {
         if outcome != PaymentOutcome::Applied {
             return;
         }
-        let first = *self.applied.entry(order).or_insert((name, op));
-        if first.0 != name {
-            finding.violated(&op_ids([first.1, op]), None, || {
+        let (first_name, first_op) = *self.applied.entry(order).or_insert((name, op));
+        if first_name != name {
+            finding.violated(&op_ids([first_op, op]), None, || {
                 format!(
                     "order {} was issued both for payment {} and for payment {id}",
                     order_text(order),
-                    first.0.payment_id
+                    first_name.payment_id
                 )
             });
         }
     }
 
-    /// A refund keeps its amount, reason and position, and is settled once. Only an undone reversal
-    /// lets the amount and the reason change, and only a failure the settlement.
+    /// A refund keeps its amount, reason and position, and is settled once. The amount and the
+    /// reason may change only if a reversal is undone. The settlement may change only if its
+    /// transfer fails.
     fn see_refund(&mut self, finding: &mut Finding, shown: &'a RefundSeen, op: u64) {
         finding.checked += 1;
         let id = &shown.payment.payment_id;
         let key = self.refund_key(shown);
-        let first = *self.refunds.entry(key).or_insert((shown, op));
+        let (first, first_op) = *self.refunds.entry(key).or_insert((shown, op));
         let owed = |refund: &RefundSeen| (refund.total_idr(), refund.reason, refund.due);
         let may_grow = self.transfers.has_undone_reversal(&shown.payment);
-        if owed(first.0) != owed(shown) && !may_grow {
-            finding.violated(&op_ids([first.1, op]), None, || {
+        if owed(first) != owed(shown) && !may_grow {
+            finding.violated(&op_ids([first_op, op]), None, || {
                 format!(
                     "the refund due for payment {id} was reported both as {} and as {}",
-                    plain(&owed(first.0)),
+                    plain(&owed(first)),
                     plain(&owed(shown))
                 )
             });
         }
         let stands =
             |it: &SettlementSeen| self.transfers.failed_at(&shown.payment, &it.reference).is_none();
-        match (&first.0.settled, &shown.settled) {
+        match (&first.settled, &shown.settled) {
             (Some(one), Some(two)) if one != two && stands(one) && stands(two) => {
-                finding.violated(&op_ids([first.1, op]), None, || {
+                finding.violated(&op_ids([first_op, op]), None, || {
                     format!(
                         "the refund of payment {id} was reported as settled with two references, \
                          {} and {}",
@@ -238,11 +240,11 @@ impl<'a> Observations<'a> {
             finding.checked += 1;
             let is_for_reversal = refund.reason == RefundReason::ReversalUndone
                 && self.transfers.has_undone_reversal(payment);
-            if !RefundReason::of(*outcome)
-                .map_or(refund.reason.is_void() || is_for_reversal, |reason| {
-                    reason == refund.reason
-                })
-            {
+            let has_right_reason = match RefundReason::of(*outcome) {
+                Some(reason) => reason == refund.reason,
+                None => refund.reason.is_void() || is_for_reversal,
+            };
+            if !has_right_reason {
                 finding.violated(&op_ids([*op, *other]), None, || {
                     format!(
                         "payment {} was reported as {}, but its refund has the reason {}",

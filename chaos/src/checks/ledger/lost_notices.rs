@@ -31,7 +31,8 @@ pub fn recovered(case: &Case) -> u64 {
 pub fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
     let runs = case.evidence.facts.reconciliations.as_ref()?;
     let mut finding = finding();
-    // A scenario without reconciliation has had its chance too.
+    // A missing payment is a violation once a reconciliation has finished, or if the scenario runs
+    // no reconciliation at all.
     let has_had_its_chance = !case.evidence.history_is_cut
         && (runs.is_empty() || runs.iter().any(ReconcileRun::is_complete));
     let last_index =
@@ -79,7 +80,8 @@ pub fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
     Some(finding)
 }
 
-/// Each run of the command must end without a difference, and one must have had work to do.
+/// Checks that each run of `stampede reconcile` ends without a difference, and that at least one
+/// payment was recovered.
 #[must_use]
 pub fn reconciliation_completes(evidence: &Evidence, recovered: u64) -> Option<Finding> {
     let mut finding = finding();

@@ -75,7 +75,8 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
         let mut counted = sums.0.get(&scan.kept_as).copied().unwrap_or_default();
         counted.policy_version =
             scan.policies.iter().map(|policy| policy.version).max().unwrap_or(0);
-        // No record shows a settlement whose refund fell due again, so that count is the log's.
+        // The scan has no record of a settlement whose refund fell due again. So the number of
+        // those settlements comes from the log.
         counted.refunds_settled += replay.reopened.get(&scan.header.applied_index).unwrap_or(&0);
         let kept = scan.header.totals.as_ref().map(wire::totals);
         if kept != Some(counted) {
@@ -97,8 +98,8 @@ fn balances(totals: &LedgerTotals) -> bool {
     totals.unaccounted_idr() == 0
 }
 
-/// No record stores the fee and the held money that are left of a payment. They are its amount
-/// minus what the buyer has in valid stamps and in money.
+/// Adds a payment to the totals. No record stores how much of a payment remains as a fee or as held
+/// money. That remainder is the amount paid, minus what the buyer has in valid stamps and in money.
 fn count_payment(totals: &mut LedgerTotals, records: &ScanRecords, payment: &PaymentSeen) {
     add(&mut totals.received_idr, payment.amount_idr);
     add(&mut totals.reversed_idr, withdrawn_idr(&payment.reversals));
@@ -116,7 +117,7 @@ fn count_payment(totals: &mut LedgerTotals, records: &ScanRecords, payment: &Pay
     add(&mut totals.held_idr, left_idr.wrapping_sub(fees_idr));
 }
 
-/// A corrected entry leaves the amounts, but stays in the counts.
+/// A corrected entry no longer adds to the sums of money, but the totals still count it.
 fn count_correction(totals: &mut LedgerTotals, correction: &CorrectionSeen) {
     totals.corrections += 1;
     add(&mut totals.lost_idr, correction.loss_idr);

@@ -3,8 +3,10 @@
 //! Each charge is a payment with the same order and amount, and each payment was charged. Each
 //! payout is a settled refund with the same amount and reference, each settled refund was paid out,
 //! and none is paid out twice. A payout that bounced does not count. After a restore, a payment or
-//! a refund of the lost history may be missing, unless a recovery was finished. `returns` compares
-//! the fees, the reversals and the failed transfers, and V30 the refunds that the nodes paid.
+//! a refund of the lost history may be missing, unless a recovery was finished.
+//!
+//! The module `returns` compares the fees, the reversals and the failed transfers. V30 checks the
+//! refunds that the nodes paid.
 
 use std::cell::LazyCell;
 
@@ -88,7 +90,7 @@ fn charged_is_recorded(
                         )
                     });
                 }
-                // This replica was scanned before it reached that index, which V1 reports.
+                // This replica was scanned before it applied the payment. V1 reports the lag.
                 None => {}
             }
         }
@@ -111,7 +113,8 @@ fn recorded_is_charged(
         for (name, seen) in records.payments.iter().filter(|(name, _)| !charges.contains_key(*name))
         {
             finding.checked += 1;
-            // The charge is in the missing part of the history.
+            // The charge may be in a missing part of the history, or the payment may be a clerk's
+            // wrong entry that was not yet corrected.
             if case.evidence.history_is_cut
                 || noticed.contains(name)
                 || case.mistakes.is_left_uncorrected(seen.recorded)
@@ -147,7 +150,8 @@ fn paid_out<'a>(case: &'a Case, finding: &mut Finding) -> PaidOut<'a> {
         }
         if paid_out.insert(&event.payment, (reference, event.amount_idr)).is_some() {
             let id = &event.payment.payment_id;
-            // In a run with a recovery, the clerk pays whatever a list offers.
+            // In a run with a recovery, the clerk pays every refund that the cluster lists. So a
+            // second payout is the cluster's fault, and not the tool's.
             if case.evidence.log.recovery_began.is_some() {
                 finding.violated(&[], None, || {
                     format!("the refund of payment {id} was paid out twice")
@@ -177,18 +181,24 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
             let id = &name.payment_id;
             let is_settled =
                 records.refunds.get(*name).is_some_and(|refund| refund.settled.is_some());
-            // This replica was scanned before it reached that index, which V1 reports.
+            // This replica may not have applied the settlement yet. V1 reports the lag.
             if is_behind && !is_settled {
                 continue;
             }
-            // More has fallen due since.
+            // If more fell due after the payout, the ledger keeps the payout as a part of the
+            // refund.
             let mut parts = records.refunds.get(*name).into_iter().flat_map(RefundSeen::parts);
             if parts.any(|part| (&part.reference, part.amount_idr) == (*reference, *amount_idr)) {
                 continue;
             }
             let calls =
                 case.groups.get(&NaturalId::Settlement(name)).map_or(&[][..], SmallVec::as_slice);
-            let has_bounced = |op: &Op| matches!(&op.invoke.request, Request::SettleRefund { reference, .. } if case.transfers.failed_at(name, reference).is_some());
+            let has_bounced = |op: &Op| {
+                let Request::SettleRefund { reference, .. } = &op.invoke.request else {
+                    return false;
+                };
+                case.transfers.failed_at(name, reference).is_some()
+            };
             let accepted: Vec<u64> = calls
                 .iter()
                 .filter(|op| op.accepted_at().is_some() && !has_bounced(op))
@@ -254,7 +264,7 @@ fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
                 });
             }
             let Some(settled) = &refund.settled else { continue };
-            // The gateway paid it, which the comparison of the reversals confirms.
+            // A reversal at the gateway may have paid the refund. `returns` checks reversals.
             let mut reversals =
                 records.payments.get(name).into_iter().flat_map(|payment| &payment.reversals);
             if reversals.any(|reversal| {
@@ -262,7 +272,8 @@ fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
             }) {
                 continue;
             }
-            // V1 covers a report of the failure that was accepted.
+            // The ledger may never have learnt of the failure. If it acknowledged the failure and
+            // then lost it, V1 reports that.
             if case.transfers.has_failed_at_provider(name, &settled.reference) {
                 finding.mark_inconclusive("payouts that bounced are still settled in the ledger");
                 continue;

@@ -1,5 +1,5 @@
-//! Part of V7: each payment has the fee that the provider added, and the reversals that it made and
-//! that have not failed.
+//! Part of V7: each payment's fee and reversals match the provider's books. Reversals that later
+//! failed do not count.
 
 use stampede_chaos_history::{
     PaymentName, PaymentSeen, ProviderStep, Request, ReversalKind, Text, undone_reversals,
@@ -21,7 +21,10 @@ struct Booked<'a> {
 /// Whether a recovery recorded this payout as a reversal, because no refund of its amount was due.
 pub(super) fn is_reversal(case: &Case, paid: &PaymentName, paid_as: &Text) -> bool {
     case.lot.steps.iter().any(|step| {
-        matches!(&step.request, Request::ReversePayment { payment, reference, .. } if (payment, reference) == (paid, paid_as))
+        let Request::ReversePayment { payment, reference, .. } = &step.request else {
+            return false;
+        };
+        (payment, reference) == (paid, paid_as)
     })
 }
 
@@ -70,8 +73,9 @@ pub(super) fn fees_and_reversals_agree(case: &Case, finding: &mut Finding) {
     }
 }
 
-/// Returns the number of reversals that the ledger had not accepted by `applied_index`, or what it
-/// has wrong.
+/// Compares a scanned payment with the provider's books. An error describes a contradiction.
+/// Otherwise returns the number of reversals and failures that the ledger had not learnt of by
+/// `applied_index`.
 fn difference(
     case: &Case,
     booked: &Booked,
@@ -100,7 +104,8 @@ fn difference(
     };
     let returns: Vec<_> =
         booked.returns.iter().filter(|(reference, ..)| !is_undone(reference)).copied().collect();
-    // V1 covers a report of the failure that was accepted.
+    // The ledger may never have learnt of these failures. If it acknowledged one and then lost it,
+    // V1 reports that.
     let untold_failures = seen.reversals.iter().filter(|one| has_failed(&one.reference)).count();
     let recorded: Vec<_> = seen
         .reversals

@@ -1,6 +1,7 @@
 //! Part of V5: in a scan, a payment's fee, stamps, refund and reversals fit together.
 //!
-//! These rules use only the scanned records, so they also guard the model.
+//! These rules use only the scanned records, so they also catch a bug that the checker's model
+//! shares with the product.
 
 use stampede_chaos_history::{
     OrderSeen, OrderState, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, undone_reversals,
@@ -15,7 +16,8 @@ fn issued_by<'a>(records: &'a ScanRecords, payment: &PaymentSeen) -> Option<&'a 
     records.orders.get(&payment.order).filter(|_| payment.outcome == PaymentOutcome::Applied)
 }
 
-/// What the buyer has of a payment: valid stamps, its refund, and money that went back unowed.
+/// The value that the buyer got for a payment: valid stamps, the refund, and reversed money that
+/// paid no refund.
 pub(super) fn given_idr(records: &ScanRecords, payment: &PaymentSeen) -> i64 {
     let stamps_idr = issued_by(records, payment).map_or(0, OrderSeen::valid_value_idr);
     let refund_idr = records.refunds.get(&payment.payment).map_or(0, RefundSeen::total_idr);
@@ -24,9 +26,11 @@ pub(super) fn given_idr(records: &ScanRecords, payment: &PaymentSeen) -> i64 {
 
 pub(super) fn money_is_given_once(finding: &mut Finding, node: u16, records: &ScanRecords) {
     for payment in records.payments.values() {
-        let of_stamps = issued_by(records, payment).and_then(|order| stamps_fault(payment, order));
-        let of_refund = || refund_fault(records, payment);
-        if let Some(fault) = of_stamps.or_else(of_refund).or_else(|| loss_fault(records, payment)) {
+        let fault = issued_by(records, payment)
+            .and_then(|order| stamps_fault(payment, order))
+            .or_else(|| refund_fault(records, payment))
+            .or_else(|| loss_fault(records, payment));
+        if let Some(fault) = fault {
             finding.violated(&[], None, || {
                 format!("node {node}: payment {}: {fault}", payment.payment.payment_id)
             });
@@ -50,8 +54,9 @@ pub(super) fn money_is_given_once(finding: &mut Finding, node: u16, records: &Sc
     }
 }
 
-/// Stamps stay void when their reversal is undone. The buyer then has or is owed their money, and
-/// is owed nothing that would be a loss.
+/// Whether the refund is right for a payment with an undone reversal. The stamps that the reversal
+/// voided stay void, so the buyer must have their price back or be owed it. But a refund that is
+/// still due must not give the buyer more than was paid.
 pub(super) fn fits_undone_reversal(
     payment: &PaymentSeen,
     order: &OrderSeen,
@@ -70,9 +75,9 @@ pub(super) fn fits_undone_reversal(
         Some(_) => false,
     };
     let is_due = refund.is_some_and(|refund| refund.settled.is_none());
-    fits_its_reason
-        && back_idr >= order.face_value_idr().wrapping_mul(order.revoked.into())
-        && !(is_due && back_idr.wrapping_add(order.valid_value_idr()) > payment.amount_idr)
+    let revoked_idr = order.face_value_idr().wrapping_mul(order.revoked.into());
+    let exceeds_payment = || back_idr.wrapping_add(order.valid_value_idr()) > payment.amount_idr;
+    fits_its_reason && back_idr >= revoked_idr && !(is_due && exceeds_payment())
 }
 
 fn stamps_fault(payment: &PaymentSeen, order: &OrderSeen) -> Option<String> {
@@ -105,7 +110,8 @@ fn refund_fault(records: &ScanRecords, payment: &PaymentSeen) -> Option<String> 
     if payment.failures.iter().any(|failure| failure.amount_idr > 0) {
         return revised_refund_fault(payment, refund, by_hand_idr);
     }
-    // Not the refund's own position, which the correction of a settlement moves.
+    // Find where the refund first fell due. `refund.due` cannot be used, because correcting a
+    // settlement moves it.
     let due = issued_by(records, payment).map_or(Some(payment.recorded), |order| order.settled)?;
     let is_while_due =
         |place| place > due && refund.settled.as_ref().is_none_or(|settled| place < settled.place);
@@ -120,8 +126,8 @@ fn refund_fault(records: &ScanRecords, payment: &PaymentSeen) -> Option<String> 
     })
 }
 
-/// After a failure, what counts as paid is what the remaining transfers paid. A settlement and a
-/// later reversal may be one payout, so their sum is only a bound.
+/// Checks a refund after a transfer has failed: only the remaining transfers count as paid. A
+/// settlement and a later reversal may record the same payout, so their sum is only an upper bound.
 fn revised_refund_fault(
     payment: &PaymentSeen,
     refund: &RefundSeen,

@@ -38,7 +38,7 @@ impl Claim {
     pub(super) fn from_spare_sale(sale: &SpareSale) -> Option<Self> {
         let series = series_code(&sale.series)?;
         let order = order_id(&sale.order)?;
-        // Like a scan, it is no call of the history.
+        // The history has no call for a spare cluster's sale, so it gets the op number of a scan.
         Some(Self { series, first: sale.first_number, end: sale.end_number, order, op: IN_A_SCAN })
     }
 }
@@ -206,12 +206,12 @@ fn bindings(case: &Case) -> Vec<Binding> {
 /// A stamp stays on one document, and a document has one stamp per order, besides those that
 /// receipts put back.
 fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
-    let of_receipt = |op: &Op| match &op.invoke.request {
+    let redeemed_stamping = |op: &Op| match &op.invoke.request {
         Request::RedeemReceipt { stamping: Some(stamping), .. } => Some(**stamping),
         _ => None,
     };
     let put_back: Set<(Digest, SeriesCode, u64)> =
-        case.lot.ops.iter().filter_map(of_receipt).collect();
+        case.lot.ops.iter().filter_map(redeemed_stamping).collect();
     let mut by_stamp: Map<(SeriesCode, u64), Binding> = Map::default();
     let mut by_document: Map<(OrderId, Digest), Binding> = Map::default();
     for binding in bindings(case) {
@@ -396,7 +396,7 @@ impl<'a> Requested<'a> {
         let Some((first, capacity)) = self.series.get(&sighting.series) else {
             return unasked("no client opened this series");
         };
-        // The end is exclusive on both sides: the last number may be the series' last.
+        // Both ends are exclusive, so a range may include the series' last number.
         if sighting.first < *first || sighting.end() > first.saturating_add(*capacity) {
             return Some(Phantom::Outside("it lies outside its series"));
         }

@@ -29,7 +29,7 @@ pub struct AlertHistory {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct AlertSpan {
     pub name: String,
-    /// The `instance` labels that it had.
+    /// The `instance` labels of the alert during this time.
     pub instances: BTreeSet<String>,
     pub fired_ms: f64,
     /// `None` if it was still firing at the end.
@@ -86,8 +86,8 @@ impl AlertHistory {
                 duration(self.longest_gap_ms)
             ));
         }
-        // The injection of a fault that hits several nodes takes a moment, but a scrape takes
-        // longer.
+        // `injected_ms` is when a fault hit its last target. An alert about the first target cannot
+        // precede that time, because a scrape takes longer than the injection.
         let first_fault =
             faults.iter().filter_map(|fault| fault.injected_ms).fold(f64::INFINITY, f64::min);
         for name in fire {

@@ -21,7 +21,7 @@ pub struct BulkIssues {
     orders: u64,
     stamps: u64,
     stampings: u64,
-    /// Whether a stamping was sent for one of its orders, whatever the outcome.
+    /// Whether a stamping was sent for an order of the bulk load, whatever the outcome.
     has_sent_stampings: bool,
     last_ns: u64,
 }
@@ -84,7 +84,7 @@ impl BulkIssues {
                 finding.unmeasured("the bulk load's stampings did not finish");
             }
         }
-        // The time of a load that stopped early would read as a met objective.
+        // Record the time only if it is conclusive. A load that stopped early would look fast.
         if finding.objectives.inconclusive.is_empty() {
             let took_ms = float(result.took_ms);
             finding.measurements.time_ms(Objective::BulkTime, result.within_ms, took_ms);
@@ -156,7 +156,8 @@ mod tests {
 
     #[test]
     fn time_is_an_objective_and_a_wrong_count_is_inconclusive() {
-        // Issued and time; then missed, unmeasured, and safety inconclusive.
+        // Each row has the orders issued, the time taken, and the expected result as (missed,
+        // unmeasured, safety inconclusive).
         for (issued, took_ms, expected) in [
             (10, 100, (false, false, false)),
             (10, 101, (true, false, false)),

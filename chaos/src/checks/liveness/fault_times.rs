@@ -223,7 +223,7 @@ pub fn by_kind(times: &[FaultTimes]) -> Vec<KindTimes> {
     for fault in times {
         kinds.entry(&fault.kind).or_default().push(fault);
     }
-    let of = |(kind, faults): (&str, Vec<&FaultTimes>)| {
+    let summarise = |(kind, faults): (&str, Vec<&FaultTimes>)| {
         let spread = |time: fn(&FaultTimes) -> Option<f64>| {
             Spread::of(faults.iter().copied().filter_map(time))
         };
@@ -237,7 +237,7 @@ pub fn by_kind(times: &[FaultTimes]) -> Vec<KindTimes> {
             recovered_ms: spread(|fault| fault.recovered_after_ms),
         }
     };
-    kinds.into_iter().map(of).collect()
+    kinds.into_iter().map(summarise).collect()
 }
 
 #[cfg(test)]

@@ -31,8 +31,9 @@ pub(crate) fn share_on_time(evidence: &Evidence, window: &Range<u64>) -> f64 {
     let within =
         |sync: Range<u64>| length_ms(&(sync.start.max(window.start)..sync.end.min(window.end)));
     let stalled_ms: u64 = slow_syncs(evidence, window).map(within).sum();
-    (in_time as f64 / sent.max(1) as f64 - stalled_ms as f64 / length_ms(window).max(1) as f64)
-        .max(0.0)
+    let punctual_share = in_time as f64 / sent.max(1) as f64;
+    let stalled_share = stalled_ms as f64 / length_ms(window).max(1) as f64;
+    (punctual_share - stalled_share).max(0.0)
 }
 
 /// The delay between when each call was due and when it was sent. Only first attempts of single

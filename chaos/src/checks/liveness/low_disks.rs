@@ -1,8 +1,8 @@
 //! Part of V14: while every disk is low, new orders are rejected with `DISK_LOW` and payments are
 //! accepted.
 //!
-//! The other bounds require no writes during that time, so they would not notice a system that
-//! keeps both waiting.
+//! The other bounds of V14 do not apply during that time, so they would not notice a cluster that
+//! answers neither orders nor payments.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

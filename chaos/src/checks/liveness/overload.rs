@@ -3,10 +3,12 @@
 //!
 //! Goodput is checked in scenarios with `bounds.goodput_share`. The issue rate during the surge
 //! (the fault phase, without the time in which queues fill) is compared with the run's peak. The
-//! peak is the best rate over any stretch of the arrivals that is as long as the warm-up; a few
-//! seconds could just be a queue that drains between two flushes. Much of any such stretch is
-//! already overloaded, so the peak is at least the closed-loop capacity that was measured before
-//! the arrivals.
+//! peak is the higher of two rates:
+//!
+//! - The best rate over any period of the arrivals that is as long as the warm-up. A shorter period
+//!   could show just a queue that drains between two flushes.
+//! - The closed-loop capacity that was measured before the arrivals. It is needed because the
+//!   cluster is already overloaded for much of any such period.
 //!
 //! The cluster is not to blame for a machine that also slows the tool down. If the time lost that
 //! way can explain the shortfall, the run is inconclusive.
@@ -26,7 +28,7 @@ use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
 
-/// The first of this many parts of the surge is not counted.
+/// The surge is divided into this many parts. The first is not counted, because queues fill in it.
 const SETTLING_PARTS: u64 = 4;
 /// A surge counts as overload if it offers at least this multiple of the peak.
 const OVERLOAD: f64 = 2.0;
@@ -67,15 +69,15 @@ pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
     let arrivals = evidence.phase_start(Phase::WarmUp)?..surge.end;
     let warm_up_ns = surge.start.saturating_sub(arrivals.start);
     let surge = counted(&surge);
-    let of = |asked, at_ns: fn(&CallSummary) -> u64, counts: fn(&CallSummary) -> bool| {
+    let sorted_times = |asked, at_ns: fn(&CallSummary) -> u64, counts: fn(&CallSummary) -> bool| {
         let calls = evidence.moments.iter().filter(move |call| call.asked == asked && counts(call));
         let mut times: Vec<u64> = calls.map(at_ns).collect();
         times.sort_unstable();
         times
     };
-    let issues = of(RequestKind::Payment, |call| call.known_ns, |call| call.known == Known::Issued);
+    let issues = sorted_times(RequestKind::Payment, |call| call.known_ns, |call| call.known == Known::Issued);
     let offered =
-        of(RequestKind::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
+        sorted_times(RequestKind::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
     Some(Goodput {
         peak_per_s: tenths(
             peak(&issues, &arrivals, warm_up_ns).max(probed_capacity(&issues, arrivals.start)),
@@ -189,7 +191,7 @@ mod tests {
             evidence
                 .moments
                 .extend((0..count).map(|nth| call(at(nth), RequestKind::Payment, Known::Issued)));
-            // Three times as many come as are served.
+            // Three times as many orders arrive as are served.
             evidence.moments.extend(
                 (0..3 * count).map(|nth| call(at(nth / 3), RequestKind::NewOrder, Known::Shed)),
             );

@@ -2,8 +2,8 @@
 //! within another.
 //!
 //! The first bound also limits later stalls (`write_stalls.rs`) and the response time while every
-//! disk is low (`low_disks.rs`). These bounds are objectives. That a majority becomes healthy
-//! again, and that every node accepts a write after the heal, counts towards safety.
+//! disk is low (`low_disks.rs`). These bounds are objectives. Two other rules count towards safety:
+//! a majority must become healthy again, and every node must accept a write after the heal.
 //!
 //! A bound is not checked if the next fault or the end of the arrivals comes before it expires. A
 //! scenario in which no fault leaves time to miss a bound is inconclusive. So is a miss while the
@@ -143,7 +143,8 @@ fn first_success(
     first_ns.unwrap_or(u64::MAX)
 }
 
-/// Records a missed bound. It counts against the system only if the tool was on time `during` it.
+/// Records a missed bound. The miss counts against the system only if the tool and the machine were
+/// on time in the period `during`.
 fn record_miss(
     evidence: &Evidence,
     fault: u32,

@@ -16,7 +16,7 @@ use stampede_chaos_util::stats::{float, grouped, percentile};
 
 use crate::{Evidence, Finding, Invariant};
 
-/// Samples that a third needs for its median to mean something.
+/// The fewest samples that each third of the fault phase needs for a meaningful median.
 const SAMPLES_MIN: usize = 5;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,10 +133,10 @@ pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
 /// The growth of every resource and node that was sampled throughout the fault phase.
 #[must_use]
 pub fn growths(evidence: &Evidence) -> Vec<Growth> {
-    let of_nodes = |resource| {
+    let node_growths = |resource| {
         evidence.footprints.keys().filter_map(move |node| growth(evidence, *node, resource))
     };
-    Resource::ALL.into_iter().flat_map(of_nodes).collect()
+    Resource::ALL.into_iter().flat_map(node_growths).collect()
 }
 
 fn growth(evidence: &Evidence, node: u16, resource: Resource) -> Option<Growth> {

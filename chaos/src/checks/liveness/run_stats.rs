@@ -1,7 +1,7 @@
 //! Headline statistics of a run, as buyers and operators would have noticed it.
 //!
-//! They leave out the prefill and the capacity probe, and excuse nothing else. V14 starts its clock
-//! only once a majority is healthy, but the longest pause includes the time without one.
+//! The statistics cover everything but the prefill and the capacity probe. So the longest pause
+//! includes any time without a healthy majority, which V14 does not count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -15,7 +15,7 @@ use crate::Evidence;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RunStats {
-    /// Orders that were issued in the warm-up and fault phases, which the verdict's rate covers.
+    /// Orders that were issued in the warm-up and fault phases. The verdict's rate uses this count.
     pub orders_in_traffic: u64,
     /// `None` if no buyer arrived.
     pub longest_pause: Option<WritePause>,
@@ -26,12 +26,12 @@ pub struct RunStats {
 /// A time in which no write was acknowledged.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct WritePause {
-    /// From the start of the run.
+    /// When the pause began, measured from the start of the run.
     pub at_ms: f64,
     pub took_ms: f64,
     /// If writes never resumed, the pause is counted until the history ends.
     pub resumed: bool,
-    /// The kinds of the faults that were active in it.
+    /// The kinds of the faults that were active during the pause.
     pub faults: Vec<String>,
 }
 
@@ -39,7 +39,7 @@ pub struct WritePause {
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Restart {
     pub node: u16,
-    /// From the start of the run.
+    /// When the process started, measured from the start of the run.
     pub at_ms: f64,
     pub took_ms: f64,
 }
@@ -78,7 +78,7 @@ impl WritePause {
         if self.resumed { length } else { format!("over {length}") }
     }
 
-    /// When it began, and under which faults.
+    /// Describes when the pause began, and which faults were active.
     #[must_use]
     pub fn circumstances(&self) -> String {
         let faults =
@@ -95,7 +95,8 @@ impl Restart {
     }
 }
 
-/// A gap that begins after the last arrival is no pause, because the cluster may be idle then.
+/// Finds the longest gap between acknowledged writes. A gap that begins after the last buyer
+/// arrived does not count, because the cluster may be idle then.
 fn longest_pause(
     evidence: &Evidence,
     writes: &[Acknowledged],

@@ -20,22 +20,27 @@ use stampede_chaos_util::stats::MS;
 use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::{Evidence, Finding};
 
-/// The longest time from sending an order to shedding a payment for which the order counts as
-/// evidence. The gap between the two limits cannot fill this fast. For this system's 38,000
-/// commands it would take 150,000 arrivals a second, and for the 13,000 between orders and stamps
-/// 50,000. A bulk load is that fast, but has at most 10,000 commands in flight.
+/// An admitted order counts as evidence if the payment was shed at most this long after the order
+/// was sent.
+///
+/// The gap between two admission limits cannot fill this fast. The gap between orders and payments
+/// is 38,000 commands, which would take 150,000 arrivals a second. The gap between orders and
+/// stampings is 13,000 commands, which would take 50,000 a second. A bulk load is that fast, but
+/// has at most 10,000 commands in flight.
 const EVIDENCE_WINDOW_NS: u64 = 250 * MS;
 
 /// `is_overload` means that the scenario offers more load than can be served, all of it new orders.
 pub(crate) fn payments_are_admitted(evidence: &Evidence, is_overload: bool, finding: &mut Finding) {
-    // Only a payment outranks the orders of other callers too, and each portal is a caller.
+    // A payment outranks every caller's new orders, but other writes outrank only their own
+    // caller's. Each portal is a separate caller, so with portals only payments are checked.
     let has_portals = !evidence.facts.required_portals.is_empty();
     let outranks = |call: &&CallSummary| {
         outranks_new_orders(call) && (!has_portals || call.asked == RequestKind::Payment)
     };
     let calls = || evidence.moments.iter().filter(outranks);
     finding.checked += calls().count() as u64;
-    // In other drills, a payment may time out at a leader whose disk or process has stalled.
+    // A timeout counts as a rejection only under overload. In other drills, a payment may time out
+    // at a leader whose disk or process has stalled.
     let timed_out =
         |call: &CallSummary| call.known == Known::NotInTime && call.asked == RequestKind::Payment;
     let is_rejected =
@@ -94,8 +99,11 @@ fn check_rejected_call(
     }
 }
 
-/// A flood makes each round of Raft slow, and Midtrans' notifications take up to three: reads, then
-/// the write. One can so time out while a later order completes, without having waited behind it.
+/// Reports a payment that timed out in a flood as a missed objective, not as a safety violation.
+///
+/// A flood slows every Raft round trip, and a Midtrans notification needs up to three of them for
+/// its reads and its write. So it can time out while a later order completes, without having waited
+/// behind that order.
 fn check_slow_payment(call: &CallSummary, orders: &AdmittedOrders, finding: &mut Finding) {
     if let Some(order) = orders.meanwhile(call) {
         let why = format!(

@@ -16,7 +16,7 @@ use crate::evidence::{CallSummary, Op, OutcomeKind, RequestKind};
 
 pub use stampede_chaos_util::stats::MS;
 
-/// A pause belongs to a kill if it begins within so long after it.
+/// A write pause is attributed to a kill if it begins at most this long after the kill.
 const PAUSE_HORIZON_NS: u64 = 10_000 * MS;
 
 /// The time at which a bound that starts at `from_ns` expires.
@@ -47,12 +47,12 @@ pub fn acknowledged_writes(evidence: &Evidence) -> Vec<Acknowledged> {
     let acknowledged = |call: &&CallSummary| {
         matches!(call.ended, OutcomeKind::Written | OutcomeKind::RefusedThere)
     };
-    let of = |call: &CallSummary| Acknowledged {
+    let to_write = |call: &CallSummary| Acknowledged {
         intended_ns: call.intended_ns,
         invoked_ns: call.invoked_ns,
         returned_ns: call.ended_ns,
     };
-    let mut writes: Vec<_> = evidence.moments.iter().filter(acknowledged).map(of).collect();
+    let mut writes: Vec<_> = evidence.moments.iter().filter(acknowledged).map(to_write).collect();
     writes.sort_unstable_by_key(|write| write.returned_ns);
     writes
 }
@@ -102,7 +102,7 @@ pub struct Window {
     /// When its last target was healed, or the injection time if no heal was recorded.
     pub undone_ns: u64,
     pub on_leader: bool,
-    /// The number of nodes that it hit.
+    /// The number of nodes that the fault hit.
     pub targets: usize,
 }
 
@@ -169,7 +169,7 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
     let health = Health::from_evidence(evidence);
     let windows = windows.into_values().filter(|window| effective.contains(&window.fault));
     let mut windows: Vec<Window> = windows
-        .map(|window| Window { healthy_ns: health.from(window.fired_ns), ..window })
+        .map(|window| Window { healthy_ns: health.first_majority_ns(window.fired_ns), ..window })
         .collect();
     windows.sort_by_key(|window| window.fired_ns);
     windows
@@ -201,7 +201,8 @@ enum Change {
     /// The node is alive, but this fault keeps it from the others.
     Isolated(u32),
     Reconnected(u32),
-    /// A node in repair may need every other node, so it counts only while all are available.
+    /// A node in repair may need every other node to finish the repair. So it counts as healthy
+    /// only while all nodes are available.
     InRepair,
     Repaired,
 }
@@ -242,7 +243,7 @@ impl Health {
     }
 
     /// The first moment, from `from_ns` on, at which a majority was up.
-    fn from(&self, from_ns: u64) -> Option<u64> {
+    fn first_majority_ns(&self, from_ns: u64) -> Option<u64> {
         let next = self.changes.partition_point(|(at_ns, _)| *at_ns <= from_ns);
         if next.checked_sub(1).is_some_and(|now| self.changes[now].1 >= self.majority) {
             return Some(from_ns);
@@ -322,7 +323,7 @@ pub fn write_pauses(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<u64> {
             .map(|write| write.returned_ns);
         let times: Vec<u64> = around.collect();
         let pause = times.windows(2).map(|pair| pair[1] - pair[0]).max();
-        // No acknowledgement until the next fault: the pause lasted at least so long.
+        // If no write was acknowledged before `until_ns`, the pause lasted at least until then.
         let open_end = times.last().map_or(0, |last| until_ns.saturating_sub(*last));
         pauses.extend(pause.into_iter().chain((times.len() < 2).then_some(open_end)).max());
     }
@@ -439,7 +440,7 @@ mod tests {
         assert_eq!(outage, Some(100..150));
     }
 
-    /// Injected, effective and healed.
+    /// The events of a fault that is injected, takes effect and is healed.
     fn hit(
         fault: u32,
         kind: FaultKind,

@@ -41,7 +41,7 @@ pub(crate) fn find_stalls(
         time.end.saturating_sub(time.start)
             > evidence.facts.bounds.first_success_ms.saturating_mul(MS)
     };
-    let of_stretch = |stretch: Range<u64>| {
+    let first_stall = |stretch: Range<u64>| {
         let fault = injected(evidence)
             .filter(|event| event.at_ns <= stretch.start)
             .max_by_key(|event| event.at_ns)?
@@ -53,7 +53,7 @@ pub(crate) fn find_stalls(
     };
     stretches
         .filter(|stretch| !excused.iter().any(|time| time.contains(&stretch.start)))
-        .filter_map(of_stretch)
+        .filter_map(first_stall)
         .collect()
 }
 
@@ -101,5 +101,6 @@ fn noticed_part(evidence: &Evidence, pause: &Range<u64>) -> Option<Range<u64>> {
     let go_on = |until_ns: u64, call: &CallSummary| {
         if call.intended_ns <= until_ns { until_ns.max(call.ended_ns) } else { until_ns }
     };
-    Some(wanted_ns..writes.fold(arrivals_end(evidence).max(wanted_ns), go_on).min(pause.end))
+    let waited_until_ns = writes.fold(arrivals_end(evidence).max(wanted_ns), go_on);
+    Some(wanted_ns..waited_until_ns.min(pause.end))
 }

@@ -17,7 +17,7 @@ use super::{Expected, PortalResults};
 use crate::measurement::Objective;
 use crate::{Finding, limits};
 
-/// An event of the model: its portal, and its index among that portal's.
+/// Identifies an event of the model by its portal and its index in that portal's events.
 type Known<'a> = (&'a str, usize);
 
 struct EventCheck<'a> {
@@ -26,11 +26,12 @@ struct EventCheck<'a> {
     by_index: Map<u64, Vec<Known<'a>>>,
     ids: Map<Known<'a>, String>,
     events: Map<String, Known<'a>>,
-    /// By id, and by whether it has the form of release 0.3.0.
+    /// The first webhook body seen for each event id. The key's flag is set for a body from release
+    /// 0.3.0, which has fewer fields.
     bodies: Map<(&'a str, bool), &'a [u8]>,
     /// The events that reached their endpoint, each with whether it was ever accepted.
     sent: Map<Known<'a>, bool>,
-    /// When an endpoint first accepted or refused it.
+    /// When an endpoint first accepted or refused each event.
     answered_at_ms: Map<Known<'a>, i64>,
     /// The number of events that each feed has delivered in order.
     read: Map<&'a str, usize>,
@@ -100,7 +101,8 @@ pub(super) fn check(
     }
 }
 
-/// The objective: neither other endpoints nor its own refusals slow down a healthy endpoint.
+/// Checks the objective that a healthy endpoint gets its webhooks in time, even if it refuses some
+/// of them or if other endpoints fail.
 pub(super) fn check_delays(
     seen: &[Seen],
     results: &PortalResults,
@@ -159,7 +161,8 @@ impl<'a> EventCheck<'a> {
         is_newer_type(&event.r#type) && log_index(event) < self.expected.all_types_from
     }
 
-    /// Finds an event that `portal` got in the model, and checks its id. Reports why it cannot.
+    /// Looks up a received event in the model, and checks its portal and its id. A mismatch is
+    /// reported in `finding`.
     fn recognise(
         &mut self,
         portal: &str,
@@ -184,7 +187,7 @@ impl<'a> EventCheck<'a> {
         let mut there = self.by_index.get(&index).into_iter().flatten().copied();
         let fault = match there.find(|(owner, at)| is_same(&self.events_of(owner)[*at])) {
             None => "that the log does not have",
-            // It belongs to no portal, and every portal may get it.
+            // These events belong to no portal, and every portal may get them.
             Some(_) if [REFUNDS_RELEASED, LEDGER_RESTORED].contains(&event.r#type.as_str()) => {
                 return None;
             }
@@ -258,7 +261,8 @@ impl<'a> EventCheck<'a> {
         }
     }
 
-    /// A receiver may still have the old secret during the overlap, and only the new one after it.
+    /// Checks a webhook's timestamp and signatures. After a rotation, a webhook must still be
+    /// signed with the old secret during the overlap, and must not be afterwards.
     fn wrong_signature(
         &self,
         delivery: &Delivery,
@@ -279,21 +283,23 @@ impl<'a> EventCheck<'a> {
             return Some("has no valid signature");
         }
         let [old, new] = secrets else { return None };
-        let overlap_ends_ms = self.expected.states.get(&new.log_index)?.0 + new.overlap_ms;
+        let (rotated_at_ms, _) = self.expected.states.get(&new.log_index)?;
+        let overlap_ends_ms = *rotated_at_ms + new.overlap_ms;
         // A deposed leader may not know of the rotation, but then it has no later event either.
-        let knows_of_it = is_signed(new) || event_index > new.log_index;
+        let knows_rotation = is_signed(new) || event_index > new.log_index;
         match is_signed(old) {
             false if sent_at_ms + limits::SECRET_SLACK_MS < overlap_ends_ms => {
                 Some("lacks the old secret within the overlap")
             }
-            true if knows_of_it && sent_at_ms > overlap_ends_ms + limits::SECRET_SLACK_MS => {
+            true if knows_rotation && sent_at_ms > overlap_ends_ms + limits::SECRET_SLACK_MS => {
                 Some("has the old secret after the overlap")
             }
             _ => None,
         }
     }
 
-    /// The cluster must not have passed an event, unless it was accepted or is listed as a failure.
+    /// Checks that the portal missed no event. The cluster's delivery cursor may move past an event
+    /// only if the endpoint accepted the event, or the cluster lists it as a failure.
     fn check_complete(&self, progress: &Progress, read_through: u64, finding: &mut Finding) {
         let Some((portal, events)) = self.expected.events.get_key_value(&progress.portal) else {
             return;
@@ -334,7 +340,8 @@ impl<'a> EventCheck<'a> {
         }
     }
 
-    /// Leaves out the events that waited for the admin after a restore.
+    /// The delays of the portal's webhooks. Events that were held after a restore, until an admin
+    /// resumed the endpoint, are left out.
     fn delays(&self, portal: &str, hold_ended_ms: Option<i64>) -> Option<Spread> {
         let was_held = |at: usize, at_ms: i64| {
             let waited_ms = self.events_of(portal)[at].time_ms..=at_ms;

@@ -1,8 +1,8 @@
 //! The objective of V33: while one portal floods the cluster, the others keep their rate.
 //!
-//! Their buyers arrive on schedule, so a portal's rate is kept if its orders are accepted. Only the
-//! first attempt counts, and only if its response came in time. The capacity is the rate at which
-//! the ledger decided the orders of all portals during the flood.
+//! The other portals' buyers arrive on a fixed schedule, so a portal keeps its rate if its orders
+//! are accepted. Only an order's first attempt counts, and only if the response came in time. The
+//! capacity is the rate at which the ledger accepted or refused all portals' orders in the flood.
 
 use stampede_chaos_history::wire::portals::{
     FLOOD_MULTIPLE, KEPT_PPM, PORTALS, portal_index, portal_name,
@@ -17,7 +17,7 @@ use crate::liveness::harness_lag::{lag_excuse, share_on_time};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding};
 
-/// The share of the scenario's multiple that the tool must really offer.
+/// The share of the scenario's flood rate that the tool must reach for the result to count.
 const OFFERED_SHARE_MIN: f64 = 0.8;
 
 /// Returns `None` if the run has no flood, or lacks one of its phases.
@@ -45,7 +45,7 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
     for call in evidence.moments.iter().filter(is_order) {
         decided += u64::from(call.is_written() || call.known == Known::RefusedThere);
         shed += u64::from(call.known == Known::Shed);
-        // With a flood, no other portal sends batches.
+        // In a run with a flood, only the flooding portal sends batches.
         if call.in_batch {
             flooded += 1;
         } else if call.purpose == Purpose::Traffic {

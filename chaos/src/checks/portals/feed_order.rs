@@ -6,7 +6,7 @@ use stampede_chaos_proto::v1::Event;
 
 /// Turns one portal's `events`, in the order in which they happened, into its feed.
 pub(super) fn arrange(events: &mut Vec<Event>, seen: &[Seen]) {
-    if is_from_first_release(seen) {
+    if is_all_unnumbered(seen) {
         events.retain(|event| !is_newer_type(&event.r#type));
         events.iter_mut().for_each(|event| event.sequence = 0);
     }
@@ -16,12 +16,12 @@ pub(super) fn arrange(events: &mut Vec<Event>, seen: &[Seen]) {
 }
 
 /// Whether the feeds were read only from release 0.3.0, which numbers no event.
-fn is_from_first_release(seen: &[Seen]) -> bool {
+fn is_all_unnumbered(seen: &[Seen]) -> bool {
     sequences(seen).max() == Some(0)
 }
 
-/// Whether a node of that release served any page.
-pub(super) fn has_first_release(seen: &[Seen]) -> bool {
+/// Whether a node of release 0.3.0 served any page.
+pub(super) fn has_unnumbered_page(seen: &[Seen]) -> bool {
     sequences(seen).any(|sequence| sequence == 0)
 }
 

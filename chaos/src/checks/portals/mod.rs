@@ -54,7 +54,7 @@ struct Expected {
     events: BTreeMap<String, Vec<Event>>,
     /// Each `SetQuota`, with its log index and result.
     quota_sets: Vec<(u64, SetQuotaRequest, Reply)>,
-    /// The ledger's time and its quotas at each index that a record names.
+    /// The ledger's time and its quotas at the log index of each quota list and each new secret.
     states: BTreeMap<u64, (i64, ListQuotasResponse)>,
     /// The orders that quotas refused, by reason.
     refusals: BTreeMap<String, u64>,
@@ -114,26 +114,28 @@ pub(crate) fn check_portals(
     evidence: &Evidence,
     findings: &mut Vec<Finding>,
 ) -> Option<PortalResults> {
-    let required =
-        Some(&evidence.facts.required_portals).filter(|required| !required.is_empty())?;
-    let mut of_events = Finding::of(Invariant::PortalEvents);
-    let mut of_shares = Finding::of(Invariant::PortalShares);
+    let required = &evidence.facts.required_portals;
+    if required.is_empty() {
+        return None;
+    }
+    let mut events_finding = Finding::of(Invariant::PortalEvents);
+    let mut shares_finding = Finding::of(Invariant::PortalShares);
     findings
         .extract_if(.., |finding| finding.id == Invariant::PortalShares.id())
-        .for_each(|of_orders| of_shares.merge(of_orders));
+        .for_each(|orders_finding| shares_finding.merge(orders_finding));
     let has_webhooks = required.contains_key("events");
     let mut results = PortalResults {
-        flood: fairness::check(evidence, &mut of_shares),
+        flood: fairness::check(evidence, &mut shares_finding),
         ..PortalResults::default()
     };
     let surviving = read(folder, evidence).and_then(|seen| {
-        let seen = check_restore(folder, evidence, seen, &mut of_events, &mut of_shares)?;
+        let seen = check_restore(folder, evidence, seen, &mut events_finding, &mut shares_finding)?;
         let expected = replay(&evidence.log, evidence, &seen)?;
         Ok((seen, expected))
     });
     match surviving {
         Ok((seen, expected)) => {
-            quotas::check_calls(&seen, &expected, &mut of_shares);
+            quotas::check_calls(&seen, &expected, &mut shares_finding);
             results.counts.clone_from(&expected.refusals);
             if has_webhooks {
                 let kills = timeline::windows(evidence)
@@ -141,9 +143,9 @@ pub(crate) fn check_portals(
                     .filter(|fault| fault.is_leader_kill())
                     .count();
                 results.counts.insert("leader_kills".to_owned(), kills as u64);
-                events::check(&seen, &expected, &mut results, &mut of_events);
+                events::check(&seen, &expected, &mut results, &mut events_finding);
                 if let Some(within_ms) = required.get(DELIVERY_MS) {
-                    events::check_delays(&seen, &results, *within_ms, &mut of_events);
+                    events::check_delays(&seen, &results, *within_ms, &mut events_finding);
                 }
             }
             let counts = required.iter().filter(|(name, _)| {
@@ -154,18 +156,18 @@ pub(crate) fn check_portals(
                     "the count of `{name}` is {}, but the scenario needs at least {least}",
                     results.count(name)
                 );
-                if is_quota_refusal(name) { &mut of_shares } else { &mut of_events }
-                    .mark_inconclusive(why);
+                let finding = if is_quota_refusal(name) { &mut shares_finding } else { &mut events_finding };
+                finding.mark_inconclusive(why);
             }
         }
         Err(cause) => {
-            for finding in [&mut of_events, &mut of_shares] {
+            for finding in [&mut events_finding, &mut shares_finding] {
                 finding.mark_inconclusive(format!("the evidence is incomplete: {cause}"));
             }
         }
     }
     findings.extend(
-        has_webhooks.then_some(of_events).into_iter().chain([of_shares]).map(Finding::conclude),
+        has_webhooks.then_some(events_finding).into_iter().chain([shares_finding]).map(Finding::conclude),
     );
     Some(results)
 }
@@ -193,7 +195,7 @@ fn replay(log: &Log, evidence: &Evidence, seen: &[Seen]) -> io::Result<Expected>
     let finalized = first(FaultKind::FinalizeUpgrade);
     let raised_before = finalized.and_then(|it| first_index_after(&evidence.moments, it.undone_ns));
     expected.all_types_from = raised_before.unwrap_or(u64::MAX);
-    if feed_order::has_first_release(seen) {
+    if feed_order::has_unnumbered_page(seen) {
         let progress = CommitProgress::of(&evidence.shown);
         expected.mixed_through = finalized.map_or(u64::MAX, |it| progress.before(it.injected_ns));
     }
@@ -210,7 +212,8 @@ fn first_index_after(calls: &[CallSummary], at_ns: u64) -> Option<u64> {
 }
 
 fn wrong_clocks_ms(evidence: &Evidence) -> Vec<Range<u64>> {
-    /// A fault is recorded after it begins, and a pause beside it can hold a signed webhook back.
+    /// Widens each period at both ends. A fault is recorded only after it begins, and a paused node
+    /// can send a webhook long after signing it.
     const SLACK_MS: u64 = 10_000;
     let unix_ms = |at_ns: u64| evidence.facts.started_at_ms + at_ns / MS;
     let mut periods = Vec::new();
@@ -224,19 +227,20 @@ fn wrong_clocks_ms(evidence: &Evidence) -> Vec<Range<u64>> {
     periods
 }
 
-/// Checks the run's restore and its old cluster, if any. Returns the records that survive it.
+/// Checks the restore and the old cluster, if the run has them. Returns the records of the
+/// surviving history.
 fn check_restore(
     folder: &RunFolder,
     evidence: &Evidence,
     seen: Vec<Seen>,
-    of_events: &mut Finding,
-    of_shares: &mut Finding,
+    events_finding: &mut Finding,
+    shares_finding: &mut Finding,
 ) -> io::Result<Vec<Seen>> {
     let Some(loss) = &evidence.loss else { return Ok(seen) };
     let kept_through = loss.kept_through();
     let histories = Histories::split(&seen, kept_through)
         .ok_or_else(|| io::Error::other("portals.bin does not mark the disaster"))?;
-    histories.check(of_events);
+    histories.check(events_finding);
 
     let log = Log::read_since(None, &folder.old_log(), folder.scratch().join("old-log"))?;
     let expected = replay(&log, evidence, histories.old)?;
@@ -244,8 +248,8 @@ fn check_restore(
     let mut old_shares = Finding::default();
     events::check(histories.old, &expected, &mut PortalResults::default(), &mut old_events);
     quotas::check_calls(histories.old, &expected, &mut old_shares);
-    // Nobody could follow that cluster to its end, so only violations count.
-    of_events.merge(safety_violations(&old_events, "in the old cluster", kept_through));
-    of_shares.merge(safety_violations(&old_shares, "in the old cluster", kept_through));
+    // The old cluster's records end abruptly at the disaster, so only its violations count.
+    events_finding.merge(safety_violations(&old_events, "in the old cluster", kept_through));
+    shares_finding.merge(safety_violations(&old_shares, "in the old cluster", kept_through));
     Ok(histories.surviving())
 }

@@ -10,7 +10,8 @@ use stampede_chaos_util::plain::plain;
 use super::Expected;
 use crate::{Case, Finding, Invariant};
 
-/// Returns `None` unless the log sets a quota. V11 makes the same comparison, without the name.
+/// Returns `None` unless the log sets a quota. V11 finds the same mismatches, but does not say that
+/// a quota is the cause.
 pub(crate) fn orders_obey_quotas(case: &Case) -> Option<Finding> {
     let mut finding =
         case.evidence.log.sets_quotas.then(|| Finding::of(Invariant::PortalShares))?;

@@ -1,7 +1,8 @@
 //! V32 and V33 across a restore.
 //!
-//! What the portals saw of the old cluster is checked against its own log. The other checks then
-//! get the surviving history: the kept part of those records, and all of the new cluster's.
+//! What the portals saw of the old cluster is checked against the old cluster's log. The other
+//! checks then get the surviving history: the old cluster's records up to the recovery point, and
+//! all of the new cluster's records.
 
 use stampede_chaos_history::wire::portals::{Reaction, Seen};
 use stampede_chaos_model::LEDGER_RESTORED;
@@ -52,7 +53,8 @@ impl<'a> Histories<'a> {
             _ => true,
         });
 
-        // A lost cursor resumes by its time, which the last kept entries may share.
+        // A portal whose cursor was lost resumes its feed from a time. So it may read the last kept
+        // events again, and those repeats are dropped here.
         let pages = kept.iter().filter(|seen| matches!(seen, Seen::Page(_)));
         let mut repeatable: Vec<Event> = pages.flat_map(events_in).collect();
         let last_ms = repeatable.iter().map(|event| event.time_ms).max();
@@ -69,7 +71,7 @@ impl<'a> Histories<'a> {
     pub(super) fn check(&self, finding: &mut Finding) {
         self.endpoints_are_held(finding);
         self.lost_ids_stay_unused(finding);
-        self.portals_hear_of_it(finding);
+        self.portals_learn_of_the_restore(finding);
     }
 
     fn endpoints_are_held(&self, finding: &mut Finding) {
@@ -82,7 +84,8 @@ impl<'a> Histories<'a> {
         }
     }
 
-    /// A portal drops an event whose id it has seen.
+    /// A new event must not reuse a lost event's id, because the portal would drop it as a
+    /// duplicate.
     fn lost_ids_stay_unused(&self, finding: &mut Finding) {
         let lost = self.old.iter().flat_map(events_in).filter(|event| !self.is_kept(event));
         let ids: Set<String> = lost.map(|event| event.id).collect();
@@ -94,15 +97,16 @@ impl<'a> Histories<'a> {
         }
     }
 
-    /// Only a portal that was followed to the end has a record of its progress.
-    fn portals_hear_of_it(&self, finding: &mut Finding) {
+    /// Checks that each portal gets the restore event in its feed and as a webhook. Only portals
+    /// that the tool followed to the end have a `Progress` record, so only they are checked.
+    fn portals_learn_of_the_restore(&self, finding: &mut Finding) {
         for seen in self.new {
             let Seen::Progress(progress) = seen else { continue };
             let portal = &progress.portal;
             finding.checked += 1;
             let is_its_page = |seen: &&Seen| matches!(seen, Seen::Page(it) if it.portal == *portal);
             let mut feed = self.new.iter().filter(is_its_page).flat_map(events_in);
-            let Some(mark) = feed.find(|event| event.r#type == LEDGER_RESTORED) else {
+            let Some(restored) = feed.find(|event| event.r#type == LEDGER_RESTORED) else {
                 finding.violated(&[], None, || {
                     format!("the feed of {portal} lacks {LEDGER_RESTORED}")
                 });
@@ -110,11 +114,11 @@ impl<'a> Histories<'a> {
             };
             let is_accepted = self.new.iter().any(|seen| {
                 let Seen::Delivery(it) = seen else { return false };
-                it.portal == *portal && it.id == mark.id && it.reaction() == Reaction::Accepted
+                it.portal == *portal && it.id == restored.id && it.reaction() == Reaction::Accepted
             });
-            let index = log_index(&mark);
+            let index = log_index(&restored);
             let is_passed =
-                index < progress.next_log_index && !progress.failures.contains(&mark.id);
+                index < progress.next_log_index && !progress.failures.contains(&restored.id);
             if is_passed && !is_accepted {
                 finding.violated(&[], Some(index), || {
                     format!("the endpoint of {portal} never accepted {LEDGER_RESTORED}")

@@ -18,9 +18,9 @@ pub struct PortalResults {
 /// Rates are orders a second, during the flood.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FloodResult {
-    /// By the noisy portal, with its retries.
+    /// The orders that the flooding portal sent, including retries.
     pub(crate) offered_per_s: f64,
-    /// Accepted or refused by the ledger, for all portals.
+    /// The orders of all portals that the ledger accepted or refused.
     pub(crate) capacity_per_s: f64,
     pub multiple: f64,
     pub others: Vec<Kept>,
@@ -30,7 +30,7 @@ pub struct FloodResult {
 pub struct Kept {
     pub(crate) portal: String,
     pub(crate) offered_per_s: f64,
-    /// Accepted at the first attempt.
+    /// The orders that were accepted at the first attempt.
     pub(crate) served_per_s: f64,
     pub kept_percent: f64,
 }
@@ -47,12 +47,12 @@ impl PortalResults {
     /// The lines of the summary and the report, each with its label.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
         let count = |name| grouped(self.count(name));
-        let of_portals = count(PORTAL_QUOTA_EXCEEDED);
-        let of_accounts = count(ACCOUNT_QUOTA_EXCEEDED);
+        let by_portal = count(PORTAL_QUOTA_EXCEEDED);
+        let by_account = count(ACCOUNT_QUOTA_EXCEEDED);
         let mut lines = vec![(
             "quotas",
             format!(
-                "refused {of_portals} orders for a portal's limit, {of_accounts} for an account's"
+                "refused {by_portal} orders for a portal's limit, {by_account} for an account's"
             ),
         )];
         if let Some(FloodResult { offered_per_s, capacity_per_s, multiple, others }) = &self.flood {

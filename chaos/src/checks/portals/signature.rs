@@ -12,8 +12,8 @@ pub(super) fn signature(
     secret: &str,
     Delivery { id, timestamp, body, .. }: &Delivery,
 ) -> Option<String> {
-    let key =
-        hmac::Key::new(hmac::HMAC_SHA256, &STANDARD.decode(secret.strip_prefix("whsec_")?).ok()?);
+    let key_bytes = STANDARD.decode(secret.strip_prefix("whsec_")?).ok()?;
+    let key = hmac::Key::new(hmac::HMAC_SHA256, &key_bytes);
     let content = [id.as_bytes(), timestamp.as_bytes(), body].join(&b'.');
     Some(format!("v1,{}", STANDARD.encode(hmac::sign(&key, &content))))
 }
@@ -48,8 +48,9 @@ pub(super) fn event_in(body: &[u8]) -> Option<Event> {
         .ok()?
         .duration_since(std::time::UNIX_EPOCH)
         .ok()?;
-    (body["type"] == event.r#type.as_str() && time.as_secs().cast_signed() == event.time_ms / 1_000)
-        .then_some(event)
+    let has_same_type = body["type"] == event.r#type.as_str();
+    let has_same_time = time.as_secs().cast_signed() == event.time_ms / 1_000;
+    (has_same_type && has_same_time).then_some(event)
 }
 
 /// Reads a field that release 0.3.0 leaves out.
@@ -68,7 +69,7 @@ fn payment(json: &Value) -> Option<PaymentName> {
 
 fn document(json: &Value) -> Option<StampedDocument> {
     Some(StampedDocument {
-        // It parses any 64 hexadecimal digits.
+        // The digest is SHA-256. The BLAKE3 type serves only to parse 64 hexadecimal digits.
         document_sha256: blake3::Hash::from_hex(json["document_sha256"].as_str()?)
             .ok()?
             .as_bytes()

@@ -3,8 +3,9 @@
 //! Such a page has no read index, because the events at a position never change. A portal's role
 //! hides the events that have no account, so those are not compared.
 //!
-//! The types that release 0.3.0 lacks come last in their entry, so they are compared as a page of
-//! their own. A page without any may be from such a node; V32 finds those that are missing.
+//! Event types that are newer than release 0.3.0 come last within their log entry, so they are
+//! compared as a separate page. A page without such events is accepted, because a 0.3.0 node may
+//! have served it. V32 reports newer events that are missing.
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
@@ -22,9 +23,9 @@ struct PendingPage {
     op: u64,
     start_time_ms: i64,
     has_newer_types: bool,
-    /// Those that the model has yet to give.
+    /// The page's events that the replay has not reached yet.
     events: VecDeque<EventSeen>,
-    /// The page claims to end the feed, so it has every event up to this log index.
+    /// Set if the page claims to end the feed. It must then have every event up to this log index.
     complete_through: Option<u64>,
 }
 
@@ -34,9 +35,9 @@ fn is_compared(kind: &str, account: &str) -> bool {
 
 #[derive(Default)]
 pub(super) struct FeedCheck {
-    /// Latest start first.
+    /// The pages whose start time the replay has not reached, with the latest start first.
     waiting: Vec<PendingPage>,
-    /// Those whose start has passed.
+    /// The pages whose start time the replay has reached.
     open: Vec<PendingPage>,
     finding: Finding,
 }
@@ -113,7 +114,7 @@ impl FeedCheck {
         }
     }
 
-    /// `last_index` is that of the exported log.
+    /// `last_index` is the last index of the exported log.
     pub(super) fn finish(mut self, last_index: u64) -> Finding {
         for PendingPage { op, events, .. } in self.open.into_iter().chain(self.waiting) {
             match events.front() {

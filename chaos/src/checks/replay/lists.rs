@@ -54,8 +54,8 @@ pub(crate) fn payments_mismatch(
             && (list.states.is_empty() || list.states.contains(&state(payment, refund)))
     };
     let shown_names = shown.iter().map(|seen| &seen.payment).collect();
-    // Refunds are stored in list order, so checking a page of only those takes time proportional to
-    // its length.
+    // The model stores refunds in list order. So if the list asks only for payments with refunds,
+    // the page can be checked without going through all payments.
     let needs_no_refund =
         |state: &PaymentState| matches!(state, PaymentState::Applied | PaymentState::Reversed);
     let page = if list.states.is_empty() || list.states.iter().any(needs_no_refund) {
@@ -145,7 +145,8 @@ impl<T: Ord> PageComparison<T> {
         Self { wanted: first.into_sorted_vec(), shown, size, has_more }
     }
 
-    /// A page has the next records, in order. The server may end a page early, but not the list.
+    /// A page must have the next records, in order. It may be shorter than the page size, but it
+    /// must not end the list while records remain.
     fn mismatch(self, text: impl Fn(&T) -> String) -> Option<String> {
         if self.shown.len() > self.size as usize {
             return Some(format!("a page of size {} has {} records", self.size, self.shown.len()));

@@ -61,7 +61,7 @@ pub struct Replay {
     pub reads_checked: u64,
     /// Reads that contradict the model, as op, index and description.
     pub read_faults: Vec<(u64, u64, String)>,
-    /// The number of those reads that are pages of refunds due.
+    /// The number of `read_faults` that are pages of refunds due.
     pub wrong_refund_lists: u64,
     /// The number of reads at an index beyond the exported log.
     pub reads_beyond: u64,
@@ -71,7 +71,7 @@ pub struct Replay {
     pub(crate) books: Finding,
     /// The commands that only a restore may write, each with its log index.
     pub restore_commands: Vec<(u64, LoggedCommand)>,
-    /// Likewise the commands that begin a recovery or set leases.
+    /// The commands that begin a recovery or set leases, each with its log index.
     pub(crate) recovery_starts: Vec<(u64, LoggedCommand)>,
 }
 
@@ -83,7 +83,7 @@ struct Executed {
     expired: Vec<(OrderId, Expiry)>,
 }
 
-/// Sends executed entries to that thread in batches.
+/// Sends executed entries in batches to the thread that sorts them into shards.
 struct BatchSender {
     to: SyncSender<Vec<Executed>>,
     entries: Vec<Executed>,
@@ -180,8 +180,8 @@ impl Replay {
             while let Some(read) = reads.next_below(log_index)? {
                 replay.check_read(&mut ledger, &read, codes);
             }
-            let of_restore = entry.commands.iter().filter(|command| command.is_of_restore());
-            replay.restore_commands.extend(of_restore.map(|command| (log_index, command.clone())));
+            let from_restore = entry.commands.iter().filter(|command| command.is_of_restore());
+            replay.restore_commands.extend(from_restore.map(|command| (log_index, command.clone())));
             let starts = entry.commands.iter().filter(|command| command.is_of_recovery_start());
             replay.recovery_starts.extend(starts.map(|command| (log_index, command.clone())));
             let term = entry.term;

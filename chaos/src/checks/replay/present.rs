@@ -1,7 +1,10 @@
-//! Part of V11: the present state in the response to a repeat is the model's at its read index, and
-//! that index is not before the log repeats the command.
+//! Part of V11: the present state in the response to a repeated write.
 //!
-//! A state is recorded with the position of the first execution, so the log says what it is about.
+//! The state must equal the model's state at its read index. That index must not precede the log
+//! entry that repeats the command.
+//!
+//! The history records each state with the position of the write's first execution. The command at
+//! that position tells which order or payment the state describes.
 
 use std::cmp::Reverse;
 
@@ -18,7 +21,7 @@ use crate::Finding;
 /// What a command is about.
 enum Subject {
     Order(OrderId, Option<Serial>),
-    /// With the position at which it was recorded, if the command did that.
+    /// The position is set if the command itself recorded the payment.
     Payment(PaymentName, Option<Place>),
 }
 
@@ -147,7 +150,8 @@ impl Subject {
                 )
             }
             Self::Payment(name, recorded) => {
-                // Once its entry is undone, the name may stand for a later payment, or for none.
+                // After a correction undoes a payment, its name may belong to a later payment or to
+                // no payment.
                 let payment = payment_at(name, recorded.filter(|_| seen.payment.is_none()));
                 (payment.and_then(|(_, payment)| ledger.orders.get(&payment.order)), payment, None)
             }

@@ -121,7 +121,7 @@ fn order_mismatch((id, order): &(OrderId, &Order), seen: &OrderSeen) -> Option<S
     Some(format!("order {} in an account's list: {field} differs from the ledger", order_text(*id)))
 }
 
-/// Newest first.
+/// The account's orders that are older than the order `after`, newest first.
 fn account_orders<'a>(
     ledger: &'a Ledger,
     account: &Text,
@@ -146,7 +146,8 @@ fn balance(ledger: &Ledger, account: &Text) -> Report {
     Report::Balance { unused: series.values().sum(), series: series.into_iter().collect() }
 }
 
-/// Newest order and stamp first or, with a filter, the earliest stamping first.
+/// The account's used stamps, in the order of the API's list. Without a filter, the newest order
+/// and stamp come first. With a filter, the earliest stamping comes first.
 fn account_stamps(
     ledger: &Ledger,
     account: &Text,
@@ -165,9 +166,9 @@ fn account_stamps(
     let mut stamps = Vec::new();
     for (order, key, stamping) in stampings {
         let (document, reference) = ledger.document_of(&key);
-        if only_document.is_some_and(|it| it != document)
-            || !(only_reference.is_empty() || only_reference == reference)
-        {
+        let is_other_document = only_document.is_some_and(|wanted| wanted != document);
+        let is_other_reference = !only_reference.is_empty() && only_reference != reference;
+        if is_other_document || is_other_reference {
             continue;
         }
         for (series, number) in [stamping.serial].into_iter().chain(stamping.others) {

@@ -202,8 +202,9 @@ pub(super) fn serial_mismatch(
     differs(expected)
 }
 
-/// The response for a serial that is on a document as a replacement or by a receipt. It stays there
-/// whatever becomes of its order, and its stamping may be older than the order's issue.
+/// The expected response for a replacement serial, or for a serial that a recovery receipt put on a
+/// document. Such a serial stays stamped whatever happens to its order. Its stamping may be older
+/// than the order's issue.
 fn stamped_in_recovery(
     ledger: &Ledger,
     serial: Serial,
@@ -234,7 +235,7 @@ fn holding(order: &Order, code: SeriesCode, number: u64) -> Option<(&Order, &Iss
 }
 
 /// A page has the refunds to pay by hand after `after`, oldest first, and says whether more follow.
-/// It may end early among refunds that it passes over.
+/// The page may be short or empty if the node stopped while skipping other refunds.
 fn refund_page_mismatch(
     ledger: &Ledger,
     page_size: u32,

@@ -117,7 +117,8 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
     }
 }
 
-/// Compares what only a recovery gives to a stamping: its origin, and other serials.
+/// Compares the two fields of a stamping that only a recovery sets: its origin and its further
+/// serials.
 fn compare_origins(ledger: &Ledger, scanned: &[admin::Stamping], faults: &mut Mismatches) {
     let mut scanned: Map<_, _> =
         scanned.iter().filter_map(|seen| Some((wire::stamping(seen)?.0, seen))).collect();
@@ -183,7 +184,7 @@ fn compare_seals(ledger: &Ledger, scanned: &[admin::Seals], faults: &mut Mismatc
 /// Tracks which of the model's records the scan contains.
 struct Presence<'a> {
     ledger: &'a Ledger,
-    /// Indexed by row of the model, because there are millions.
+    /// One flag for each row of the model. A set would be too large for millions of orders.
     orders: Vec<bool>,
     payments: Vec<bool>,
     refunds: Set<PaymentName>,

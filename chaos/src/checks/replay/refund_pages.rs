@@ -1,7 +1,8 @@
-//! The start of a later page of refunds due.
+//! Tracking of where each follow-up page of `ListRefundsDue` may start.
 //!
-//! A page passes over refunds that are not to be paid by hand, also behind the last one that it
-//! lists. One of those may be payable by the time of the next page, which rightly starts after it.
+//! A page skips the refunds that are not to be paid by hand, including those after its last listed
+//! refund. A skipped refund may become payable before the next page is read. The next page is still
+//! right to start after that refund.
 
 use std::ops::Bound::{Excluded, Unbounded};
 
@@ -11,13 +12,13 @@ use stampede_chaos_util::hash::Map;
 
 use crate::evidence::reads::ReadAt;
 
-/// For each page token, the last refund that its page may have passed over.
+/// For each page token, the last refund that the page which returned it may have skipped.
 #[derive(Debug, Default)]
 pub(super) struct RefundPages(Map<Text, Place>);
 
 impl RefundPages {
-    /// Returns the request with `after` moved past what its earlier pages passed over. `None` for
-    /// any other read. Reads must come in the order of their indexes.
+    /// Returns the request with `after` moved past the refunds that earlier pages skipped. Returns
+    /// `None` unless the read is a `ListRefundsDue`. Reads must come in the order of their indexes.
     pub(super) fn resume(&mut self, ledger: &Ledger, read: &ReadAt) -> Option<Request> {
         let (
             Request::ListRefundsDue { page_size, page_token, after },
@@ -79,7 +80,8 @@ mod tests {
             self.0.apply(at(log_index), 100, &LoggedCommand::Client(request));
         }
 
-        /// `tokens` are those of the request and the response. A later page follows "two".
+        /// `tokens` are the page tokens of the request and the response. A follow-up page starts
+        /// after the refund "two".
         fn is_right(&mut self, tokens: [&str; 2], listed: &[&str]) -> bool {
             let refunds = listed
                 .iter()

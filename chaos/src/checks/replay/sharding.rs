@@ -14,7 +14,8 @@ pub(super) struct CommandSorter<'a> {
     pub(super) codes: &'a SerialCodes,
     /// The history has no calls for the commands of sealers.
     pub(super) has_sealers: bool,
-    /// The latest receipt of each stamping. That of a seal contains it, and stands for it too.
+    /// The latest recovery receipt of each stamping. A seal's receipt contains the stamping, so a
+    /// restored seal is matched to its call through this map.
     pub(super) receipts: Map<Serial, Request>,
 }
 
@@ -81,7 +82,8 @@ impl CommandSorter<'_> {
         }
         let receipt = receipt_of(command)?;
         if let Request::RedeemReceipt { stamping: Some(stamping), .. } = &receipt {
-            self.receipts.insert((stamping.1, stamping.2), receipt.clone());
+            let (_, series, number) = **stamping;
+            self.receipts.insert((series, number), receipt.clone());
         }
         Some(receipt)
     }
@@ -112,8 +114,10 @@ fn is_from_account_buyer(command: &DocumentCommand) -> bool {
     wire::uploads::is_direct(document)
 }
 
-/// A node that learns of a payment from its refund records both at once, and may name the second by
-/// the transaction's id. The shards know a payment only by its own name.
+/// Gives each reversal the primary id of its payment, because the shards know no other id.
+///
+/// A node that first learns of a payment from its refund records the payment and the reversal
+/// together. That reversal may name the payment by the transaction's id.
 fn name_reversals_as_their_payments(commands: &mut [(LoggedCommand, Reply)]) {
     for at in 1..commands.len() {
         if let [(LoggedCommand::Client(first), _), (LoggedCommand::Client(second), _)] =
@@ -128,7 +132,8 @@ fn name_reversals_as_their_payments(commands: &mut [(LoggedCommand, Reply)]) {
     }
 }
 
-/// An order's shard knows only `StampDocument`, and a stamping by its key.
+/// Converts a document command to a plain `StampDocument`, the only stamping that the per-order
+/// checks know. The key made from the document and the reference takes the place of the digest.
 fn as_plain_stamping(
     place: Place,
     command: &DocumentCommand,

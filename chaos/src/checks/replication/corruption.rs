@@ -1,6 +1,6 @@
 //! V19: a damaged replica exits only with the matching code, and no replica rejects intact data.
-//! `repairs` covers replicas that repair themselves, and [`super::lost_disks`] those that lost
-//! their disk.
+//! `repairs` covers replicas that repair themselves, and [`super::lost_disks`] covers replicas that
+//! lost their disk.
 //!
 //! A node that finds corruption repairs itself, or exits with a dedicated code. Until then it takes
 //! part as before, so it must still have its state: a node that votes with a shorter log, or has
@@ -26,7 +26,7 @@ pub(super) const CORRUPT: i32 = 21;
 pub(super) const UNUSABLE: i32 = 22;
 /// Reading, writing or syncing the disk failed.
 pub(super) const STORAGE_IO: i32 = 20;
-/// The time within which work that was in flight when a write failed has finished.
+/// After a disk write fails, the work that was already in flight finishes within this time.
 const IN_FLIGHT_NS: u64 = 3_000 * MS;
 /// The signal of a kill from outside the process.
 pub(crate) const SIGKILL: i32 = 9;
@@ -37,7 +37,7 @@ const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 #[must_use]
 pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
-    let of_effect = |effect| fault_periods(evidence, |kind| kind.effect() == effect);
+    let periods_with = |effect| fault_periods(evidence, |kind| kind.effect() == effect);
     let corrupted =
         fault_periods(evidence, |kind| kind.effect() == FaultEffect::Damages || kind.tears_page());
     let shortened = fault_periods(evidence, |kind| {
@@ -107,11 +107,11 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
         }
     }
     corrupted.iter().for_each(|damage| keeps_vote_and_log(evidence, damage, &mut finding));
-    for failed in of_effect(FaultEffect::FailsDisks) {
+    for failed in periods_with(FaultEffect::FailsDisks) {
         exits_with_io_code(evidence, &failed, &mut finding);
         stops_applying(evidence, &failed, &mut finding);
     }
-    for full in of_effect(FaultEffect::FillsDisks) {
+    for full in periods_with(FaultEffect::FillsDisks) {
         exits_with_io_code(evidence, &full, &mut finding);
     }
     finding
@@ -174,7 +174,8 @@ fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Find
 }
 
 /// Reports a node that applied new entries after its disk had failed, and did so again much later.
-/// Once proves nothing: an idle or delayed node learns of the failure from that very write.
+/// The first time proves nothing, because an idle or delayed node may learn of the failure only
+/// from that write.
 fn stops_applying(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding) {
     let (number, node, times) = hit;
     let end_ns = end_of_process(evidence, hit).map_or(*times.end(), |event| event.at_ns);
@@ -208,18 +209,18 @@ fn keeps_vote_and_log(
     (number, node, times): &FaultPeriod,
     finding: &mut Finding,
 ) {
-    let its_own = || evidence.statuses.iter().filter(|sample| sample.node == *node);
+    let node_samples = || evidence.statuses.iter().filter(|sample| sample.node == *node);
     let written_ns = times.start().saturating_sub(WRITTEN_WITHIN_NS);
-    let committed = its_own()
+    let committed = node_samples()
         .filter(|sample| sample.at_ns <= written_ns)
         .map(|sample| sample.committed_index)
         .max()
         .unwrap_or(0);
-    let mut before = its_own().rfind(|sample| sample.at_ns < *times.start());
+    let mut before = node_samples().rfind(|sample| sample.at_ns < *times.start());
     let known = before.map_or(&[][..], |before| &before.repair.listed);
     let is_unaware =
         |sample: &&StatusSample| sample.repair.since(known).all(ListedRepair::is_torn_write);
-    let then = its_own().filter(|sample| times.contains(&sample.at_ns)).take_while(is_unaware);
+    let then = node_samples().filter(|sample| times.contains(&sample.at_ns)).take_while(is_unaware);
     for sample in then.filter(|sample| sample.role.takes_part()) {
         finding.checked += 1;
         let StatusSample { term, voted_for, last_log_index, .. } = *sample;
@@ -235,7 +236,7 @@ fn keeps_vote_and_log(
                     plain(&had)
                 )
             });
-            // Once is enough.
+            // Report each fault only once.
             return;
         }
         before = Some(sample);
@@ -315,7 +316,7 @@ mod tests {
         let broken = |sample: StatusSample| {
             let fault = |stage, at_ms: u64| event(3, stage, "flip-log-follower", 2, at_ms * MS);
             let faults = vec![fault(FaultStage::Injected, 5_000), fault(FaultStage::Healed, 6_000)];
-            // What was committed last may not have been written yet when it was killed.
+            // The node may have been killed before it wrote the last committed entries.
             let statuses = vec![says(4_000, 7, 3, 100), says(4_900, 7, 3, 120), sample];
             let finding =
                 corruption_is_reported(&Evidence { faults, statuses, ..Evidence::default() });

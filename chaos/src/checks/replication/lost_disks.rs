@@ -1,7 +1,7 @@
 //! V19 for lost disks: a node that has forgotten its votes and acknowledgements never takes part
 //! under its old id. It rejoins as a new member, first as a learner, and is a voter at the end. V13
-//! checks that it then holds the same data as the others. All that holds for a member that was
-//! given up too.
+//! checks that it then holds the same data as the others. The same rules apply to a member that an
+//! operator gave up.
 
 use std::collections::BTreeSet;
 
@@ -133,7 +133,7 @@ fn rejoins_as_new_member(
             );
         } else if role.has_vote() && !has_been_learner {
             report(sample, format!("is a voter as member {member} without having been a learner"));
-            // Once is enough.
+            // Report this violation only once.
             has_been_learner = true;
         }
     }
@@ -157,8 +157,9 @@ fn rejoins_as_new_member(
     }
 }
 
-/// Once the node has refused to take part, the old id neither leads nor gets a vote in any new
-/// term. An election that it started before it was killed has begun by then.
+/// Once the node has refused to take part, its old id neither leads nor gets a vote in any new
+/// term. Terms that began before the refusal are exempt, because the node may have started an
+/// election before it was killed.
 fn old_id_stays_unused(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut Finding) {
     let Some(refused_ns) = loss.refused_ns else { return };
     let before = evidence.statuses.iter().filter(|sample| sample.at_ns < refused_ns);

@@ -1,5 +1,5 @@
 //! V19 for operator mistakes: a node exits only with a code that fits the mistake, and rejoins by
-//! itself once that is corrected.
+//! itself once the mistake is corrected.
 //!
 //! A mistake destroys nothing that the node needs, so the other checks excuse no loss.
 
@@ -17,7 +17,8 @@ pub(crate) fn correction_is_enough(evidence: &Evidence) -> Finding {
     check_mistakes(evidence, evidence.phase_start(Phase::Heal).is_some())
 }
 
-/// Unless `faults_ended`, the tool may have been stopped before it corrected a mistake.
+/// If `faults_ended` is false, the tool may have stopped before it corrected a mistake. A node that
+/// did not rejoin is then no violation.
 fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
     for kind in FaultKind::ALL {
@@ -54,7 +55,7 @@ fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
 fn explains_exit(mistake: Mistake, code: i32) -> bool {
     match mistake {
         Mistake::DeniedFolder | Mistake::NoSpace | Mistake::ReadOnly => code == STORAGE_IO,
-        // A node that may not repair itself does not wait.
+        // A node that is not allowed to repair itself exits instead of waiting for the folder.
         Mistake::MissingFolder => code == CORRUPT,
         Mistake::LateMount => matches!(code, STORAGE_IO | CONFIGURATION),
         Mistake::LostSnapshots => false,

@@ -37,13 +37,15 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     for sample in &evidence.statuses {
         finding.checked += 1;
         indexes_are_in_order(sample, &mut finding);
-        // The node has not seen its own directory yet. Once it has, all its state must be back.
+        // The node's volume is not mounted yet. Skip the sample, so that the state after the mount
+        // is compared with the state before the fault.
         if sample.role == NodeRole::Uninitialized
             && is_during(&late_mounts, sample.node, sample.at_ns)
         {
             continue;
         }
-        // A node's state is lost with its disk, or its cluster. V19 and V24 check what follows.
+        // A node's state starts afresh after a lost disk or a restore, so samples are not compared
+        // across either. V19 and V24 check those cases.
         let is_old = |sample: &StatusSample| {
             evidence.loss.as_ref().is_some_and(|loss| loss.is_old(sample.at_ns))
         };
@@ -54,13 +56,13 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
             let changes = starts_and_exits.get(&sample.node).map_or(&[][..], Vec::as_slice);
             let next = changes.partition_point(|at_ns| *at_ns < before.at_ns);
             let restarted = changes.get(next).is_some_and(|at_ns| *at_ns <= sample.at_ns)
-                || evidence.facts.live.is_some() && is_of_newer_process(before, sample);
+                || evidence.facts.live.is_some() && uptime_shows_restart(before, sample);
             let is_between = |(node, at_ns): &(u16, u64)| {
                 *node == sample.node && (before.at_ns + 1..=sample.at_ns).contains(at_ns)
             };
             // For a repair a node restarts within its process, which the tool does not see.
             let is_repaired =
-                reports_loss(before, sample) && (restarted || is_of_newer_process(before, sample));
+                reports_loss(before, sample) && (restarted || uptime_shows_restart(before, sample));
             if !is_repaired && !damaged_starts.iter().any(is_between) {
                 let lost_snapshot =
                     restarted && is_during(&lost_snapshots, sample.node, sample.at_ns);
@@ -105,20 +107,21 @@ fn starts_after_losses(evidence: &Evidence) -> Vec<(u16, u64)> {
     starts.filter(|(node, at_ns)| is_during(&losses, *node, *at_ns)).collect()
 }
 
-/// On a live cluster, a supervisor may restart a killed node before the tool has seen it exit.
-fn is_of_newer_process(before: &StatusSample, after: &StatusSample) -> bool {
+/// Whether the node's uptime shows a restart between two samples. The tool can miss a restart: on a
+/// live cluster, a supervisor may restart a killed node before the tool has seen it exit.
+fn uptime_shows_restart(before: &StatusSample, after: &StatusSample) -> bool {
     let uptime_ms = after.uptime_ms.0;
     uptime_ms < before.uptime_ms.0 || uptime_ms <= after.at_ns.saturating_sub(before.at_ns) / MS
 }
 
 /// The start and exit times of each node, sorted.
 fn starts_and_exits(events: &[ProcessEvent]) -> Map<u16, Vec<u64>> {
-    let mut of_nodes: Map<u16, Vec<u64>> = Map::default();
+    let mut by_node: Map<u16, Vec<u64>> = Map::default();
     for event in events.iter().filter(|event| event.step != ProcessStep::Ready) {
-        of_nodes.entry(event.node).or_default().push(event.at_ns);
+        by_node.entry(event.node).or_default().push(event.at_ns);
     }
-    of_nodes.values_mut().for_each(|times| times.sort_unstable());
-    of_nodes
+    by_node.values_mut().for_each(|times| times.sort_unstable());
+    by_node
 }
 
 fn one_leader_per_term(evidence: &Evidence, finding: &mut Finding) {

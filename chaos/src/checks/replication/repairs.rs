@@ -23,7 +23,8 @@ const LATE_STATUS_NS: u64 = 1_000 * MS;
 struct Sighting<'a> {
     repair: &'a ListedRepair,
     node: u16,
-    /// From the node's previous sample to that one. The repair began in between.
+    /// The period in which the repair began: from the node's previous status sample to the first
+    /// sample that lists the repair.
     times: RangeInclusive<u64>,
 }
 
@@ -60,7 +61,8 @@ fn samples_of(evidence: &Evidence, node: u16) -> impl DoubleEndedIterator<Item =
     evidence.statuses.iter().filter(move |sample| sample.node == node)
 }
 
-/// The repairs of the run. Those in a node's first sample are older.
+/// The repairs that began during the run. Repairs in a node's first sample are older, and are left
+/// out.
 fn sightings(evidence: &Evidence) -> Vec<Sighting<'_>> {
     let mut nodes: Map<u16, (u64, Vec<ListedRepair>)> = Map::default();
     let mut sightings = Vec::new();
@@ -107,8 +109,11 @@ fn is_explained(evidence: &Evidence, Sighting { repair, node, times }: &Sighting
     fault_periods(evidence, explains).iter().any(overlaps) || repair.is_torn_write() && was_killed()
 }
 
-/// An old copy can look like an honest restart. It must be noticed if the nodes distrust restarts,
-/// or if the leader that received the lost acknowledgements still leads.
+/// Checks that a node which lost synced data repairs itself or exits.
+///
+/// A start from an old copy of the disk can look like a normal restart. So the node must notice an
+/// old copy in only two cases: the nodes distrust restarts, or the leader to which it acknowledged
+/// the lost entries still leads.
 fn loss_is_reported(
     evidence: &Evidence,
     kind: FaultKind,
@@ -117,7 +122,7 @@ fn loss_is_reported(
     finding: &mut Finding,
 ) {
     let then = || evidence.statuses.iter().filter(|sample| times.contains(&sample.at_ns));
-    let its_own = || then().filter(|sample| sample.node == *node);
+    let node_samples = || then().filter(|sample| sample.node == *node);
     let term = events_of(evidence, *fault)
         .find(|event| event.stage == FaultStage::Injected)
         .map_or(0, |event| event.term);
@@ -141,11 +146,11 @@ fn loss_is_reported(
     // A repair whose only cause is the restart is not listed.
     if is_listed
         || kind.reverts_disk()
-            && its_own().any(|sample| sample.repair.is_in_progress() || sample.repair.is_logged)
+            && node_samples().any(|sample| sample.repair.is_in_progress() || sample.repair.is_logged)
     {
         return;
     }
-    if its_own().next().is_none() || evidence.history_is_cut && *times.end() == u64::MAX {
+    if node_samples().next().is_none() || evidence.history_is_cut && *times.end() == u64::MAX {
         return finding.mark_inconclusive(format!(
             "fault {fault}: the history does not show how node {node} came back"
         ));
@@ -161,7 +166,7 @@ fn events_of(evidence: &Evidence, fault: u32) -> impl Iterator<Item = &FaultEven
     evidence.faults.iter().filter(move |event| event.fault == fault)
 }
 
-/// While the old leader is down, a node in repair says that it waits for it.
+/// Checks that while the old leader is down, a node in repair lists that leader in `waits_for`.
 fn names_the_leader(
     evidence: &Evidence,
     (fault, node, times): &FaultPeriod,

@@ -121,7 +121,7 @@ mod tests {
         );
         assert_eq!(with(vec![sample(1, 5, "five"), sample(2, 5, "other")]).1, 1);
         assert_eq!(with(vec![sample(1, 9, "other")]).1, 2, "each scan differs from the sample");
-        // Nothing was applied, or nothing is shown.
+        // Samples at index 0 and samples without a digest are ignored.
         assert_eq!(with(vec![sample(1, 0, "one"), sample(2, 0, "other")]), (4, 0, 0));
         assert_eq!(with(vec![sample(1, 5, ""), sample(2, 5, "five")]), (5, 0, 0));
     }
@@ -156,7 +156,7 @@ mod tests {
             (4, 0, 1)
         );
         assert_eq!(check(vec![], &[scanned(1, 9, "nine")], &[1]), (2, 0, 0));
-        // One is not scanned, and so nothing is compared either.
+        // Node 2 is not scanned, so no digests can be compared either.
         assert_eq!(check(vec![], &[scanned(1, 9, "nine")], &[1, 2]), (2, 0, 2));
     }
 }

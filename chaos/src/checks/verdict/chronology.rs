@@ -1,8 +1,8 @@
-//! The order in which checks failed, which tells the likely cause from its consequences.
+//! The order in which checks failed, which separates the likely cause from its consequences.
 //!
-//! A violation is dated by its check, or else by the calls, the log entry or the fault that it
-//! cites. One defect usually fails several checks at once, and the most specific of them leads.
-//! A violation that names the defect itself leads whatever its time.
+//! A violation's time comes from its check, or else from the calls, the log entry or the fault that
+//! it cites. One defect usually fails several checks at once, and the most specific check is then
+//! listed first. A violation that names the defect itself is listed first regardless of its time.
 
 use stampede_chaos_util::hash::{Map, Set};
 use stampede_chaos_util::stats::ms;
@@ -24,7 +24,8 @@ const SPECIFIC: [Invariant; 6] = [
 /// Comparisons with the model, which nearly any defect fails.
 const GENERAL: [Invariant; 3] =
     [Invariant::Linearizability, Invariant::MoneyBalances, Invariant::WatchStream];
-/// Checks that cite a write which the final scans lack. It may have been lost much later.
+/// Checks that cite a write which the final scans lack. The write's time does not date the defect,
+/// because the write may have been lost much later.
 const RETROSPECTIVE: [Invariant; 2] = [Invariant::Durability, Invariant::Reconciliation];
 
 /// The earliest violation of one check.

@@ -62,14 +62,15 @@ impl Verdict {
             Some(Explanation { sentence, checks: checks.collect(), outside_promise });
     }
 
-    /// The violated findings that explain the verdict. Objectives do so only if safety held.
+    /// The violated findings that explain the verdict. Missed objectives are included only if
+    /// safety held.
     fn decisive<'a>(&self, findings: &'a [Finding]) -> Vec<&'a Finding> {
         let is_safe = self.safety == Some(Ruling::Held);
         let (invariants, failures_2024): (Vec<_>, Vec<_>) = findings
             .iter()
             .filter(|finding| finding.safety_violations() > 0 || is_safe && finding.violations > 0)
             .partition(|finding| Invariant::from_id(&finding.id).is_some());
-        // A failure of 2024 mostly restates an invariant.
+        // The checks for the failures of 2024 mostly repeat an invariant, so prefer the invariants.
         if invariants.is_empty() { failures_2024 } else { invariants }
     }
 
@@ -119,7 +120,7 @@ fn describe(cause: &Onset, faults: &[FaultTimes]) -> String {
 /// The faults that were active, or else the nearest one.
 fn circumstance(at_ms: f64, faults: &[FaultTimes]) -> String {
     let mut active = Vec::new();
-    // Each has its distance in time.
+    // The inactive faults, each with its distance in time from the violation.
     let mut near = Vec::new();
     for fault in faults {
         let Some(injected_ms) = fault.injected_ms else { continue };
@@ -153,8 +154,8 @@ fn name(fault: &FaultTimes) -> String {
     format!("fault {} ({}{targets})", fault.fault, fault.kind)
 }
 
-/// The period in which a node's error may concern the violation. A later fault ends it, because
-/// that causes errors of its own.
+/// The period in which a node's error may concern the violation. The period ends at the next fault,
+/// because a new fault causes errors of its own.
 fn quoted_period_ms(at_ms: Option<f64>, faults: &[FaultTimes], evidence: &Evidence) -> Range<f64> {
     let Some(at_ms) = at_ms else { return ms(evidence.last_ns) - NODE_ERROR_WITHIN_MS..f64::MAX };
     let end_ms = faults

@@ -22,7 +22,7 @@ pub enum FailOn {
 }
 
 impl FailOn {
-    /// What a command line needs to select it, with a leading space; empty for the default.
+    /// The command-line flag that selects this value, with a leading space. Empty for the default.
     #[must_use]
     pub const fn flag(self) -> &'static str {
         match self {
@@ -75,7 +75,8 @@ pub(super) fn safety(findings: &[Finding]) -> Ruling {
 }
 
 impl Verdict {
-    /// The exit code under `fail_on`. A verdict without the two parts counts as a whole.
+    /// The exit code under `fail_on`. A verdict from an older tool has no separate safety result,
+    /// so its overall result decides.
     #[must_use]
     pub fn exit_on(&self, fail_on: FailOn) -> Exit {
         match (fail_on, self.safety) {

@@ -194,7 +194,8 @@ pub struct Verdict {
     #[serde(default)]
     pub footprints: Vec<Growth>,
     pub calls: Calls,
-    /// Those of `calls` that went through REST. Absent unless the run asked for REST.
+    /// The calls that went through REST, which `calls` counts too. Absent unless the run asked for
+    /// REST.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest_calls: Option<Calls>,
     /// Latency of acknowledged writes, measured from their intended send time.
@@ -218,7 +219,7 @@ pub struct Verdict {
     pub run_s: Option<f64>,
     /// Time to read and check the evidence, without writing the reports.
     pub judged_in_ms: u64,
-    /// The same time, by stage.
+    /// `judged_in_ms`, broken down by stage.
     #[serde(default)]
     pub judging_ms: CheckDurations,
     /// The command that repeats this run.

@@ -85,10 +85,12 @@ fn bears_on(event: &str, check: &str) -> bool {
     explained.iter().any(|invariant| invariant.id() == check)
 }
 
-/// Returns `None` for any other line, such as one that a kill cut short.
+/// Parses a log line. Returns `None` unless it is an error or a damage warning that can explain
+/// `check`. A line that a kill cut short also gives `None`.
 fn parse(line: &[u8], node: u16, started_at_ms: u64, check: &str) -> Option<NodeError> {
     let fields: Map<String, Value> = serde_json::from_slice(line).ok()?;
-    // A library's lines have no event. The node repeats those that matter in its own words.
+    // Lines from libraries have no `event`. They can be skipped, because the node logs its own
+    // event for every library error that matters.
     let event = fields.get("event")?.as_str()?;
     if fields.get("level")?.as_str()? != "ERROR" && !WARNINGS.contains(&event) {
         return None;

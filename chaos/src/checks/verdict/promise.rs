@@ -11,7 +11,7 @@ pub fn outside_promise(
     if distrusts_restarts {
         return None;
     }
-    // An old copy looks intact, and in an outage no running peer knows better.
+    // An old copy of a disk looks intact, and during an outage no running peer can detect it.
     let kind = kinds.into_iter().find(|kind| kind.reverts_disk() && kind.is_in_outage())?;
     Some(format!(
         "{} is outside the promise, and can fork the history, unless the scenario sets \

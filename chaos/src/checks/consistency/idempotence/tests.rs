@@ -178,7 +178,7 @@ fn forged_notification_is_never_accepted() {
     for (outcome, violations) in [(accepted(), 1), (refused("FORGED"), 0), (unknown(), 0)] {
         let mut ops = calls(&[(pay("one"), outcome.clone())]);
         ops[0].invoke.purpose = Purpose::Forged;
-        // Without a log, nothing is compared with it.
+        // Without a log, the responses' positions are not checked.
         let mut evidence = Evidence::default();
         evidence.log.hole = Some("there is none".into());
         let finding = run_check(&evidence, &shard_with(ops), one_effect_per_notification);

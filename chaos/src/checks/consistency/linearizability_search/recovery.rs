@@ -1,5 +1,7 @@
-//! The writes of a recovery, for the search. No response says when they happened, so each counts as
-//! a call with an unknown outcome. The log shows only that they exist.
+//! Synthetic calls that stand for a recovery's writes in the linearizability search.
+//!
+//! The log shows that these writes exist, but no response says when they happened. So each one
+//! counts as a call with an unknown outcome.
 
 use std::borrow::Cow;
 
@@ -24,9 +26,11 @@ pub(super) fn undone(shard: &Shard) -> Set<Place> {
     shard.steps.iter().filter_map(entry).collect()
 }
 
-/// The shard's calls, and one from `since_ns` on for each step of the recovery and each lost
-/// refund that voided an order. A document that used none of its order's stamps takes no part in
-/// the order's state.
+/// Returns the shard's calls, plus a synthetic call for each step of the recovery and for each lost
+/// refund that voided an order. `since_ns` is the earliest time at which they can have run.
+///
+/// Calls for surplus documents are left out. Such a document used none of its order's stamps, so it
+/// does not affect the order's state.
 pub(super) fn with_hidden_calls(shard: &Shard, since_ns: u64) -> Cow<'_, [Op]> {
     let voids =
         shard.commands.iter().filter(|command| is_void_by_lost_refund(shard, command, since_ns));
@@ -36,12 +40,15 @@ pub(super) fn with_hidden_calls(shard: &Shard, since_ns: u64) -> Cow<'_, [Op]> {
         return Cow::Borrowed(&shard.ops);
     }
     let surplus: Set<_> = shard.surplus_documents().collect();
-    let is_surplus = |op: &Op| matches!(op.invoke.request, Request::StampDocument { order, document } if surplus.contains(&(order, document)));
+    let is_surplus = |op: &Op| {
+        let Request::StampDocument { order, document } = op.invoke.request else { return false };
+        surplus.contains(&(order, document))
+    };
     shard.ops.iter().cloned().chain(hidden).filter(|op| !is_surplus(op)).collect()
 }
 
-/// Whether the command voided an order with a refund that the provider accepted before the restore,
-/// and paid. The history has no calls for the notifications of such a refund.
+/// Whether the command voided an order because of a paid refund that the provider had accepted
+/// before the restore. The history has no calls for the notifications of such a refund.
 fn is_void_by_lost_refund(shard: &Shard, command: &Command, restored_ns: u64) -> bool {
     let Answer::Reversed(reversed) = &command.reply.answer else { return false };
     let is_refund = reversed.reversal.effect.kind == ReversalKind::Refund;
@@ -56,7 +63,8 @@ fn is_void_by_lost_refund(shard: &Shard, command: &Command, restored_ns: u64) ->
     })
 }
 
-/// For a correction, the call is the one that made the entry, whose own response may be missing.
+/// Builds the synthetic call for `step`. A correction of a payment becomes the `RecordPayment` that
+/// made the corrected entry, because the history may lack the response to the real call.
 fn hidden_call(step: &Command, since_ns: u64) -> Op {
     let mut request = step.request.clone();
     let mut at_ns = since_ns;

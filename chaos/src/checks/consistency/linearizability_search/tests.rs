@@ -293,7 +293,8 @@ fn voiding_refund() -> Command {
     Command { place, request, reply: Reply { place, replayed: false, answer } }
 }
 
-/// A lost history refunded `one` as a second payment. It reaches the restored ledger first.
+/// The lost history refunded `one` as the order's second payment. After the restore, `one` is the
+/// first payment to reach the ledger.
 #[test]
 fn refund_of_a_lost_history_voids_the_order_without_a_call() {
     let violations = |restored_ns: u64, alter: fn(&mut Shard)| {

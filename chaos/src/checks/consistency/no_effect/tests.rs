@@ -92,7 +92,7 @@ fn effect_needs_a_call_that_may_have_caused_it() {
         (sent(placed()), Some(20), 0),
         (sent(unknown()), Some(30), 0),
         (sent(unknown()), None, 0),
-        // At the same time, the two overlap.
+        // A call that is sent just as the index is reported may still be the cause.
         (sent(unknown()), Some(10), 0),
         (sent(unknown()), Some(9), 1),
         (sent(Outcome::NotDone { reason: "NO_LEADER".into() }), None, 1),
@@ -102,7 +102,7 @@ fn effect_needs_a_call_that_may_have_caused_it() {
             None,
             1,
         ),
-        // A node retried it at the new leader.
+        // A node retried the call at the new leader.
         (sent(replayed_at(5)), Some(20), 0),
         (sent(replayed_at(5)), Some(9), 1),
         (Some(call(1, [10, 20], place(2), unknown())), None, 1),
@@ -230,7 +230,7 @@ fn forged_notification_is_refused_unprocessed() {
         term: 0,
     };
     let accepted = written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
-    // V17 reports one that was accepted.
+    // V17 reports a forged notification that was accepted.
     for (outcome, expected) in
         [(nowhere("FORGED"), 0), (refused("PAYMENT_ID_REUSED"), 1), (unknown(), 0), (accepted, 0)]
     {

@@ -100,7 +100,7 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
         (retry([30, 40], placed()), (1, 0, 0)),
         (retry([30, 600], absent()), (1, 0, 0)),
         (retry([30, 601], absent()), (1, 1, 0)),
-        // At the moment at which it was given up, or sooner.
+        // The retry is sent just as the call is given up, or sooner.
         (retry([20, 40], absent()), (1, 0, 0)),
         (retry([19, 40], absent()), (1, 0, 1)),
         (retry([30, 40], stale), (1, 0, 1)),
@@ -160,7 +160,7 @@ fn bound_counts_from_heal_call_end_or_lookup() {
         ]
     };
     assert_eq!((known(late([5_200, 5_500])), known(late([5_200, 5_501]))), ((1, 0, 0), (1, 1, 0)));
-    // It was given up long after the heal.
+    // The call was given up long after the heal.
     let given_up_at = |ended_ms: u64, known_ms: u64| {
         let given_up = call(1, ms([10, ended_ms]), place(3), unknown());
         let message_for = asked(Purpose::Retry, [ended_ms, known_ms], absent());

@@ -1,4 +1,5 @@
-//! The committed attempts, from the event streams. Unlike the log, those have no refused command.
+//! The committed attempts to pay refunds. They are read from the event streams, because the log
+//! also contains refused commands.
 
 use std::io;
 use std::path::Path;
@@ -9,7 +10,7 @@ use stampede_chaos_proto::admin::refund_command::Command;
 use stampede_chaos_proto::admin::{LedgerEntry, RefundCommand, WatchLedgerResponse};
 use stampede_chaos_util::hash::{Map, Set};
 
-/// The start of a payout link's key, which the link's number follows.
+/// The prefix of a payout link's key. The link's number comes next.
 const LINK_KEY_PREFIX: &str = "stampede-refund-";
 
 /// What one key stands for: an attempt at a refund API, or a payout link.
@@ -21,24 +22,26 @@ pub(super) struct AttemptId {
 }
 
 impl AttemptId {
-    /// Any other key than a link's ends with the number of its attempt.
+    /// Parses an idempotency key. A link's key has the number after its prefix, and any other key
+    /// has the number at its end.
     pub(super) fn from_key(payment: &PaymentName, key: &str) -> Option<Self> {
         let link = key.strip_prefix(LINK_KEY_PREFIX);
-        let number = link
-            .map_or_else(|| key.rsplit('-').next(), |rest| rest.split('-').next())?
-            .parse()
-            .ok()?;
+        let digits = match link {
+            Some(rest) => rest.split('-').next()?,
+            None => key.rsplit('-').next()?,
+        };
+        let number = digits.parse().ok()?;
         Some(Self { payment: payment.clone(), is_link: link.is_some(), number })
     }
 }
 
-/// A `Start` or a `Resend`.
+/// A committed `Start` or `Resend`, which allows the leader to send one request to the provider.
 #[derive(Clone)]
 pub(super) struct Permit {
     pub(super) attempt: AttemptId,
     pub(super) amount_idr: i64,
     pub(super) is_start: bool,
-    /// A restore lost it.
+    /// Whether a restore lost the command.
     pub(super) is_lost: bool,
     pub(super) log_index: u64,
     pub(super) time_ms: i64,
@@ -48,7 +51,7 @@ pub(super) struct Permit {
 
 #[derive(Default)]
 pub(super) struct Attempts {
-    /// Those of each history, in the order of its log.
+    /// The old cluster's permits, if there was a restore, and then the new cluster's, in log order.
     pub(super) permits: Vec<Permit>,
     /// The attempts that were started before a restore's recovery point.
     pub(super) kept: Set<AttemptId>,
@@ -146,7 +149,7 @@ impl Terms {
     }
 }
 
-/// The entries of a stream, each without its other events.
+/// Reads the entries of an event stream, and keeps only their refund events.
 fn entries(path: &Path) -> io::Result<Vec<LedgerEntry>> {
     let mut entries = Vec::new();
     for message in DelimitedReader::<WatchLedgerResponse>::open(path)? {

@@ -86,7 +86,7 @@ pub(super) struct Books {
     pub(super) requests: Vec<Asked>,
     /// Oldest first.
     pub(super) transfers: Map<PaymentName, Vec<Transfer>>,
-    /// Without those that came back.
+    /// The clerk's payouts that have not failed.
     pub(super) clerk_payouts: Map<PaymentName, Vec<ClerkPayout>>,
     pub(super) corrections: Vec<Correction>,
     pub(super) mishaps: BTreeMap<String, u64>,

@@ -1,8 +1,11 @@
 //! V30: by the provider's books, the nodes pay each refund exactly once.
 //!
-//! Three records are compared: the provider's `books`, the `attempts` that the event stream shows
-//! as committed, and the `refunds` of a final scan. V21 and V1 vouch for the last two. The books
-//! span a restore, because money that a lost history paid is still with its buyer.
+//! Three sources are compared: the provider's `books`, the `attempts` that the event stream shows
+//! as committed, and the `refunds` of a final scan. V21 checks the stream itself, and V1 checks the
+//! scan.
+//!
+//! The *lost history* is the part of the old cluster's log that a restore did not keep. The
+//! provider's books include its refunds, because the buyers still have that money.
 
 mod attempts;
 mod books;
@@ -31,7 +34,8 @@ struct Observed {
     books: Books,
     attempts: Attempts,
     ledger: Map<PaymentName, Recorded>,
-    /// The time from the last export of a destroyed cluster until its restore. Empty without one.
+    /// The time from the last export of a destroyed cluster until its restore. The range is empty
+    /// if the run had no restore.
     unexported_ns: Range<u64>,
 }
 
@@ -40,8 +44,10 @@ pub(crate) fn refunds_are_paid_once(
     folder: &RunFolder,
     evidence: &Evidence,
 ) -> Option<(Finding, Option<RefundResults>)> {
-    let required =
-        Some(&evidence.facts.required_refunds).filter(|required| !required.is_empty())?;
+    let required = &evidence.facts.required_refunds;
+    if required.is_empty() {
+        return None;
+    }
     Some(match Observed::read(folder, evidence) {
         Ok(seen) => {
             let results = RefundResults::from_observed(
@@ -70,13 +76,9 @@ impl Observed {
         let attempts =
             Attempts::read(folder, restore.map(|restore| restore.announced.kept_through))?;
         let ledger = refunds::read(&folder.scan(*node))?;
-        // Otherwise the attempts that the watcher missed would look uncommitted.
-        if let Some(index) = ledger
-            .values()
-            .map(|it| it.paid_index)
-            .max()
-            .filter(|index| *index > attempts.last_index)
-        {
+        // If the event stream ends early, the attempts that it lacks would look uncommitted.
+        let last_paid_index = ledger.values().map(|recorded| recorded.paid_index).max();
+        if let Some(index) = last_paid_index.filter(|index| *index > attempts.last_index) {
             let scanned = scan.header.applied_index;
             return Err(io::Error::other(format!(
                 "the events end before index {index} of {scanned}"
@@ -89,20 +91,22 @@ impl Observed {
         Ok(Self { books, attempts, ledger, unexported_ns })
     }
 
-    /// Whether a lost history paid less than is owed now, and the leader has rightly left the rest
-    /// to a clerk. The order's other payment may have been refunded too much in return.
+    /// Whether the leader was right to leave this refund to a clerk. There are three valid reasons:
     ///
-    /// A lost link that nobody claimed needs a clerk too: no API shows it, and its key is in use.
-    /// So does a payment that must cover used stamps.
+    /// - The lost history paid less than is owed now. It may also have refunded too much of the
+    ///   order's other payment.
+    /// - The lost history created a payout link that nobody claimed. No API shows that link, and
+    ///   its key cannot be used again.
+    /// - The payment must cover stamps that are already used.
     fn is_left_to_clerk(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
         let is_part = |it: &Transfer| {
-            it.is_paid() && it.amount_idr < recorded.owed_idr && self.is_of_lost_history(it)
+            it.is_paid() && it.amount_idr < recorded.owed_idr && self.began_in_lost_history(it)
         };
         let is_lost_link = |it: &Transfer| {
             it.is_link
                 && it.claim.is_none()
                 && it.failed_ns.is_some()
-                && self.is_of_lost_history(it)
+                && self.began_in_lost_history(it)
         };
         let transfers = self.books.transfers_of(payment);
         let has_key_in_use = recorded.is_duplicate && transfers.last().is_some_and(is_lost_link);
@@ -114,21 +118,23 @@ impl Observed {
         must_be_abandoned || (recorded.is_with_clerk && has_cause)
     }
 
-    /// Whether an unpaid refund is held because its order has used stamps, and a lost history
-    /// returned the other payment, which has now issued them.
+    /// Whether an unpaid refund is held to cover its order's used stamps. That happens if another
+    /// payment issued the stamps, but the lost history had refunded that other payment in full.
     fn is_held_for_used_stamps(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
         let Some(issuing) = &recorded.used_stamps_paid_by else { return false };
         let is_held = recorded.books_differ && !recorded.is_settled && recorded.paid_idr == 0;
         is_held && issuing != payment && self.is_returned_whole_by_lost_history(issuing)
     }
 
-    /// A clerk's payout has no attempt, so only its time places it. No kept history can have owed
-    /// a whole payment whose stamps are used, which V5 checks.
+    /// Whether the lost history refunded all of the payment `issuing`, whose stamps are used.
+    ///
+    /// A clerk's payout has no attempt, so it counts as lost if it was made before the restore.
+    /// That is safe: the kept history cannot have owed all of a payment whose stamps are used (V5).
     fn is_returned_whole_by_lost_history(&self, issuing: &PaymentName) -> bool {
         let Some(&charged_idr) = self.books.charged.get(issuing) else { return false };
         let transfers = self.books.transfers_of(issuing).iter();
         let by_nodes_idr: i64 = transfers
-            .filter(|transfer| transfer.is_paid() && self.is_of_lost_history(transfer))
+            .filter(|transfer| transfer.is_paid() && self.began_in_lost_history(transfer))
             .map(|transfer| transfer.amount_idr)
             .sum();
         let payouts = self.books.clerk_payouts.get(issuing).into_iter().flatten();
@@ -139,8 +145,8 @@ impl Observed {
         by_nodes_idr + by_clerk_idr >= charged_idr
     }
 
-    /// Whether a history that a restore lost began this transfer.
-    fn is_of_lost_history(&self, transfer: &Transfer) -> bool {
+    /// Whether this transfer was started in the part of the history that a restore lost.
+    fn began_in_lost_history(&self, transfer: &Transfer) -> bool {
         let is_kept =
             transfer.attempt().is_some_and(|attempt| self.attempts.kept.contains(&attempt));
         transfer.accepted_ns < self.unexported_ns.end && !is_kept
@@ -180,15 +186,16 @@ fn check(
     finding.conclude()
 }
 
-/// A second transfer is right only if the first had come back by then, or if it pays the rest of
-/// a refund that is larger than in the history that a restore lost.
+/// Reports a refund that was paid twice. A second transfer is allowed in two cases: the first
+/// transfer had failed by then, or the lost history paid a smaller refund and the second transfer
+/// pays the rest.
 fn double_payment(seen: &Observed, transfers: &[Transfer]) -> Option<String> {
     transfers.iter().find_map(|second| {
         let paid = || transfers.iter().filter(|transfer| transfer.is_paid_at(second.paid_ns));
         let owed_idr = seen.ledger.get(&second.payment).map_or(0, |recorded| recorded.owed_idr);
         let is_within_refund = paid().map(|transfer| transfer.amount_idr).sum::<i64>() <= owed_idr;
         let is_rest_of = |first| {
-            is_within_refund && seen.is_of_lost_history(first) && !seen.is_of_lost_history(second)
+            is_within_refund && seen.began_in_lost_history(first) && !seen.began_in_lost_history(second)
         };
         let first =
             paid().find(|first| first.reference != second.reference && !is_rest_of(first))?;
@@ -196,7 +203,8 @@ fn double_payment(seen: &Observed, transfers: &[Transfer]) -> Option<String> {
     })
 }
 
-/// A transfer that failed counts too, because only luck kept its money.
+/// Reports a transfer of more than was received or is owed. A failed transfer counts too, because
+/// the node still tried to send the money.
 fn overpayment(seen: &Observed, transfer: &Transfer) -> Option<String> {
     let received_idr = seen.books.charged.get(&transfer.payment).copied().unwrap_or(0);
     if transfer.amount_idr > received_idr {
@@ -204,8 +212,9 @@ fn overpayment(seen: &Observed, transfer: &Transfer) -> Option<String> {
     }
     let recorded = seen.ledger.get(&transfer.payment).filter(|recorded| recorded.is_automatic);
     let owed_idr = recorded.map_or(0, |recorded| recorded.owed_idr);
-    // What a lost history owed is known only from its attempts, which the requests must match.
-    (transfer.amount_idr > owed_idr && !seen.is_of_lost_history(transfer))
+    // The final scan does not show what the lost history owed. `requests_were_committed` checks
+    // those amounts against the attempts instead.
+    (transfer.amount_idr > owed_idr && !seen.began_in_lost_history(transfer))
         .then(|| format!("is owed {owed_idr} automatically, but was refunded by {transfer}"))
 }
 
@@ -222,9 +231,9 @@ fn requests_were_committed(seen: &Observed, finding: &mut Finding) {
         let id = &request.payment.payment_id;
         let key = &request.key;
         let amount_idr = request.amount_idr;
-        match AttemptId::from_key(&request.payment, key)
-            .and_then(|attempt| permitted.get_mut(&(attempt, amount_idr)))
-        {
+        let attempt = AttemptId::from_key(&request.payment, key);
+        let permits_left = attempt.and_then(|attempt| permitted.get_mut(&(attempt, amount_idr)));
+        match permits_left {
             Some(left @ 1..) => *left -= 1,
             _ => finding.violated(&[], None, || {
                 format!(
@@ -236,13 +245,15 @@ fn requests_were_committed(seen: &Observed, finding: &mut Finding) {
     }
 }
 
-/// Only transfers that never failed count, because the ledger may take the others back. A lost
-/// history had a cap of its own.
+/// Checks that each day's refunds stay within the daily cap. Failed transfers do not count, because
+/// the ledger may free their share of the cap. Transfers of the lost history do not count either,
+/// because the restored ledger does not know them.
 fn cap_holds(seen: &Observed, finding: &mut Finding) {
     let transfers =
         seen.books.transfers.values().flatten().filter(|transfer| transfer.failed_ns.is_none());
     let mut uncounted: Set<AttemptId> = transfers.filter_map(Transfer::attempt).collect();
-    // The key of a link that the provider never saw is used again, so its last start made it.
+    // If the provider never saw a link, the next `Start` uses the same key. So only the last
+    // `Start` with each key counts.
     let starts =
         seen.attempts.permits.iter().rev().filter(|permit| permit.is_start && !permit.is_lost);
     let starts: Vec<_> = starts.filter(|start| uncounted.remove(&start.attempt)).collect();
@@ -250,7 +261,8 @@ fn cap_holds(seen: &Observed, finding: &mut Finding) {
     for start in starts.into_iter().rev() {
         finding.checked += 1;
         // A day ends at midnight in Jakarta, which is UTC+7.
-        let spent_idr = spent.entry((start.time_ms + 7 * HOUR_MS) / (24 * HOUR_MS)).or_default();
+        let day = (start.time_ms + 7 * HOUR_MS) / (24 * HOUR_MS);
+        let spent_idr = spent.entry(day).or_default();
         *spent_idr += start.amount_idr;
         if *spent_idr > start.cap_idr {
             finding.violated(&[], Some(start.log_index), || {
@@ -264,8 +276,8 @@ fn cap_holds(seen: &Observed, finding: &mut Finding) {
     }
 }
 
-/// Once a node has acknowledged a corrected address, no other address has or gets the money. A
-/// claim that fails later counts too, because only luck kept its money.
+/// Checks that once a node has acknowledged a corrected address, no other address has or gets the
+/// money. A claim that fails after the correction counts too, because it could have succeeded.
 fn corrections_hold(seen: &Observed, finding: &mut Finding) {
     for correction in &seen.books.corrections {
         finding.checked += 1;
@@ -286,15 +298,16 @@ fn corrections_hold(seen: &Observed, finding: &mut Finding) {
     }
 }
 
-/// Compares the end of the ledger with the end of the books.
+/// Compares a payment's refund in the final ledger with what the provider's books show as paid.
 fn difference(seen: &Observed, payment: &PaymentName, recorded: &Recorded) -> Option<String> {
     let paid: Vec<&Transfer> =
         seen.books.transfers_of(payment).iter().filter(|transfer| transfer.is_paid()).collect();
     let paid_idr: i64 = paid.iter().map(|transfer| transfer.amount_idr).sum();
-    // Such a refund is not due in this history. Only an operator's payout file could record it.
+    // Only the lost history owed this refund. The restored ledger cannot know of the transfers
+    // unless an operator imports a payout file.
     if recorded.paid_idr == 0
         && !recorded.is_automatic
-        && paid.iter().all(|transfer| seen.is_of_lost_history(transfer))
+        && paid.iter().all(|transfer| seen.began_in_lost_history(transfer))
     {
         return None;
     }

@@ -13,22 +13,22 @@ use stampede_chaos_util::hash::Map;
 pub(super) struct Recorded {
     /// The whole refund, whether or not it is paid.
     pub(super) owed_idr: i64,
-    /// It has a refund, and no clerk need check that first.
+    /// The payment has a refund that the nodes may pay without a clerk's review.
     pub(super) is_automatic: bool,
     pub(super) due_at_ms: i64,
     pub(super) is_settled: bool,
     pub(super) is_with_clerk: bool,
-    /// Its open attempt is a link whose id the ledger lacks.
+    /// The refund's open attempt is a payout link whose id the ledger has not recorded.
     pub(super) has_unanswered_link: bool,
-    /// The gateway has refused its request as a duplicate.
+    /// The gateway has refused the refund request as a duplicate.
     pub(super) is_duplicate: bool,
-    /// Its obstacle is `books_differ`.
+    /// The refund's obstacle is `books_differ`.
     pub(super) books_differ: bool,
-    /// The payment that issued its order, if any of those stamps are used.
+    /// The payment that issued the order's stamps. `None` unless one of the stamps is used.
     pub(super) used_stamps_paid_by: Option<PaymentName>,
     /// The log index of the settlement, or 0.
     pub(super) paid_index: u64,
-    /// The sum and the references of its reversals and settlements.
+    /// The sum of the payment's reversals and settlements, whose references are in `references`.
     pub(super) paid_idr: i64,
     pub(super) references: Vec<Text>,
     /// Where an unpaid refund is stuck.

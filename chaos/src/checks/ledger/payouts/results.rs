@@ -11,15 +11,15 @@ use super::books::Transfer;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RefundResults {
-    /// The refunds that the nodes are to pay, and those of them that the provider's books show as
-    /// paid.
+    /// The number of refunds that the nodes must pay. `paid` counts how many of them the provider's
+    /// books show as paid.
     pub due: u64,
     pub paid: u64,
     pub(crate) paid_idr: i64,
-    /// From the start of the warm-up until the provider paid the last one. `None` unless all are
-    /// paid.
+    /// The time from the start of the warm-up until the provider paid the last refund. `None`
+    /// unless all refunds are paid.
     pub(crate) last_paid_ms: Option<u64>,
-    /// From the time at which each fell due until the provider paid it.
+    /// The time from when a refund fell due until the provider paid it.
     pub(crate) due_to_paid_ms: Option<Spread>,
     /// The number of each kind of refund and mishap.
     pub counts: BTreeMap<String, u64>,
@@ -49,8 +49,8 @@ impl RefundResults {
             paid_idr += sum_idr;
             last_ns = last_ns.max(transfer.paid_ns);
             let paid_at_ms = epoch_ms + transfer.paid_ns.unwrap_or(0) / MS;
-            waits_ms
-                .push(float(paid_at_ms.saturating_sub(recorded.due_at_ms.try_into().unwrap_or(0))));
+            let due_at_ms: u64 = recorded.due_at_ms.try_into().unwrap_or(0);
+            waits_ms.push(float(paid_at_ms.saturating_sub(due_at_ms)));
             kinds(seen, transfer).for_each(|kind| *counts.entry(kind.to_owned()).or_default() += 1);
         }
         counts.insert("due".to_owned(), due);
@@ -68,13 +68,14 @@ impl RefundResults {
     }
 }
 
-/// The counts to which a paid transfer adds.
+/// The names of the counts that this paid transfer increments.
 fn kinds<'a>(seen: &Observed, transfer: &'a Transfer) -> impl Iterator<Item = &'a str> {
     let channel = if transfer.is_link { "link" } else { transfer.payment.gateway.as_str() };
     let is_whole = seen.books.charged.get(&transfer.payment) == Some(&transfer.amount_idr);
-    // No notification told the restored cluster of it, so its leader had to ask.
+    // The restored cluster got no notification of the transfer, so the leader had to look it up at
+    // the provider.
     let is_looked_up = !transfer.is_link
-        && seen.is_of_lost_history(transfer)
+        && seen.began_in_lost_history(transfer)
         && transfer.notified_ns < Some(seen.unexported_ns.end);
     [channel, if is_whole { "whole" } else { "partial" }]
         .into_iter()

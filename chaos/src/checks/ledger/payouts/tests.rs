@@ -416,7 +416,8 @@ fn only_such_a_rest_may_wait_for_a_clerk() {
     );
 }
 
-/// A lost history returned `api` whole. It has now issued a stamp that is used, so `kept` is held.
+/// The lost history refunded the payment `api` in full. After the restore, `api` issued a stamp
+/// that is now used, so the refund of `kept` is held.
 fn swap_payments(run: &mut Run) {
     run.books[0].1 = OWED_IDR;
     run.restore();

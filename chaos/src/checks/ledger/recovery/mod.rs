@@ -1,8 +1,9 @@
-//! V29: what buyers, portals and the provider can tell of a recovery.
+//! V29: the recovery after a restore, as buyers, portals and the provider see it.
 //!
-//! The other checks see a lost response as *not done*. Here every response counts, because a lost
-//! code is still on its document, and a lost payout still with its buyer. The model takes no part:
-//! the log gives only the indexes between which the recovery was open.
+//! The other checks treat a write that the restore lost as *not done*. Here every acknowledged
+//! write counts, because a lost code is still printed on its document, and the buyer still has a
+//! lost payout. This check does not use the model. It reads the log only for the indexes between
+//! which the recovery was open.
 
 mod observed;
 #[cfg(test)]
@@ -30,9 +31,9 @@ struct ReportedLoss {
     possible_loss_idr: i64,
 }
 
-/// What the run shows of the recovery besides its calls.
+/// The evidence about the recovery that does not come from calls.
 struct Ending {
-    /// The log indexes at which it was open.
+    /// The log indexes at which the recovery was open.
     open: Range<u64>,
     /// The state of each order in a final scan.
     orders: Option<Map<OrderId, OrderState>>,
@@ -86,10 +87,11 @@ fn check(seen: &Observed, ending: &Ending) -> Finding {
         ),
         (ending.open.end < u64::MAX, "the recovery was not finished"),
     ];
-    coverage
-        .into_iter()
-        .filter(|(is_covered, _)| !is_covered)
-        .for_each(|(_, why)| finding.mark_inconclusive(why));
+    for (is_covered, why) in coverage {
+        if !is_covered {
+            finding.mark_inconclusive(why);
+        }
+    }
     finding.conclude()
 }
 
@@ -165,7 +167,7 @@ fn no_money_leaves_while_open(seen: &Observed, open: &Range<u64>, finding: &mut 
     }
 }
 
-/// A second payout is right only for what is left of the payment.
+/// A payment may have several payouts only if their sum does not exceed the amount charged.
 fn no_refund_is_paid_twice(seen: &Observed, finding: &mut Finding) {
     for (payment, booked) in seen.books.iter().filter(|(_, booked)| !booked.payouts.is_empty()) {
         finding.checked += 1;
@@ -182,8 +184,9 @@ fn no_refund_is_paid_twice(seen: &Observed, finding: &mut Finding) {
     }
 }
 
-/// Its buyer may have cancelled the order meanwhile, and another payment may have issued it. A
-/// payment that the lost history refunded in full has nothing left to buy stamps with.
+/// Checks that a payment which arrived before its lost order was placed again still leads to
+/// stamps. It is also fine if the buyer cancelled the order, or if another payment issued the
+/// order. A payment that the lost history refunded in full is exempt.
 fn early_payments_end_in_stamps(seen: &Observed, ending: &Ending, finding: &mut Finding) {
     let Some(orders) = &ending.orders else {
         return finding.mark_inconclusive("no replica was scanned");
@@ -219,8 +222,11 @@ fn early_payments_end_in_stamps(seen: &Observed, ending: &Ending, finding: &mut 
     }
 }
 
-/// The real loss is what buyers have in stamped documents and payouts beyond what they paid. It is
-/// certain for documents that the new cluster knows, beyond their order's quantity.
+/// Checks the loss that `stampede recover status` reports.
+///
+/// The real loss is the value of the buyers' stamped documents and payouts, minus what they paid.
+/// The certain and possible losses together must cover it. The certain loss alone must cover the
+/// documents that the new cluster knows in excess of their order's quantity.
 fn loss_is_reported(seen: &Observed, reported: Option<ReportedLoss>, finding: &mut Finding) {
     let Some(ReportedLoss { certain_loss_idr, possible_loss_idr }) = reported else {
         return finding.mark_inconclusive("the run has no output of `stampede recover status`");
@@ -244,8 +250,10 @@ fn loss_is_reported(seen: &Observed, reported: Option<ReportedLoss>, finding: &m
         let [all, known] = documents
             .each_ref()
             .map(|documents| i64::try_from(documents.len()).unwrap_or_default());
-        real_idr += (all * face_value_idr - kept_idr.get(order).unwrap_or(&0)).max(0);
-        known_idr += (known - quantity).max(0) * face_value_idr;
+        let stamped_idr = all * face_value_idr;
+        let surplus_documents = (known - quantity).max(0);
+        real_idr += (stamped_idr - kept_idr.get(order).unwrap_or(&0)).max(0);
+        known_idr += surplus_documents * face_value_idr;
     }
     finding.checked += 2;
     if real_idr > certain_loss_idr.saturating_add(possible_loss_idr) {

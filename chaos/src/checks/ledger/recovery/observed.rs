@@ -55,7 +55,7 @@ pub(super) struct Verification {
     pub(super) sent_ns: u64,
     pub(super) code: Text,
     pub(super) document: Digest,
-    /// The order, if the code is on that document.
+    /// The stamp's order, if the response said that the code is on this document.
     pub(super) matches: Option<OrderId>,
 }
 
@@ -77,15 +77,15 @@ impl Booked {
 #[derive(Default)]
 pub(super) struct Observed {
     pub(super) stampings: Vec<Stamped>,
-    /// By code and document.
+    /// The redeemed receipts of stampings, by code and document.
     pub(super) redeemed: Map<(Text, Digest), Redeemed>,
-    /// The op and the reason.
+    /// The op number and the refusal reason of each refused receipt.
     pub(super) refused_receipts: Vec<(u64, Text)>,
     pub(super) verifications: Vec<Verification>,
-    /// Only those that owe a refund.
+    /// The voids that made a refund due.
     pub(super) voids: Vec<Write<OrderId>>,
     pub(super) settlements: Vec<Write<PaymentName>>,
-    /// Each with its order and its amount without the fee.
+    /// The payments for unknown orders, each with the order's id and the amount without the fee.
     pub(super) unknown_order_payments: Vec<Write<(OrderId, i64)>>,
     /// The first execution of each order in the surviving history, with its price.
     pub(super) placings: Map<OrderId, Write<i64>>,
@@ -94,7 +94,7 @@ pub(super) struct Observed {
     pub(super) books: Map<PaymentName, Booked>,
     /// The provider paid a refund at a node's request.
     pub(super) has_automatic_payouts: bool,
-    /// The payments that it refunded in full before the restore, by their orders and amounts.
+    /// The order and amount of each payment that the provider refunded in full before the restore.
     pub(super) refunded_before: Set<(OrderId, i64)>,
 }
 
@@ -218,10 +218,11 @@ impl Observed {
                 Request::PlaceOrder { order, quantity, .. },
                 WriteAnswer::Placed { amount_idr, .. },
             ) => {
-                self.terms
-                    .insert(order, (quantity.into(), amount_idr / i64::from(quantity.max(1))));
-                self.placings
-                    .extend((!is_lost && !write.is_replay).then(|| (order, write.with_subject(amount_idr))));
+                let face_value_idr = amount_idr / i64::from(quantity.max(1));
+                self.terms.insert(order, (quantity.into(), face_value_idr));
+                if !is_lost && !write.is_replay {
+                    self.placings.insert(order, write.with_subject(amount_idr));
+                }
             }
             (Request::RecordPayment { order, amount_idr, details, .. }, answer)
                 if answer.payment_outcome() == Some(PaymentOutcome::OrderUnknown) =>

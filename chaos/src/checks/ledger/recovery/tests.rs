@@ -16,7 +16,7 @@ const RESTORED_NS: u64 = 100;
 const OPEN: Range<u64> = 11..50;
 
 struct Run {
-    /// Each with the time of its call.
+    /// The calls, each with the time at which it was sent.
     calls: Vec<(u64, Request, Outcome)>,
     books: Vec<(i64, ProviderStep)>,
     ending: Ending,
@@ -72,7 +72,8 @@ fn paid_out() -> ProviderStep {
     ProviderStep::PaidOut { reference: "back".into() }
 }
 
-/// An order is lost with one document. Its payment comes ahead of it, and it stamps another.
+/// The restore loses an order that has one stamped document. The payment arrives before the order
+/// is placed again, and the buyer then stamps a second document.
 fn correct_run() -> Run {
     let place = crate::fixtures::place(QUANTITY);
     let calls = vec![

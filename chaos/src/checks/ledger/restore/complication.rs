@@ -1,4 +1,5 @@
-//! The part of V24 for a third cluster with the same history, going by what it told its clients.
+//! The part of V24 for a spare cluster that shares the restored history, such as an earlier restore
+//! or an old cluster that is still alive. The evidence is the spare cluster's responses.
 
 use stampede_chaos_history::Announcement;
 use stampede_chaos_history::restore::{Complication, RecoveryFacts, SpareFacts};
@@ -17,7 +18,8 @@ pub(super) fn check(recovery: &RecoveryFacts, announced: &Announcement, finding:
     }
 }
 
-/// A serial outside the gaps is one that the new cluster has issued, or will.
+/// The spare cluster may sell only serials inside the restore's gaps, because the new cluster
+/// issues all others.
 fn sales_are_allowed(spare: &SpareFacts, announced: &Announcement, finding: &mut Finding) {
     for sale in &spare.sales {
         finding.checked += 1;

@@ -6,8 +6,9 @@ use stampede_chaos_util::plain::plain;
 
 use crate::Finding;
 
-/// `ceiling` is the highest that a lost cluster's ledger showed. The target gets each ceiling
-/// before the ledger does, so the gap may end higher.
+/// Checks that the gap reaches the lease's ceiling. `ceiling` is the highest one that the lost
+/// cluster's ledger showed. The gap may end higher, because each new ceiling is written to the
+/// backup target before the ledger records it.
 pub(super) fn gap_follows_the_lease(
     gap: &AnnouncedGap,
     basis: Option<GapBasis>,

@@ -1,9 +1,9 @@
 //! V24: a restore loses only what it announced, and no serial is issued twice across it.
 //!
-//! All other checks run twice on such a run. They check the surviving history in full: the kept
-//! part of the old one, then the new one (see [`Loss`]). They also check the old cluster up to the
-//! disaster, where only violations count, because it has no final scans. This check covers what
-//! spans the two.
+//! All other checks run twice on a run with a restore. One pass checks the surviving history in
+//! full: the kept part of the old cluster's history, and then the new cluster's (see [`Loss`]). The
+//! other pass checks the old cluster up to the disaster. That cluster has no final scans, so only
+//! its violations count. V24 checks the rules that involve both clusters.
 
 mod complication;
 mod leases;
@@ -23,7 +23,8 @@ use crate::{Evidence, Finding, Invariant, Replay};
 /// The reasons with which a watcher's cursor from another history is refused.
 const CURSOR_REFUSALS: [&str; 2] = ["POSITION_GONE", "POSITION_AHEAD"];
 
-/// `claims` are those of the surviving history. Returns `None` if the run shows no restore.
+/// `claims` are the serials issued in the surviving history. Returns `None` if the run shows no
+/// restore.
 #[must_use]
 pub fn loss_is_as_announced(
     evidence: &Evidence,
@@ -99,12 +100,15 @@ fn kept_history_is_the_old_one(restore: &RestoreFacts, finding: &mut Finding) {
 }
 
 fn recovery_beginnings(replay: &Replay) -> impl Iterator<Item = &(u64, LoggedCommand)> {
-    let is_begin = |command: &LoggedCommand| matches!(command, LoggedCommand::Recovery(it) if matches!(**it, Command::Begin(_)));
+    let is_begin = |command: &LoggedCommand| {
+        let LoggedCommand::Recovery(step) = command else { return false };
+        matches!(**step, Command::Begin(_))
+    };
     replay.recovery_starts.iter().filter(move |(_, command)| is_begin(command))
 }
 
-/// The first command after the kept history is the one mark of the restore. All serials are
-/// skipped, and the recovery begins, before any client's command.
+/// Checks that the first command after the kept history is the log's only `RecordRestore`. The
+/// commands that skip serials and begin the recovery must follow before any client's command.
 fn log_records_the_restore(
     evidence: &Evidence,
     replay: &Replay,
@@ -158,7 +162,8 @@ fn log_records_the_restore(
     }
 }
 
-/// Without serial leases, a gap ends at the floor that the operator gave, or else seals its series.
+/// Without serial leases, a gap ends at the floor that the operator gave. If the operator gave no
+/// floor, the restore retires the series.
 fn gaps_are_as_ordered(evidence: &Evidence, loss: &Loss, finding: &mut Finding) {
     let restore = &loss.restore;
     let recovery = &loss.recovery;
@@ -218,7 +223,8 @@ fn gaps_are_as_announced(evidence: &Evidence, loss: &Loss, finding: &mut Finding
                     )
                 });
             }
-            // An empty gap need not be announced, so check that the series went on no lower.
+            // The restore need not announce an empty gap. So also check from the counters that the
+            // series continues at or above its floor.
             let skipped: u64 = stored
                 .iter()
                 .map(|gap| gap.end.saturating_sub(gap.start))
@@ -256,12 +262,9 @@ fn lost_serials_are_in_gaps(loss: &Loss, finding: &mut Finding) {
     for lost in lost_issues(loss) {
         finding.checked += 1;
         let series = series_text(lost.series);
-        if !loss
-            .restore
-            .announced
-            .gaps_of(&series)
-            .any(|gap| gap.start <= lost.first && lost.end <= gap.end)
-        {
+        let mut gaps = loss.restore.announced.gaps_of(&series);
+        let is_in_gap = gaps.any(|gap| gap.start <= lost.first && lost.end <= gap.end);
+        if !is_in_gap {
             finding.violated(&[lost.op], None, || {
                 format!(
                     "serial {series}/{} of the lost order {} is in no announced gap",
@@ -321,8 +324,8 @@ fn lost_cursor_is_refused(restore: &RestoreFacts, finding: &mut Finding) {
     }
 }
 
-/// The documented steps must suffice. Under load, the ledger has payments that the statement lacks,
-/// so `reconcile` may report differences.
+/// Checks that each documented recovery step succeeded. `reconcile` may report differences, because
+/// under load the ledger has payments that the statement lacks.
 fn steps_succeed(recovery: &RecoveryFacts, finding: &mut Finding) {
     for RecoveryStep { command, exit } in &recovery.steps {
         finding.checked += 1;
@@ -370,14 +373,16 @@ pub fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: u64) {
     }
 }
 
-/// The report shows entries of the surviving log, so a violation cites none after `last_index`.
-pub(crate) fn safety_violations(of: &Finding, prefix: &str, last_index: u64) -> Finding {
+/// Copies the safety violations of `source`, with `prefix` before each text. A log index after
+/// `last_index` is dropped, because the report can show only entries of the surviving log.
+pub(crate) fn safety_violations(source: &Finding, prefix: &str, last_index: u64) -> Finding {
     let mut finding = Finding::default();
-    for shown in of.shown.iter().filter(|shown| !of.objectives.shown.contains(&shown.text)) {
+    let missed_objectives = &source.objectives.shown;
+    for shown in source.shown.iter().filter(|shown| !missed_objectives.contains(&shown.text)) {
         let index = shown.log_index.filter(|index| *index <= last_index);
         finding.violated(&shown.ops, index, || format!("{prefix}: {}", shown.text));
     }
-    finding.violations = of.safety_violations();
+    finding.violations = source.safety_violations();
     finding
 }
 

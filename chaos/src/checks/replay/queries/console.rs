@@ -184,8 +184,8 @@ fn oldest_due_mismatch(ledger: &Ledger, shown: &[RefundSeen]) -> Option<String> 
     })
 }
 
-/// The list is sorted by when a refund first fell due. The model keeps that only for payments that
-/// issued nothing, so only their order is checked.
+/// The list is sorted by the time at which each refund first fell due. The model knows that time
+/// only for payments that issued no stamps, so the sorting is checked only among those payments.
 fn refunds_mismatch(
     ledger: &Ledger,
     page: &[PaymentSeen],
