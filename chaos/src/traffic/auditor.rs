@@ -1,7 +1,7 @@
 //! The auditor, which reads a few pages of order and payment lists throughout the run.
 //!
-//! The seed chooses the lists. A page without a response ends its list and is not retried, because
-//! the state behind the pages may have been lost with its node.
+//! The seed chooses the lists. If a request for a page gets no response, the auditor abandons that
+//! list. It does not retry, because the node may have lost the snapshot that the pages come from.
 
 use std::sync::Arc;
 
@@ -24,8 +24,8 @@ pub struct Auditor {
     interval: Span,
     accounts: u32,
     account_prefix: String,
-    /// The states of the payments that it lists by state.
-    returned: Vec<PaymentState>,
+    /// The states to ask for when the auditor lists payments by state.
+    payment_states: Vec<PaymentState>,
     /// Unix time of the run's start.
     epoch_ms: u64,
 }
@@ -43,8 +43,8 @@ impl Auditor {
         let random = ChaCha8Rng::seed_from_u64(seed);
         let accounts = scenario.traffic.accounts;
         let account_prefix = scenario.account_prefix_of(0);
-        let mut returned = vec![PaymentState::RefundDue, PaymentState::Refunded];
-        returned.extend(
+        let mut payment_states = vec![PaymentState::RefundDue, PaymentState::Refunded];
+        payment_states.extend(
             (scenario.traffic.shares.reversal > Share::default()).then_some(PaymentState::Reversed),
         );
         Some(Self {
@@ -53,12 +53,12 @@ impl Auditor {
             interval,
             accounts,
             account_prefix,
-            returned,
+            payment_states,
             epoch_ms,
         })
     }
 
-    /// Runs until `stop`, and returns between two pages.
+    /// Runs until `stop` is set. A page that is being read is finished first.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -110,7 +110,7 @@ impl Auditor {
                 }))
             }
             2 => {
-                let states = self.returned.clone();
+                let states = self.payment_states.clone();
                 Request::ListPayments(Box::new(PaymentList {
                     states,
                     page_size,
@@ -129,7 +129,7 @@ impl Auditor {
         }
     }
 
-    /// A second or so in the past minute.
+    /// Draws a period of up to two seconds that starts in the past minute.
     fn draw_period(&mut self) -> Period {
         let now_ms = self.epoch_ms + self.workload.client.recorder().now_ns() / 1_000_000;
         let from_ms = now_ms.saturating_sub(self.random.random_range(0..60_000));
@@ -170,8 +170,8 @@ impl Auditor {
     }
 }
 
-/// State filters: all orders, those awaiting payment, those that ever had serials, and those that
-/// never had.
+/// State filters: all orders, orders awaiting payment, orders that were given serials, and orders
+/// that ended without serials.
 const ORDER_STATE_FILTERS: [&[OrderState]; 4] = [
     &[],
     &[OrderState::AwaitingPayment],
@@ -179,7 +179,7 @@ const ORDER_STATE_FILTERS: [&[OrderState]; 4] = [
     &[OrderState::Cancelled, OrderState::Expired],
 ];
 
-/// Turns the request into that for the next page. Returns false after the last page.
+/// Changes `list` to ask for the page after `page`. Returns false after the last page.
 fn advance_page(list: &mut Request, page: Read) -> bool {
     match (list, page.answer) {
         (Request::ListOrders(list), ReadAnswer::Orders { orders, next_page_token }) => {

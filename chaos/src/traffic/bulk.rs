@@ -92,7 +92,8 @@ impl BulkLoad {
         (first < orders).then(|| first..orders.min(first + batch))
     }
 
-    /// The ids are UUIDs of version 7, with the order's number as their counter.
+    /// Creates the orders with these numbers. Each id is a UUID of version 7 that uses the order's
+    /// number as its counter.
     fn orders(&self, numbers: Range<u32>) -> Vec<Request> {
         let traffic = &self.scenario.traffic;
         let prefix = self.scenario.cluster.account_prefix();
@@ -101,7 +102,7 @@ impl BulkLoad {
         let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
         rng.set_stream(FIRST_STREAM + u64::from(numbers.start));
         let order = |number: u32| {
-            // The version and the variant overwrite parts of the first three bytes.
+            // The UUID's version and variant overwrite parts of the first three bytes.
             let mut tail = [0; 10];
             tail[3..7].copy_from_slice(&number.to_be_bytes());
             rng.fill(&mut tail[7..]);

@@ -26,8 +26,8 @@ pub(crate) async fn buy(
     let mut visit = BuyerSession { workload, calls: 0, plan: &plan, has_left: false };
     let placed = visit.write(Purpose::Traffic, plan.place(), Some(intended_ns)).await?;
     let Some(Outcome::Written(_)) = placed else {
-        // The order was refused for lack of stock, or the buyer gave up, so there is nothing to
-        // pay. Stray payments come only from other buyers.
+        // The order was refused, or the buyer gave up, so there is nothing to pay. Such a buyer
+        // makes no stray payment either.
         return Ok(());
     };
     workload.gauges.order_placed(workload.client.recorder().now_ns().saturating_sub(intended_ns));
@@ -76,7 +76,8 @@ struct BuyerSession<'a> {
 }
 
 impl BuyerSession<'_> {
-    /// Makes all charges at once, then follows up on each. Returns the serials if one was applied.
+    /// Makes all charges at once, then follows up on each. Returns the order's serials if a payment
+    /// was applied.
     async fn pay(&mut self) -> Result<Option<SerialsSeen>, HistoryClosed> {
         if self.has_left {
             return Ok(None);
@@ -98,7 +99,8 @@ impl BuyerSession<'_> {
         Ok(issued)
     }
 
-    /// Uses the issued stamps, or tries to without any.
+    /// Voids the order or stamps documents, as planned. A planned void is sent even if no stamps
+    /// were issued.
     async fn after_issue(&mut self, issued: Option<SerialsSeen>) -> Result<(), HistoryClosed> {
         let plan = self.plan;
         let order = plan.order;
@@ -276,7 +278,7 @@ impl BuyerSession<'_> {
         let intended_ns = intended_ns.unwrap_or_else(|| self.workload.client.recorder().now_ns());
         let first_node = self.plan.first_node + self.calls;
         self.calls += 1;
-        let wish = RetryableCall {
+        let call = RetryableCall {
             session: self.plan.number,
             intended_ns,
             purpose,
@@ -285,16 +287,16 @@ impl BuyerSession<'_> {
             way,
         };
         if !self.plan.believes_not_done {
-            return self.workload.until_known(wish).await;
+            return self.workload.until_known(call).await;
         }
-        let outcome = self.workload.until_answered(wish).await?;
+        let outcome = self.workload.until_answered(call).await?;
         self.has_left = matches!(outcome, Some(Outcome::NotDone { .. }));
         Ok(outcome)
     }
 }
 
 impl Workload {
-    /// Sends the buyer of a retired series to its successor, once that is open.
+    /// Moves a buyer whose series is retired to the successor series, if the successor is open.
     pub(crate) fn with_current_series(&self, buyer: Buyer) -> Buyer {
         Buyer {
             series: self

@@ -1,5 +1,6 @@
 //! The capacity probe, which measures how many orders a second the cluster serves on this machine.
-//! A rush then fits any machine, and a surge overloads any machine.
+//! Scenarios scale their load by the result, so that on any machine a rush stays within the
+//! capacity and a surge exceeds it.
 //!
 //! The probe runs before the arrivals, as a closed loop with enough concurrent buyers to keep the
 //! cluster busy. Its buyers are recorded and checked like all others.
@@ -70,9 +71,9 @@ pub fn measure_capacity<'a>(
     })
 }
 
-/// How the probe's buyers behave, and how many there are. A surge is probed with its own buyers,
-/// because V22 compares its goodput with the probe's. Otherwise buyers never pause, so that the
-/// result measures the cluster and not the scenario's think time.
+/// Returns the scenario that the probe's buyers follow, and the number of buyers. Before a surge,
+/// they behave like the surge's buyers, because V22 compares the goodput of the two. Otherwise they
+/// never pause, so that the result measures the cluster and not the scenario's think time.
 fn probe_scenario(scenario: &Scenario) -> (Scenario, u32) {
     let mut probe = scenario.clone();
     let traffic = &mut probe.traffic;

@@ -14,13 +14,13 @@ use stampede_chaos_scenario::arrivals::draw;
 use super::incidents::Reversal;
 use super::method::{Method, QRIS};
 
-/// The error in a payment with the wrong amount.
+/// How much a buyer overpays when paying the wrong amount.
 pub(crate) const WRONG_BY_IDR: i64 = 500;
 /// Gateways that charges go through.
 pub(crate) const GATEWAYS: [Gateway; 2] = [Gateway::Midtrans, Gateway::Xendit];
 /// Added to the number of a forged charge. Charge numbers have at most two digits.
 const FORGED_FROM: u32 = 90;
-/// The beginnings of Xendit's ids.
+/// The prefixes of Xendit's ids.
 pub(crate) const V3_PAYMENT_PREFIX: &str = "py-";
 pub(crate) const PAYMENT_REQUEST_PREFIX: &str = "pr-";
 const QR_PAYMENT_PREFIX: &str = "qrpy_";
@@ -33,18 +33,18 @@ pub struct Charge {
     pub amount_idr: i64,
     pub fee_idr: i64,
     pub has_second_id: bool,
-    /// Only for a charge that the nodes can refund.
+    /// The payment method. It is set only for a charge that the nodes can refund.
     pub(crate) method: Option<&'static Method>,
     pub notice_delay_ms: u64,
-    /// Sent twice at once, to two nodes.
+    /// Whether the notification is sent twice at once, to two nodes.
     pub concurrent: bool,
-    /// Sent again this long after it was acknowledged.
+    /// If set, the notification is sent again this long after it was acknowledged.
     pub repeat_after_ms: Option<u64>,
     pub first_node: usize,
     pub way: Transport,
     /// The name of a forged payment, which was never made and which no gateway signed.
     pub forgery: Option<PaymentName>,
-    /// `None`: its notification is retried until it is accepted.
+    /// How the notification may be lost. With `None`, it is retried until it is accepted.
     pub loss: Option<Loss>,
     /// A reversal whose notification arrives before the payment's.
     pub overtaken_by: Option<Box<Reversal>>,
@@ -69,10 +69,10 @@ pub(crate) struct ChargeDetails {
 }
 
 impl Charge {
-    pub(crate) fn draw(scenario: &Scenario, rng: &mut ChaCha8Rng, of: ChargeDetails) -> Self {
+    pub(crate) fn draw(scenario: &Scenario, rng: &mut ChaCha8Rng, details: ChargeDetails) -> Self {
         let traffic = &scenario.traffic;
         let shares = &scenario.traffic.shares;
-        let ChargeDetails { buyer, nth, order, amount_idr } = of;
+        let ChargeDetails { buyer, nth, order, amount_idr } = details;
         let gateway = GATEWAYS[rng.random_range(0..GATEWAYS.len())];
         let notice_delay_ms = rng.random_range(0..=traffic.notice_delay_max.ms());
         let concurrent = draw(rng, shares.concurrent_notice);
@@ -80,8 +80,9 @@ impl Charge {
             .then(|| rng.random_range(0..=traffic.repeat_delay_max.ms()));
         let first_node = rng.random_range(0..usize::from(scenario.cluster.nodes));
         let through_stream = draw(rng, shares.through_stream);
-        // A node that can ask Midtrans records the charge's present status, which may include its
-        // own refund. The history would then not show what the call asked for.
+        // With automatic refunds, Midtrans payments do not use the webhook. The node would ask
+        // Midtrans for the charge's present status, which may already include a refund, and record
+        // that status. The history would then not show what the node was asked to record.
         let has_webhook = gateway == Gateway::Xendit || scenario.refunds.is_none();
         let webhook = (draw(rng, shares.through_webhook) && has_webhook).then_some(gateway);
         let is_forged = draw(rng, shares.forged_notice);
@@ -140,7 +141,8 @@ impl Charge {
         }
     }
 
-    /// At Midtrans, this is the id of the transaction. A QR payment at Xendit has its request's.
+    /// The charge's other id: the transaction id at Midtrans, or the id of the payment request for
+    /// a QR payment at Xendit.
     pub(crate) fn second_id(&self) -> String {
         second_id(&self.payment)
     }
@@ -156,7 +158,7 @@ impl Charge {
     }
 
     /// A look-up, a repeat and a conflict, each of which names the payment only by its second id.
-    /// The payment must have been recorded with both.
+    /// The payment must already be recorded with both of its ids.
     pub(crate) fn calls_by_second_id(&self) -> [(Purpose, Request); 3] {
         let payment = PaymentName {
             gateway: self.payment.gateway.clone(),
@@ -193,7 +195,7 @@ impl Charge {
         Some(self.report(self.forgery.clone()?, self.amount_idr))
     }
 
-    /// The same payment, another amount.
+    /// A conflicting notification, which names the same payment with a different amount.
     #[must_use]
     pub fn notice_with_other_body(&self) -> Request {
         self.report(self.payment.clone(), self.amount_idr + WRONG_BY_IDR)

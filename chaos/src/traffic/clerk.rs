@@ -6,12 +6,13 @@
 //! settlement is repeated with the same reference. The seed and the payment id decide which refunds
 //! the clerk handles, so that some stay due.
 //!
-//! Claims need feature level 2. So do the clerk's other steps for a few refunds: a rival's claim, a
-//! retry, and a payout that bounces and is made again.
+//! Claims need feature level 2. At that level, a few refunds also get extra steps: a rival clerk's
+//! claim, a retry, or a payout that bounces and is made again.
 //!
-//! In a scenario with a disaster, the ledger is the clerk's only memory: once a settlement has its
-//! response, the clerk pays that refund again if a list offers it. It claims nothing there, because
-//! a refused claim would hide a list that offers too much.
+//! In a scenario with a disaster, the clerk forgets a payout once its settlement has a response. If
+//! a list offers that refund again, the clerk pays it twice, and the checker notices. The clerk
+//! makes no claims in such a scenario, because a refused claim would prevent the second payout and
+//! so hide the wrong list.
 
 use std::sync::Arc;
 
@@ -35,17 +36,19 @@ use crate::{Workload, limits};
 /// One refund in this many is first settled with a wrong amount. After the correct settlement it is
 /// repeated, once identically and once with another reference.
 const CONFLICT_ONE_IN: u32 = 50;
-/// One refund in this many is retried and claimed by a rival first, and another bounces.
+/// One refund in this many is first retried and claimed by a rival clerk. Equally many have a
+/// payout that bounces.
 const MISHAP_ONE_IN: u32 = 10;
-/// The batch of every claim. A claim that arrives late is then the clerk's own.
+/// The batch name in all of the clerk's claims. With a single name, a claim that arrives late
+/// cannot conflict with the clerk's other claims.
 pub(crate) const BATCH: &str = "drill";
 
 /// How far the clerk has come with a refund.
 #[derive(Clone)]
 enum Stage {
-    /// The deliberate wrong entries are made.
+    /// The clerk has seen the refund, and will not repeat its deliberate wrong entries.
     Unpaid,
-    /// With the amount and the reference.
+    /// The refund was paid out, with this amount and reference.
     Paid(i64, Text),
     Bounced,
 }
@@ -54,10 +57,11 @@ pub struct Clerk {
     workload: Arc<Workload>,
     seed: u64,
     share: Share,
-    /// The refunds that are first settled by mistake.
+    /// The share of refunds that are first settled by mistake.
     wrong_share: Share,
     books: Mutex<Map<PaymentName, Stage>>,
-    /// Refunds whose claim or settlement got no response. No list offers a claimed refund.
+    /// Refunds whose claim or settlement got no response. The clerk must remember them, because the
+    /// list of refunds due omits a claimed refund.
     unfinished: Mutex<Map<PaymentName, RefundSeen>>,
 }
 
@@ -68,13 +72,14 @@ impl Clerk {
         Self { workload: Arc::clone(workload), seed, share, wrong_share, books, unfinished }
     }
 
-    /// Settles this share of its refunds without a payout first, and corrects that.
+    /// Makes the clerk first settle this share of its refunds without paying them, and then correct
+    /// those entries.
     #[must_use]
     pub fn with_mistakes(self, wrong_share: Share) -> Self {
         Self { wrong_share, ..self }
     }
 
-    /// Runs until `stop`, and returns between two refunds.
+    /// Runs until `stop` is set. Refunds that are being handled are finished first.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -93,7 +98,7 @@ impl Clerk {
         })
     }
 
-    /// Handles what is unfinished, and every page of refunds due once.
+    /// Handles the unfinished refunds, and then goes once through the list of refunds due.
     async fn settle_all_due(&self, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
         let claims =
             self.workload.records.is_none() && self.workload.client.finds_refund_service().await;
@@ -126,7 +131,8 @@ impl Clerk {
         refunds: Vec<RefundSeen>,
         claims: bool,
     ) -> Result<(), HistoryClosed> {
-        // No operator lets a payout run go on with a list from a cluster that is gone.
+        // Stop if the cluster is lost meanwhile. A real operator would not keep paying from the old
+        // cluster's list.
         let listed_before_disaster = self.is_before_disaster();
         futures_util::stream::iter(refunds)
             .take_while(|_| std::future::ready(self.is_before_disaster() == listed_before_disaster))
@@ -169,15 +175,16 @@ impl Clerk {
             Some(Stage::Unpaid) => {}
             None => _ = self.books.lock().insert(payment.clone(), Stage::Unpaid),
         }
-        let is_on_purpose = is_new && drawn.is_multiple_of(CONFLICT_ONE_IN);
+        let sends_conflicts = is_new && drawn.is_multiple_of(CONFLICT_ONE_IN);
         let is_mistaken = is_new && drawn_again % Share::WHOLE < self.wrong_share.ppm();
-        // A wrong settlement that a node still held could succeed after a bounce. A retry would
-        // hand the refund to the leader, if that paid any.
+        // Two kinds of refund get no mishap. If a wrong settlement is sent, a node could still hold
+        // it and apply it after the bounce. If automatic refunds are on, a retry would hand the
+        // refund to the leader.
         let is_manual =
             refund.payout.as_ref().is_some_and(|payout| payout.obstacle == "automatic_off");
-        let mishap = (claims && is_new && is_manual && !is_on_purpose && !is_mistaken)
+        let mishap = (claims && is_new && is_manual && !sends_conflicts && !is_mistaken)
             .then_some(drawn_again % MISHAP_ONE_IN);
-        if is_on_purpose {
+        if sends_conflicts {
             self.send(Purpose::Conflict, settlement(payment, amount_idr + 1, &reference)).await?;
         }
         if is_mistaken
@@ -197,7 +204,7 @@ impl Clerk {
         let is_settled = self
             .settle(Purpose::Traffic, &refund, settlement(payment, amount_idr, &reference), claims)
             .await?;
-        if is_on_purpose {
+        if sends_conflicts {
             self.send(Purpose::Duplicate, settlement(payment, amount_idr, &reference)).await?;
             self.send(
                 Purpose::Conflict,
@@ -208,8 +215,8 @@ impl Clerk {
         if is_settled && mishap == Some(1) { self.bounce(&refund, reference).await } else { Ok(()) }
     }
 
-    /// Returns whether the clerk may pay. A rival holds the refund first if it `is_contested`, and
-    /// tries again afterwards.
+    /// Claims the refund, and returns whether the clerk may pay it. With `is_contested`, a rival
+    /// clerk first claims and releases the refund, and later tries to take it back.
     async fn claim(&self, refund: &RefundSeen, is_contested: bool) -> Result<bool, HistoryClosed> {
         let step = |step| Request::refund_step(&refund.payment, step);
         let [own, rival] = [BATCH, "rival"].map(|batch| step(RefundStep::Claim(batch.into())));
@@ -250,7 +257,8 @@ impl Clerk {
         Ok(matches!(outcome, Some(Outcome::Written(_))))
     }
 
-    /// The payout comes back, and a late repeat of its settlement must not hide that.
+    /// Reports that the payout bounced, and then repeats its settlement. The repeat must not make
+    /// the refund count as paid again.
     async fn bounce(&self, refund: &RefundSeen, reference: Text) -> Result<(), HistoryClosed> {
         book(&self.workload, refund, ProviderStep::TransferFailed { reference: reference.clone() })?;
         self.workload

@@ -64,9 +64,9 @@ pub struct Workload {
     pub overtime: Overtime,
     /// Requests that were abandoned while their outcome was unknown.
     pub left_unknown: parking_lot::Mutex<Vec<Request>>,
-    /// Kept only in a scenario with a disaster.
+    /// The clients' own records. They are kept only in a scenario with a disaster.
     pub records: Option<ClientRecords>,
-    /// Kept only in a scenario with a prefill.
+    /// A sample of the requests before the warm-up. It is kept only in a scenario with a prefill.
     old_requests: Option<OldRequests>,
     retry_budget: RetryBudget,
     open_reports: OpenReports,
@@ -151,7 +151,7 @@ pub fn run_arrivals<'a>(
         let scenario = Arc::new(scenario.clone());
         let mut ticks = tokio::time::interval(limits::ARRIVAL_TICK);
         let mut arrived = 0;
-        let mut looked = Duration::ZERO;
+        let mut last_arrival = Duration::ZERO;
         while arrived < buyers && !workload.history_is_closed() {
             ticks.tick().await;
             let now = start.elapsed();
@@ -163,15 +163,15 @@ pub fn run_arrivals<'a>(
             );
             let count = due - arrived;
             for nth in 1..=count {
-                // Spread evenly between the previous tick and this one.
-                let intended = start + looked + (now - looked) * nth / count;
+                // Spread the intended times evenly over the time since the last arrival.
+                let intended = start + last_arrival + (now - last_arrival) * nth / count;
                 let intended_ms =
                     epoch_ms + u64::try_from((intended - start).as_millis()).unwrap_or_default();
                 spawn_buyer(workload, &scenario, seed, arrived + nth, intended, intended_ms);
             }
             if count > 0 {
                 arrived = due;
-                looked = now;
+                last_arrival = now;
             }
         }
         overtime::run_arrivals(workload, &scenario, seed, epoch_ms + length_ms).await;

@@ -20,7 +20,7 @@ pub const SETTLEMENTS_IN_FLIGHT_MAX: usize = 16;
 /// Tick of the arrival schedule. Arrivals within one tick start together, and each keeps its
 /// intended time.
 pub const ARRIVAL_TICK: Duration = Duration::from_millis(2);
-/// A heal that is less late than this gets no overtime. Every heal takes a moment.
+/// The delay of the heal above which a run gets overtime. Every heal is slightly late.
 pub(crate) const OVERTIME_MIN: Duration = Duration::from_secs(1);
 
 /// Records per page, and pages per list, that the auditor reads.
@@ -49,19 +49,21 @@ pub(crate) const LOST_ORDERS_IN_FLIGHT_MAX: usize = 16;
 /// Time for the leader to issue the orders whose payments came first. It needs about 100 ms.
 pub(crate) const REAPPLY_DEADLINE: Duration = Duration::from_secs(10);
 /// In a scenario with a disaster, the longest pause before a buyer stamps a document. It is a large
-/// part of the lag, so that a restore keeps some sales and loses their stampings.
+/// part of the time that a restore loses, so that the restore keeps some sales but loses their
+/// stampings.
 pub(crate) const STAMPING_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// The provider's connections, transfers and notifications. No scenario comes near this limit.
 pub(crate) const REFUND_TASKS_MAX: u32 = 1 << 24;
 /// Concurrent notifications of refunds: half of what one node takes from the gateways.
 pub(crate) const REFUND_NOTICES_IN_FLIGHT_MAX: usize = 64;
-/// The first and the longest pause before such a notification is sent again.
+/// The first and the longest pause before the notification of a refund is sent again.
 pub(crate) const REFUND_NOTICE_PAUSE_MIN: Duration = Duration::from_millis(50);
 pub(crate) const REFUND_NOTICE_PAUSE_MAX: Duration = Duration::from_secs(1);
-/// Set by Xendit: retries of a link's notification that a restored cluster refuses.
+/// Retries of a payout link's notification if a restored cluster refuses it. Xendit sets this
+/// limit.
 pub(crate) const LINK_NOTICE_RETRIES_MAX: u32 = 6;
-/// Set by the protocol.
+/// Unpaid refunds per page. This is the most that the protocol allows.
 pub(crate) const UNPAID_REFUNDS_PAGE: u32 = 1_000;
 /// Concurrent requests for payout links.
 pub(crate) const LINK_REQUESTS_IN_FLIGHT_MAX: usize = 128;
@@ -72,26 +74,28 @@ pub(crate) const CAP_LIFTED_AFTER: Duration = Duration::from_secs(1);
 /// A daily cap that no drill reaches.
 pub(crate) const LIFTED_CAP_IDR: i64 = 1_000_000_000_000;
 
-/// Longest time from a payment to the first upload. Without it, hardly any upload would begin while
-/// the cluster has no leader, because no buyer could pay.
+/// Longest pause from a payment to the first upload. Buyers cannot pay while the cluster has no
+/// leader, so without this pause hardly any upload would begin during an election.
 pub(crate) const UPLOAD_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Concurrent checks of stamped files after the drain. Nodes shed these calls first.
 pub(crate) const AUDITS_IN_FLIGHT_MAX: usize = 8;
 /// Pages of one account's stamps. A buyer has four stamps in two orders.
 pub(crate) const STAMP_PAGES_MAX: u32 = 16;
 
-/// Concurrent retries of payments whose outcome is unknown, and as many of other calls. A healthy
-/// cluster serves them in milliseconds, and an overloaded one gets only so many in each deadline.
+/// Concurrent retries of requests whose outcome is unknown. Payments and other calls each have this
+/// limit. It hardly slows a healthy cluster, which serves a retry in milliseconds, but it bounds
+/// the extra load on an overloaded cluster.
 pub(crate) const RETRIES_IN_FLIGHT_MAX: usize = 128;
 /// Pages of an account's list. It has at most four items, and a page may be empty.
 pub(crate) const ACCOUNT_PAGES_MAX: usize = 16;
-/// A buyer's calls for one report of the console: its pages, or attempts while a node counts its
-/// sales.
+/// The most calls that a buyer makes for one console report. They read further pages, or ask again
+/// while the node is still counting its sales.
 pub(crate) const CONSOLE_READS_MAX: usize = 4;
 pub(crate) const SALES_COUNT_PAUSE: Duration = Duration::from_millis(250);
 /// Events in the page that an account buyer reads.
 pub(crate) const FEED_PAGE: u32 = 20;
-/// Buyers of a prefill who behave as those of the traffic do: enough for a share of 1 % to occur.
+/// The most buyers in a prefill who behave like ordinary buyers. It is enough for a behaviour with
+/// a share of 1 % to occur.
 pub(crate) const OLD_BUYERS_MAX: u32 = 1_000;
 /// Account buyers of a prefill.
 pub(crate) const OLD_ACCOUNT_BUYERS: u32 = 20;
@@ -99,19 +103,20 @@ pub(crate) const OLD_ACCOUNT_BUYERS: u32 = 20;
 pub(crate) const OLD_REQUESTS_OF_A_KIND_MAX: usize = 100;
 /// Old requests that are sent again in each interval.
 pub(crate) const OLD_REQUESTS_AT_ONCE: usize = 5;
-/// Concurrent old requests: as many as the lists that one node keeps open.
+/// Concurrent old requests. This equals the number of lists that one node keeps open.
 pub(crate) const OLD_REQUESTS_IN_FLIGHT_MAX: usize = 16;
 
 /// How often the operator lists the quotas.
 pub(crate) const QUOTA_LIST_INTERVAL: Duration = Duration::from_millis(500);
 /// Time for an operator's call about portals to get its response, across elections and overload.
 pub(crate) const PORTAL_CALL_DEADLINE: Duration = Duration::from_secs(60);
-/// Pause before such a call goes to the next node.
+/// Pause before a failed call about portals is sent to the next node.
 pub(crate) const PORTAL_RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// A flood may send one more batch in each such time, so that it goes on while nothing is decided.
+/// A flood may send one extra batch in each interval of this length, so that it continues even
+/// while the cluster decides no orders.
 pub(crate) const FLOOD_INTERVAL_MAX: Duration = Duration::from_millis(50);
-/// How often the flood looks whether it may send.
+/// How often the flood checks whether it may send another batch.
 pub(crate) const FLOOD_TICK: Duration = Duration::from_millis(2);
 
 /// Events in a page of the feed. It is small, so that pages end within log entries.
@@ -120,9 +125,11 @@ pub(crate) const FEED_PAGE_EVENTS: u32 = 7;
 pub(crate) const FEED_WAIT_MS: u32 = 200;
 /// Connections to the portals' endpoints. A leader opens 16 to each.
 pub(crate) const ENDPOINT_CONNECTIONS_MAX: u32 = 4_096;
-/// How long the old secret signs too. A drill of half a minute sees the end of it.
+/// How long webhooks are also signed with the old secret after a rotation. It is short enough to
+/// end within a drill of half a minute.
 pub(crate) const SECRET_OVERLAP_MS: u32 = 10_000;
 /// Time after the drain for the endpoints to get their events: twice a node's longest backoff.
 pub(crate) const DELIVERY_DEADLINE: Duration = Duration::from_secs(120);
-/// How often the endpoints are listed meanwhile. A leader records its progress as often.
+/// How often the endpoints are listed while the tool waits for the deliveries. A leader records its
+/// progress at the same interval.
 pub(crate) const DELIVERY_POLL_INTERVAL: Duration = Duration::from_secs(1);

@@ -18,7 +18,7 @@ pub(crate) const SHOPEEPAY: Method =
 pub(crate) const QRIS: Method = Method { name: "qris", at_midtrans: "qris", at_xendit: "QRIS" };
 pub(crate) const DANA: Method = Method { name: "dana", at_midtrans: "dana", at_xendit: "DANA" };
 
-/// Each is as likely as the others.
+/// The methods that a charge can have, all equally likely.
 pub(crate) const METHODS: [Method; 6] = [
     VIRTUAL_ACCOUNT,
     SHOPEEPAY,

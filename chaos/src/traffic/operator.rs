@@ -9,7 +9,7 @@ use stampede_chaos_scenario::{Policy, Series, Span};
 use crate::Workload;
 use crate::retry::RetryableCall;
 
-/// The operator's session. Those of buyers start at 1.
+/// The operator's session id. Buyers' session ids start at 1.
 pub(crate) const SESSION: u32 = 0;
 
 /// # Errors
@@ -61,8 +61,8 @@ pub async fn set_policy(workload: &Workload, policy: &Policy) -> Result<(), Hist
     send(workload, Purpose::Traffic, Request::GetPolicy).await.map(drop)
 }
 
-/// Sets a refund policy that leaves all refunds to the clerk, between versions that must be
-/// refused.
+/// Sets two versions of a refund policy that leaves all refunds to the clerk. It also sends
+/// conflicting and premature versions, which must be refused.
 pub async fn set_refund_policy(workload: &Workload) -> Result<(), HistoryClosed> {
     use Purpose::{Conflict, Duplicate, Traffic};
     if !workload.client.finds_refund_service().await {
@@ -86,7 +86,8 @@ pub async fn set_refund_policy(workload: &Workload) -> Result<(), HistoryClosed>
     Ok(())
 }
 
-/// Rotates the serial key and repeats that, and tries to return to the `old` key.
+/// Rotates the serial key, and repeats the request. It then tries to return to the `old` key, which
+/// must be refused.
 pub async fn rotate_serial_key(
     workload: &Workload,
     old: &str,

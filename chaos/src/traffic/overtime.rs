@@ -1,9 +1,9 @@
 //! Overtime: buyers who arrive after the planned end, because a busy machine has delayed the
 //! faults.
 //!
-//! Without them, a late fault would hit an idle cluster, and a restored one would sell nothing.
-//! Overtime lasts until the cluster has had its time to settle after the heal. It only makes up for
-//! the time that other programs took, so a slow cluster on a quiet machine gets none.
+//! Without these buyers, a late fault would hit an idle cluster, and a restored cluster would sell
+//! nothing. Overtime lasts until the settling time after the heal is over. It only makes up for the
+//! time that other programs took, so a slow cluster on a quiet machine gets no overtime.
 
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -38,7 +38,7 @@ impl Overtime {
         self.settled_at.get_or_init(|| Instant::now() + settle);
     }
 
-    /// Whether further buyers arrive, once the planned ones have.
+    /// Whether extra buyers should still arrive after the last planned buyer.
     pub(crate) fn is_on(&self) -> bool {
         let Some(planned) = self.planned.get() else { return false };
         let is_needed = self.settled_at.get().is_none_or(|settled_at| {
@@ -57,7 +57,7 @@ pub(crate) async fn run_arrivals(
     start_ms: u64,
 ) {
     let start = Instant::now();
-    // The fresh orders have the numbers that follow those of the planned buyers.
+    // Skip the numbers that are reserved for the fresh orders after the heal.
     let last_number = scenario.buyers() + limits::FRESH_ORDERS;
     let mut nth: u32 = 0;
     while workload.overtime.is_on() && !workload.history_is_closed() {
@@ -65,7 +65,8 @@ pub(crate) async fn run_arrivals(
         let after = Duration::from_secs(nth.into()) / scenario.traffic.orders.per_second().max(1);
         let intended = start + after;
         sleep_until(intended.into()).await;
-        // The cluster is not idle, and a longer backlog would only delay the end of the run.
+        // Retries are queuing, so the cluster is not idle. Another buyer would only delay the end
+        // of the run.
         if workload.retry_budget.is_exhausted() {
             continue;
         }

@@ -15,13 +15,13 @@ use super::refundable::divide_charges;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Buyer {
-    /// From 1; also the session in the history.
+    /// The buyer's number, counted from 1. It is also the buyer's session id in the history.
     pub number: u32,
     pub order: OrderId,
     pub account: Text,
     pub series: SeriesCode,
     pub quantity: u32,
-    /// Rotates through the nodes from here.
+    /// The index of the node that gets the first call. Each further call goes to the next node.
     pub first_node: usize,
     pub through_stream: bool,
     pub deadline_on_wire: bool,
@@ -53,7 +53,7 @@ pub enum AfterIssue {
         beside: Option<Digest>,
     },
     Stamps {
-        /// At most one more than the order has stamps.
+        /// The documents to stamp. There may be one more document than the order has stamps.
         documents: Vec<Digest>,
         /// The first document is stamped again after the last.
         again: bool,
@@ -64,18 +64,19 @@ pub enum AfterIssue {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
     Pays,
-    /// After the order expired.
+    /// The buyer pays after the payment window has ended.
     PaysLate {
         after_ms: u64,
     },
     Cancels {
         pays_all_the_same: bool,
     },
-    /// The order expires.
+    /// The buyer never pays, so the order expires.
     Leaves,
 }
 
-/// `intended_ms`: Unix time of the arrival, for the time-ordered order id.
+/// Draws a buyer's plan. `intended_ms` is the Unix time of the arrival, which becomes part of the
+/// order id.
 #[must_use]
 pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> Buyer {
     let traffic = &scenario.traffic;
@@ -146,8 +147,8 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
     buyer
 }
 
-/// Draws the use of the stamps, and the reaction to *not done*. These are drawn last, so that they
-/// do not change the buyers of a scenario without these shares.
+/// Draws how the buyer uses the stamps, and how the buyer reacts to *not done*. These are drawn
+/// after the order and its payments, so that they do not change those draws.
 fn use_stamps(buyer: Buyer, scenario: &Scenario, rng: &mut ChaCha8Rng) -> Buyer {
     let after_issue = after_issue(scenario, buyer.quantity, rng);
     let voids = matches!(after_issue, AfterIssue::Voids { .. });
@@ -226,7 +227,7 @@ impl Buyer {
         }
     }
 
-    /// The same id, one stamp more.
+    /// A conflicting order, which has the same id and a different quantity.
     #[must_use]
     pub fn place_with_other_body(&self) -> Request {
         let quantity = if self.quantity < STAMPS_PER_ORDER_MAX {

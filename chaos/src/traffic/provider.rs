@@ -28,7 +28,7 @@ use crate::statement::Statement;
 
 /// Concurrent deliveries. No scenario comes near this limit.
 const DELIVERIES_MAX: u32 = 1 << 20;
-/// Sessions of deliveries start here, those of buyers at 1.
+/// The first session id for deliveries. Buyers' session ids start at 1.
 const FIRST_SESSION: u32 = 1 << 31;
 
 pub struct Provider {
@@ -39,7 +39,7 @@ pub struct Provider {
     pub statement: Statement,
     /// Empty unless the nodes pay refunds.
     pub accounts: Accounts,
-    /// Payments with an incident. A payout by the clerk would race with its steps.
+    /// Payments with an incident. A payout by the clerk would race with the incident's steps.
     kept_from_clerk: Mutex<Set<PaymentName>>,
 }
 
@@ -86,7 +86,8 @@ impl Provider {
         self.kept_from_clerk.lock().insert(payment.clone());
     }
 
-    /// The clerk also leaves the nodes' refunds alone, or it would hide one that they gave up.
+    /// Whether the clerk must skip this payment. This includes the payments that the nodes refund,
+    /// because the clerk's payout would hide a refund that the nodes had abandoned.
     pub(crate) fn is_kept_from_clerk(&self, payment: &PaymentName) -> bool {
         self.kept_from_clerk.lock().contains(payment) || self.accounts.contains(payment)
     }
@@ -209,7 +210,8 @@ impl Delivery {
         let mut due_ns = self.wait_until_due(charged_ns, self.charge.notice_delay_ms).await;
         let notice = self.charge.notice();
         if let Some(reversal) = &self.charge.overtaken_by {
-            // A node records the payment together with a reversal that it cannot place.
+            // If a reversal's notification names an unknown payment, the node records the payment
+            // too. The history must expect that write.
             let _recorded_by_node = self
                 .workload
                 .client
@@ -241,7 +243,8 @@ impl Delivery {
         Ok(())
     }
 
-    /// Returns the planned time. Latency counts from there, even if the task wakes up later.
+    /// Waits until the notification is due, and returns the planned time. Latency counts from that
+    /// time, even if the task wakes up later.
     async fn wait_until_due(&self, from_ns: u64, delay_ms: u64) -> u64 {
         tokio::time::sleep(Duration::from_millis(delay_ms)).await;
         // A provider fault does not count as latency of the cluster.

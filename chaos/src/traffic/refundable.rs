@@ -1,9 +1,9 @@
 //! The division of a buyer's charges between the nodes and the clerk, in a scenario with refunds.
 //!
-//! The nodes pay the refunds of Midtrans and Xendit, and V30 compares those with the provider's
-//! books. A reversal, a wrong entry or a clerk's payout would race with them, and the books could
-//! then not say what the ledger must hold. So those charges go through a bank that has no refund
-//! API, and V7 checks them as in any other run.
+//! The nodes pay the refunds at Midtrans and Xendit, and V30 compares these refunds with the
+//! provider's books. A reversal, a wrong entry or a clerk's payout would race with a node's refund,
+//! and the books could then not say what the ledger must hold. A charge with such a step therefore
+//! goes through a bank that has no refund API, and V7 checks it as in any other run.
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -26,7 +26,7 @@ pub(crate) fn divide_charges(buyer: &mut Buyer, shares: &Shares, rng: &mut ChaCh
     let has_incident = buyer.incident.is_some();
     for charge in buyer.payments.iter_mut().chain(&mut buyer.pays_after_void) {
         let is_for_clerk = has_clerk && rng.random_ratio(1, THROUGH_BANK_ONE_IN);
-        // The provider's status APIs show no fee.
+        // A charge with a fee goes to the bank too, because the provider's status APIs show no fee.
         if has_incident || is_for_clerk || charge.fee_idr > 0 {
             move_to_bank(charge);
         } else {
@@ -44,7 +44,7 @@ pub(crate) fn draw_method(charge: &mut Charge, rng: &mut ChaCha8Rng) {
     charge.make_refundable(&METHODS[rng.random_range(0..METHODS.len())]);
 }
 
-/// The bank has no webhook.
+/// Moves the charge to the bank. The bank has no webhook, so the payment is reported in a call.
 fn move_to_bank(charge: &mut Charge) {
     charge.payment.gateway = BANK.into();
     charge.forgery = None;

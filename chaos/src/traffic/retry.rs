@@ -37,9 +37,9 @@ impl Workload {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_known(&self, wish: RetryableCall) -> Result<Option<Outcome>, HistoryClosed> {
+    pub async fn until_known(&self, retryable: RetryableCall) -> Result<Option<Outcome>, HistoryClosed> {
         self.retry_until(
-            wish,
+            retryable,
             self.client.node_ids().collect(),
             self.clients.attempts_max,
             is_known,
@@ -47,35 +47,36 @@ impl Workload {
         .await
     }
 
-    /// Like [`Self::until_known`], but outside the retry budget, where each step of a recovery
-    /// would wait behind all the buyers of the outage. The caller must limit its concurrent calls.
+    /// Like [`Self::until_known`], but bypasses the retry budget. Otherwise each step of a recovery
+    /// would wait behind all the buyers who are retrying after the outage. The caller must limit
+    /// its concurrent calls.
     ///
     /// # Errors
     /// The history can no longer be written.
     pub(crate) async fn until_known_urgently(
         &self,
-        wish: RetryableCall,
+        retryable: RetryableCall,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let mut open = PendingRequest::new(self, wish.request.clone());
+        let mut open = PendingRequest::new(self, retryable.request.clone());
         open.is_urgent = true;
         let nodes = self.client.node_ids().collect();
-        self.retry_pending(&mut open, &wish, nodes, self.clients.attempts_max, is_known).await
+        self.retry_pending(&mut open, &retryable, nodes, self.clients.attempts_max, is_known).await
     }
 
-    /// Like [`Self::until_known`], but every attempt goes to the first node, so that no other can
-    /// cover for it. This is the tool's own call, so it gives up after `within` instead of after a
-    /// buyer's attempts.
+    /// Like [`Self::until_known`], but every attempt goes to the first node, so that another node
+    /// cannot hide its failure. It gives up after `within`, and ignores the buyers' limit on
+    /// attempts.
     ///
     /// # Errors
     /// The history can no longer be written.
     pub async fn until_known_there(
         &self,
-        wish: RetryableCall,
+        retryable: RetryableCall,
         within: Duration,
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes: Vec<u16> = self.client.node_ids().collect();
-        let first = nodes[wish.first_node % nodes.len()];
-        tokio::time::timeout(within, self.retry_until(wish, vec![first], ATTEMPTS_MAX, is_known))
+        let first = nodes[retryable.first_node % nodes.len()];
+        tokio::time::timeout(within, self.retry_until(retryable, vec![first], ATTEMPTS_MAX, is_known))
             .await
             .unwrap_or(Ok(None))
     }
@@ -86,11 +87,11 @@ impl Workload {
     /// The history can no longer be written.
     pub(crate) async fn until_answered(
         &self,
-        wish: RetryableCall,
+        retryable: RetryableCall,
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let is_answered = |outcome: &Outcome| !matches!(outcome, Outcome::Unknown { .. });
         self.retry_until(
-            wish,
+            retryable,
             self.client.node_ids().collect(),
             self.clients.attempts_max,
             is_answered,
@@ -102,16 +103,17 @@ impl Workload {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub(crate) async fn until_final(&self, wish: RetryableCall) -> Result<Outcome, HistoryClosed> {
-        let is_mistake = wish.purpose == Purpose::Mistake;
+    pub(crate) async fn until_final(&self, retryable: RetryableCall) -> Result<Outcome, HistoryClosed> {
+        let is_mistake = retryable.purpose == Purpose::Mistake;
         let was_unknown = AtomicBool::new(false);
         let is_last = |outcome: &Outcome| {
             was_unknown.fetch_or(matches!(outcome, Outcome::Unknown { .. }), Ordering::Relaxed);
             is_known(outcome)
         };
         let outcome =
-            self.retry_until(wish, self.client.node_ids().collect(), u32::MAX, is_last).await?;
-        // An attempt that a node still holds would repeat the wrong entry after its correction.
+            self.retry_until(retryable, self.client.node_ids().collect(), u32::MAX, is_last).await?;
+        // Wait out the attempts without a response. A node that still holds one could repeat the
+        // wrong entry after its correction.
         if is_mistake && was_unknown.into_inner() {
             tokio::time::sleep(limits::SERVER_DEADLINE).await;
         }
@@ -121,38 +123,38 @@ impl Workload {
 
     async fn retry_until(
         &self,
-        wish: RetryableCall,
+        retryable: RetryableCall,
         nodes: Vec<u16>,
         attempts_max: u32,
         is_last: impl Fn(&Outcome) -> bool,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let mut open = PendingRequest::new(self, wish.request.clone());
-        self.retry_pending(&mut open, &wish, nodes, attempts_max, is_last).await
+        let mut open = PendingRequest::new(self, retryable.request.clone());
+        self.retry_pending(&mut open, &retryable, nodes, attempts_max, is_last).await
     }
 
     async fn retry_pending(
         &self,
         open: &mut PendingRequest<'_>,
-        wish: &RetryableCall,
+        retryable: &RetryableCall,
         nodes: Vec<u16>,
         attempts_max: u32,
         is_last: impl Fn(&Outcome) -> bool,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let mut pause = Backoff::new(&self.clients, nodes.len(), wish.session);
-        let mut purpose = wish.purpose;
+        let mut pause = Backoff::new(&self.clients, nodes.len(), retryable.session);
+        let mut purpose = retryable.purpose;
         for attempt in 0..attempts_max as usize {
-            if self.records.as_ref().is_some_and(|records| records.forbids(purpose, &wish.request))
+            if self.records.as_ref().is_some_and(|records| records.forbids(purpose, &retryable.request))
             {
                 break;
             }
             let call = Call {
-                session: wish.session,
+                session: retryable.session,
                 // The same for every attempt, so that latency includes the whole of an outage.
-                intended_ns: wish.intended_ns,
-                node: nodes[(wish.first_node + attempt) % nodes.len()],
+                intended_ns: retryable.intended_ns,
+                node: nodes[(retryable.first_node + attempt) % nodes.len()],
                 purpose,
-                request: wish.request.clone(),
-                way: wish.way,
+                request: retryable.request.clone(),
+                way: retryable.way,
             };
             let answer = open.send(call, None).await?;
             let backoff = pause.after(&answer);
@@ -184,22 +186,29 @@ pub(crate) fn retry_purpose(purpose: Purpose) -> Purpose {
 
 /// Limits the concurrent retries of requests whose outcome is unknown. Payments have a limit of
 /// their own, so that none waits behind orders.
-pub(crate) struct RetryBudget([Semaphore; 2]);
+pub(crate) struct RetryBudget {
+    payments: Semaphore,
+    other_calls: Semaphore,
+}
 
 impl Default for RetryBudget {
     fn default() -> Self {
-        Self([limits::RETRIES_IN_FLIGHT_MAX; 2].map(Semaphore::new))
+        Self {
+            payments: Semaphore::new(limits::RETRIES_IN_FLIGHT_MAX),
+            other_calls: Semaphore::new(limits::RETRIES_IN_FLIGHT_MAX),
+        }
     }
 }
 
 impl RetryBudget {
     /// Whether some retries have to wait for their turn.
     pub(crate) fn is_exhausted(&self) -> bool {
-        self.0.iter().any(|permits| permits.available_permits() == 0)
+        self.other_calls.available_permits() == 0 || self.payments.available_permits() == 0
     }
 
     fn for_request(&self, request: &Request) -> &Semaphore {
-        &self.0[usize::from(matches!(request, Request::RecordPayment { .. }))]
+        let is_payment = matches!(request, Request::RecordPayment { .. });
+        if is_payment { &self.payments } else { &self.other_calls }
     }
 }
 
@@ -212,7 +221,7 @@ pub(crate) struct PendingRequest<'a> {
     in_flight: bool,
     /// The attempts whose outcome is unknown.
     unknowns: u32,
-    /// Its retries do not wait for the budget.
+    /// Whether the request's retries bypass the retry budget.
     is_urgent: bool,
 }
 
@@ -361,8 +370,8 @@ mod tests {
         );
     }
 
-    /// Otherwise a buyer that reaches the last node to restart, or an isolated old leader, sleeps
-    /// while the majority serves.
+    /// With a long backoff, a buyer that reaches a restarting node or an isolated old leader would
+    /// sleep while the majority serves.
     #[test]
     fn unavailable_minority_causes_no_long_backoff() {
         for down in [not_done("CONNECTION_REFUSED"), not_done("NO_LEADER"), CallResult::NotSent] {
@@ -375,8 +384,8 @@ mod tests {
     async fn every_attempt_counts_from_intended_time() {
         // Nothing listens there, so each attempt is known not to have been sent.
         let (workload, recorded) = test_workload(&[UNUSED_PORT], |clients| clients.attempts_max = 4);
-        let wish = cancel_call(123);
-        assert_eq!(workload.until_known(wish).await, Ok(None));
+        let retryable = cancel_call(123);
+        assert_eq!(workload.until_known(retryable).await, Ok(None));
         let Recorded { invokes: calls, .. } = recorded.read(workload).await;
         assert_eq!(calls.iter().map(|call| call.intended_ns).collect::<Vec<_>>(), [123; 4]);
         assert!(calls.is_sorted_by(|a, b| a.at_ns < b.at_ns), "they were sent one after the other");

@@ -17,8 +17,8 @@ use crate::{Workload, limits, plan};
 /// First session id for lookups. Buyers use lower ids, and notifications higher ones.
 const FIRST_SESSION: u32 = 1 << 30;
 
-/// Waits until no node can still be processing an abandoned call. A call that is absent after one
-/// more write then never takes effect.
+/// Waits until no node can still be processing an abandoned call. If such a call has not taken
+/// effect by the next committed write, it never will.
 pub async fn wait_out_abandoned_calls(workload: &Workload) {
     workload.client.wait_silent().await;
     let is_any_left = !workload.left_unknown.lock().is_empty();
@@ -160,8 +160,10 @@ pub async fn place_fresh_orders(
     Ok(())
 }
 
-/// A node that does not accept the order `within` the time loses its turns, and the next node gets
-/// the same order. The lookups must follow a fresh write, and this order must not stay unknown.
+/// Places the order at the next node in `turns`. A node that gives no definite response `within`
+/// the time is removed from `turns`, and the next node gets the same order. Some node must answer,
+/// because the look-ups need a fresh write before them, and this order's outcome must not stay
+/// unknown.
 async fn place_in_turn(
     workload: &Workload,
     turns: &mut VecDeque<usize>,

@@ -23,7 +23,8 @@ struct Row {
     kind: Option<ReversalKind>,
 }
 
-/// By default it keeps nothing, because most scenarios have millions of charges and no use for it.
+/// The statement's rows. None are kept by default, because most scenarios have millions of charges
+/// and need no statement.
 #[derive(Default)]
 pub struct Statement {
     is_kept: bool,
@@ -67,7 +68,8 @@ impl Statement {
         self.lost.lock().push(charge.notice());
     }
 
-    /// The requests that reconciliation may send: the same as the lost notifications would have.
+    /// The requests that reconciliation may send. They equal the requests of the lost
+    /// notifications.
     pub fn lost_notices(&self) -> Vec<Request> {
         self.lost.lock().clone()
     }

@@ -1,7 +1,8 @@
 //! Account buyers, who stamp from their accounts without a sealer and use every read.
 //!
-//! Each has an account of its own, and sends every request again: as it was, under another id, and
-//! with another body. The model decides what each response must be. They need feature level 2.
+//! Each buyer has an account of its own, and repeats its requests in three ways: unchanged, under
+//! another id, and with another body. The model decides what each response must be. These buyers
+//! need feature level 2.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -25,15 +26,17 @@ use crate::incidents::UNARY;
 use crate::method::DANA;
 use crate::{Workload, limits};
 
-/// The buyers who use sealers have lower numbers, and those of a prefill higher ones.
+/// The first account buyer's number. It lies between the numbers of the buyers who use sealers and
+/// the numbers of the prefill's buyers.
 const FIRST_BUYER: u32 = 3 << 26;
-/// The stamps of the buyer's two orders.
+/// The number of stamps in each of the buyer's two orders.
 const QUANTITIES: [u32; 2] = [3, 1];
 /// The kinds of report that the buyers read from the console.
 const REPORTS: usize = 9;
 
-/// The console's reports that are being read, each by one buyer at a time. A node serves them one
-/// after the other, so more readers would only time out and retry, long after the traffic's end.
+/// One lock for each kind of console report, so that only one buyer reads it at a time. A node
+/// serves reports one after the other, so more readers would only time out and keep retrying long
+/// after the traffic has ended.
 #[derive(Default)]
 pub(crate) struct OpenReports([Mutex<()>; REPORTS]);
 
@@ -44,7 +47,8 @@ impl OpenReports {
     }
 }
 
-/// Starts the account buyers on schedule, from now. They count among those of the traffic.
+/// Starts the account buyers on schedule, from now. They count toward the limit on buyers in
+/// flight.
 pub fn run_arrivals<'a>(
     workload: &'a Arc<Workload>,
     scenario: &'a Scenario,
@@ -127,7 +131,8 @@ impl AccountBuyer {
         if !workload.client.finds_refund_service().await || !self.place_orders().await? {
             return Ok(());
         }
-        // Its page tokens and codes may be from a history that a restore loses.
+        // Stop if the cluster is lost, because the buyer's page tokens and codes may come from
+        // writes that the restore does not keep.
         tokio::select! {
             biased;
             () = cluster_lost => Ok(()),
@@ -147,7 +152,8 @@ impl AccountBuyer {
                 .await
                 .map_err(|_| HistoryClosed)?;
         }
-        // After a restore that lost the payment, these would record another one.
+        // Skip these calls in a scenario with a disaster. If the restore lost the payment, they
+        // would record a new payment under the second id.
         if self.workload.records.is_none() {
             for (purpose, request) in self.purchases[0].1.calls_by_second_id() {
                 self.send(purpose, request).await?;
@@ -233,9 +239,8 @@ impl AccountBuyer {
         let account = self.account.clone();
         let page_size = self.rng.random_range(1..=3);
         let page_token = Text::new();
-        let states = [vec![], vec![OrderState::Issued], vec![OrderState::Expired]]
-            [self.rng.random_range(0..3)]
-        .clone();
+        let state_filters = [vec![], vec![OrderState::Issued], vec![OrderState::Expired]];
+        let states = state_filters[self.rng.random_range(0..3)].clone();
         let (document, reference) =
             [(None, ""), (Some(document), ""), (None, "copy-2")][self.rng.random_range(0..3)];
         let reference = reference.into();
@@ -264,13 +269,14 @@ impl AccountBuyer {
                 }
             }
         }
-        let of_operators =
+        let operator_queries =
             [Query::ListSeries, Query::GetRefundPolicy, Query::ListRefunds { page_size }];
-        let read = of_operators[self.rng.random_range(0..of_operators.len())].clone();
+        let read = operator_queries[self.rng.random_range(0..operator_queries.len())].clone();
         self.query(read).await.map(drop)
     }
 
-    /// The buyers take turns at these reads, because each costs a node as much as many orders.
+    /// Reads one kind of console report, chosen by the buyer's number. A buyer does not read them
+    /// all, because each report costs a node as much work as many orders do.
     async fn read_console(&mut self) -> Result<(), HistoryClosed> {
         if !self.workload.client.has_every_role {
             return Ok(());
@@ -288,7 +294,7 @@ impl AccountBuyer {
             },
             Query::ListNewestPayments { page_size, page_token: Text::new(), after: None },
             Query::ListNewestRefunds { page_size },
-            // It matches at most ten accounts.
+            // The prefix lacks only the last digit, so it matches at most ten accounts.
             Query::Find { prefix: account[..account.len() - 1].into() },
             Query::Search { order: self.purchases[0].1.order },
             Query::GetMoney,
@@ -317,8 +323,8 @@ impl AccountBuyer {
         Ok(())
     }
 
-    /// Seals and verifies a stamp, and redeems its receipts. The role of a drill on an external
-    /// cluster allows none of that.
+    /// Seals and verifies a stamp, and redeems its recovery receipts. These steps are skipped on an
+    /// external cluster, where the tool's role does not allow them.
     async fn use_stamp(
         &mut self,
         stamped: &Outcome,
@@ -409,7 +415,7 @@ impl AccountBuyer {
     }
 }
 
-/// Turns the request into that for the next page. Returns false after the last page.
+/// Changes `list` to ask for the page after `page`. Returns false after the last page.
 fn advance_page(list: &mut Query, page: ReadAnswer) -> bool {
     match (list, page) {
         (

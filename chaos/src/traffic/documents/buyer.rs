@@ -1,7 +1,7 @@
 //! The session of a buyer with documents, drawn from the seed and the buyer's number.
 //!
-//! Each buyer has an account of its own, with more stamps than it needs. So a request that wrongly
-//! uses a stamp always finds one.
+//! Each buyer has an account of its own, with more stamps than it needs. A defect that uses an
+//! extra stamp is therefore never hidden by an empty account.
 
 use std::sync::Arc;
 
@@ -20,14 +20,16 @@ use super::{DocumentTraffic, pdf};
 use crate::charge::{Charge, ChargeDetails};
 use crate::{limits, refundable};
 
-/// The buyers of the traffic have lower numbers, and those of a prefill higher ones.
+/// The first document buyer's number. It lies between the numbers of the ordinary buyers and the
+/// numbers of the prefill's buyers.
 const FIRST_BUYER: u32 = 1 << 27;
-/// The stamps of the buyer's two orders. A second stamp from the account comes from the second.
+/// The number of stamps in each of the buyer's two orders. The first order has only one, so the
+/// account's second stamp must come from the other order.
 const QUANTITIES: [u32; 2] = [1, 3];
-/// Set by the protocol.
+/// The most seals that one stamp can have. The protocol sets this limit.
 const SEALS_MAX: u32 = 8;
 
-/// `nth` counts these buyers from 0.
+/// Runs the session of the `nth` document buyer, counted from 0.
 pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), HistoryClosed> {
     let number = FIRST_BUYER + nth;
     let mut rng = ChaCha8Rng::seed_from_u64(traffic.seed);
@@ -50,7 +52,7 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
     let first = Upload {
         account,
         order_id: if draw(&mut rng, shares.from_order) { orders[1].clone() } else { String::new() },
-        // All accounts use the same one, which must not matter.
+        // All accounts use the same reference, which must not cause a conflict between them.
         reference: if has_reference { "contract-1".to_owned() } else { String::new() },
         original: pdf::ordinary(&mut rng),
         use_case: use_case.name().to_owned(),
@@ -58,14 +60,16 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
     };
     let sealer = rng.random_range(0..traffic.sealers.len());
     tokio::time::sleep(limits::UPLOAD_PAUSE_MAX.mul_f64(rng.random())).await;
-    // A request that wrongly has no result is in the evidence, and ends the session.
+    // The session ends early if a request does not get the file that it should. No error is needed
+    // here, because the checker finds that request in the evidence.
     Session { traffic: &traffic, rng, first, other_order: orders.swap_remove(0), sealer }
         .run(use_case)
         .await;
     Ok(())
 }
 
-/// The run needs the use cases of the first buyers, so those share no portal's quota.
+/// The first buyers belong to no portal. They cover the use cases that the run requires, so a
+/// portal's quota must not refuse their orders.
 fn account_prefix(traffic: &DocumentTraffic, nth: u32) -> String {
     if (nth as usize) < traffic.terms.use_cases().count() {
         traffic.scenario.cluster.account_prefix()
@@ -87,7 +91,8 @@ fn use_case(terms: &Documents, nth: u32, rng: &mut ChaCha8Rng) -> UseCase {
     found.map_or(UseCase::Plain, |(use_case, _)| use_case)
 }
 
-/// Returns `None` if the series is sold out, or a quota refuses the order.
+/// Places and pays an order. Returns `None` if no stamps were issued, for example because the
+/// series is sold out or a quota refuses the order.
 async fn pay_for_order(
     traffic: &DocumentTraffic,
     rng: &mut ChaCha8Rng,
@@ -122,7 +127,7 @@ async fn pay_for_order(
 struct Session<'a> {
     traffic: &'a DocumentTraffic,
     rng: ChaCha8Rng,
-    /// The plain request for the buyer's document, of which the others are variations.
+    /// The plain request for the buyer's document. All other requests are variations of it.
     first: Upload,
     /// An order of the account that no request stamps with.
     other_order: String,
@@ -188,7 +193,8 @@ impl Session<'_> {
             UseCase::Preview => {
                 let original = self.send(Upload { is_preview: true, ..first.clone() }).await?;
                 self.send_refusable(Upload { original, ..first.clone() }, "PDF_IS_PREVIEW").await;
-                // Half of them leave, because a stamping would hide that the preview had used one.
+                // Half of the buyers leave now. If the preview wrongly used a stamp, stamping the
+                // same document afterwards would hide that.
                 if self.rng.random() { self.send(first).await } else { None }
             }
             UseCase::BadFile => {
@@ -203,7 +209,8 @@ impl Session<'_> {
         }
     }
 
-    /// A sealer ignores `Idempotency-Key` beside a reference, and refuses it without one.
+    /// Sends the plain request with an `Idempotency-Key`. A sealer ignores the header if the
+    /// request has a reference, and otherwise refuses the request.
     async fn send_with_key(&mut self) -> Option<Vec<u8>> {
         let upload = Upload { idempotency_key: "request-1".to_owned(), ..self.first.clone() };
         if upload.reference.is_empty() {
@@ -235,8 +242,8 @@ impl Session<'_> {
     }
 }
 
-/// Each is near the top left of the page, far from a label in the default position. The widths
-/// begin with the narrowest.
+/// The options for the `nth` label position. Each position is near the top left of the page, far
+/// from the default one. The widths grow from the narrowest that is allowed.
 fn position(nth: u32) -> String {
     format!("x={}mm&y=20mm&width={}mm", 10 + nth, 18 + nth)
 }

@@ -1,8 +1,8 @@
-//! Buyers who send PDFs to the sealers, and the look at all their results after the drain.
+//! Buyers who send PDFs to the sealers, and the audit of their results after the drain.
 //!
 //! A request goes to each sealer in turn until it is served or refused. Every attempt is written to
-//! `uploads.bin`, from which V31 is checked. The buyers' orders and payments are in the history.
-//! So is every call of the [`accounts`] buyers, who need no sealer.
+//! `uploads.bin`, from which V31 is checked. The history records these buyers' orders and payments.
+//! It also records every call of the [`accounts`] buyers, who need no sealer.
 
 pub mod accounts;
 mod buyer;
@@ -59,14 +59,18 @@ pub struct DocumentTraffic {
     files: Mutex<BTreeMap<(String, Digest), Digest>>,
 }
 
-/// Records an upload when it is dropped, so that one whose buyer is cancelled counts as unknown.
-struct Attempt<'a>(&'a DocumentTraffic, Upload);
+/// A guard that records an upload when dropped. If the buyer is cancelled, the upload is therefore
+/// still recorded, with an unknown outcome.
+struct Attempt<'a> {
+    traffic: &'a DocumentTraffic,
+    upload: Upload,
+}
 
 impl Drop for Attempt<'_> {
     fn drop(&mut self) {
-        self.0.record(Call::Upload(Box::new(Upload {
-            ended_ns: self.0.now_ns(),
-            ..std::mem::take(&mut self.1)
+        self.traffic.record(Call::Upload(Box::new(Upload {
+            ended_ns: self.traffic.now_ns(),
+            ..std::mem::take(&mut self.upload)
         })));
     }
 }
@@ -99,7 +103,7 @@ impl DocumentTraffic {
         }))
     }
 
-    /// Starts the buyers on schedule, from now. They count among those of the traffic.
+    /// Starts the buyers on schedule, from now. They count toward the limit on buyers in flight.
     pub fn run_arrivals(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let start = Instant::now();
@@ -127,11 +131,11 @@ impl DocumentTraffic {
         let response = loop {
             let at = next % self.sealers.len();
             let sealer = u32::try_from(at + 1).expect("there are a few sealers");
-            let mut attempt =
-                Attempt(self, Upload { sealer, sent_ns: self.now_ns(), ..upload.clone() });
-            attempt.1.response = self.sealers[at].send(&upload, self.key.as_ref()).await;
-            if attempt.1.response.is_final() {
-                break attempt.1.response.clone();
+            let sent = Upload { sealer, sent_ns: self.now_ns(), ..upload.clone() };
+            let mut attempt = Attempt { traffic: self, upload: sent };
+            attempt.upload.response = self.sealers[at].send(&upload, self.key.as_ref()).await;
+            if attempt.upload.response.is_final() {
+                break attempt.upload.response.clone();
             }
             drop(attempt);
             next += 1;
@@ -145,7 +149,8 @@ impl DocumentTraffic {
             let file = sha256(&response.file);
             let changed = sha256(&[&response.file[..], b"\n"].concat());
             self.files.lock().insert((response.code.clone(), file), changed);
-            // The buyer verifies the file at once. If no node responds, the final check must do.
+            // The buyer verifies the file at once. A lack of response is ignored, because the final
+            // audit checks the file again.
             drop(self.check(&response.code, file, None, false).await);
         }
         Some(response.file)
@@ -176,7 +181,7 @@ impl DocumentTraffic {
         })
     }
 
-    /// Gives `uploads.bin` its name. The buyers must have left.
+    /// Finishes writing `uploads.bin`. Call this after all buyers have left.
     pub fn close(&self) -> anyhow::Result<()> {
         self.evidence.finish().context("writing uploads.bin")
     }
@@ -215,7 +220,7 @@ impl DocumentTraffic {
         let mut stamps = Vec::new();
         let mut page_token = String::new();
         for _ in 0..limits::STAMP_PAGES_MAX {
-            // An account has at most two stamps, so only the smallest pages make a second one.
+            // An account has at most two used stamps, so only a page size of 1 tests paging.
             let request = ListAccountStampsRequest {
                 account_id: account.clone(),
                 page_size: 1,
@@ -236,7 +241,7 @@ impl DocumentTraffic {
         anyhow::bail!("the list of the stamps of {account} does not end")
     }
 
-    /// Calls each node in turn until one responds, or the bound `known` has passed.
+    /// Calls each node in turn until one responds, or the scenario's `bounds.known` has passed.
     async fn read<M: Clone, T, F>(
         &self,
         request: M,

@@ -3,7 +3,8 @@
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-/// What a page's script sends if it has no file, or forgets to read it.
+/// The bodies that a web page's script sends by mistake if it has no file, or does not read the
+/// file.
 pub(super) const PLACEHOLDERS: [&str; 5] = ["", "\n", "undefined", "null", "[object File]"];
 
 /// One to three A4 pages, some of them rotated. No two calls give the same bytes.
@@ -42,13 +43,13 @@ pub(super) fn refusable(rng: &mut ChaCha8Rng) -> (Vec<u8>, String, &'static str)
     }
 }
 
-/// It asks for a password, though none opens it.
+/// A PDF that asks for a password. No password opens it.
 fn encrypted(rng: &mut ChaCha8Rng) -> Vec<u8> {
     let hash = "07".repeat(32);
     with_trailer(rng, &format!("/Encrypt<</Filter/Standard/V 1/R 2/P -44/O<{hash}>/U<{hash}>>>"))
 }
 
-/// `more` is added to the trailer's dictionary.
+/// Generates a PDF with `more` added to its trailer's dictionary.
 fn with_trailer(rng: &mut ChaCha8Rng, more: &str) -> Vec<u8> {
     let id = rng.random::<u128>();
     let pages = rng.random_range(1..=3);

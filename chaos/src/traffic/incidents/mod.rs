@@ -2,8 +2,8 @@
 //! the seller's void.
 //!
 //! The steps of one incident run one after the other, and each is retried until its outcome is
-//! known. The refund clerk leaves its payment alone. The provider's books therefore say exactly
-//! what the ledger must hold in the end.
+//! known. The refund clerk skips a payment that has an incident. The provider's books therefore say
+//! exactly what the ledger must hold in the end.
 
 mod plan;
 mod returns;
@@ -28,7 +28,7 @@ use super::retry::RetryableCall;
 pub(crate) const UNARY: Transport = Transport::Unary { deadline_on_wire: false };
 
 impl Workload {
-    /// Sends a request of the provider or a clerk, which never give up.
+    /// Retries a request until its outcome is known, with no limit on the attempts.
     pub(crate) async fn insist(
         &self,
         purpose: Purpose,
@@ -42,13 +42,13 @@ impl Workload {
             .await
     }
 
-    /// Repeats the request once it has its response.
+    /// Like [`Self::insist`], but sends a duplicate after the first response.
     pub(crate) async fn insist_twice(&self, request: Request) -> Result<(), HistoryClosed> {
         self.insist(Purpose::Traffic, request.clone(), UNARY).await?;
         self.insist(Purpose::Duplicate, request, UNARY).await.map(drop)
     }
 
-    /// Pays a payment's refund out if one is due, and returns whether it was.
+    /// Pays out and settles the payment's refund. Returns false if no refund is due.
     pub(crate) async fn pay_if_due(&self, payment: &PaymentName) -> Result<bool, HistoryClosed> {
         let get = Request::GetPayment {
             payment: payment.clone(),
@@ -86,7 +86,8 @@ impl Workload {
         })
     }
 
-    /// Corrects an entry, and then repeats that identically and with another reason.
+    /// Corrects an entry. It then sends the same correction again, and a conflicting correction
+    /// with another reason.
     pub(crate) async fn correct(
         &self,
         payment: &PaymentName,
@@ -107,7 +108,7 @@ impl Workload {
         Ok(())
     }
 
-    /// Returns money at the gateway, and reports that.
+    /// Returns money to the buyer at the gateway, and reports the reversal to the cluster.
     pub async fn reverse(&self, charge: &Charge, reversal: &Reversal) -> Result<(), HistoryClosed> {
         let Reversal { reference, kind, amount_idr, way, is_repeated, .. } = reversal.clone();
         self.book(charge, amount_idr, ProviderStep::Returned { reference, kind })?;
@@ -136,7 +137,7 @@ pub(crate) async fn before_payment(
             workload.provider.keep_from_clerk(&charge.payment);
             return Ok(());
         }
-        // One zero too many.
+        // The clerk types one zero too many.
         Incident::WrongAmount => (charge.payment.clone(), price_idr * 10, None),
         Incident::WrongOrder { document } => (
             PaymentName {
@@ -169,7 +170,8 @@ pub(crate) async fn after_use(
     match incident {
         Incident::Reversed { after_payout, reversals, then } => {
             let is_paid = *after_payout && workload.pay_if_due(&charge.payment).await?;
-            // The ledger takes a settlement and a later refund for one payout. Here they are two.
+            // No reversal is undone after a payout. The ledger would treat the settlement and the
+            // later refund as one payout, although here they are two.
             if workload.reverse_all(charge, reversals, !is_paid).await? && *after_payout {
                 workload.pay_if_due(&charge.payment).await?;
             }
@@ -181,7 +183,8 @@ pub(crate) async fn after_use(
         Incident::WrongAmount | Incident::WrongOrder { .. } => {}
     }
     workload.look_up(Request::GetPayment { payment: charge.payment.clone(), consistency }).await?;
-    // Stamps are used from the first, and revoked from the last.
+    // An order's stamps are used starting from the first and revoked starting from the last, so
+    // verify both ends.
     let Some(ReadAnswer::Order(seen)) =
         workload.look_up(Request::GetOrder { order, consistency }).await?
     else {

@@ -1,7 +1,7 @@
 //! The plan of a buyer's fees, reversals, wrong entries and lost notifications.
 //!
-//! It is drawn after the rest of the buyer's plan, so a scenario without these shares has the same
-//! buyers as if they did not exist.
+//! These are drawn after the rest of the buyer's plan, so that they do not change the earlier
+//! random draws.
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -21,7 +21,8 @@ pub enum Incident {
     Reversed {
         /// A refund that is due is paid out first.
         after_payout: bool,
-        /// Without one that overtook the payment's notification.
+        /// The reversals to play. One that overtakes the payment's notification is in the charge's
+        /// `overtaken_by` instead.
         reversals: Vec<Reversal>,
         /// The buyer or the seller then voids the order.
         then: Option<Request>,
@@ -29,7 +30,7 @@ pub enum Incident {
     /// A clerk records the payment with a wrong amount.
     WrongAmount,
     /// A clerk records a payment that nobody made, which issues the stamps. The buyer may stamp a
-    /// document before it is corrected.
+    /// document before the clerk corrects the entry.
     WrongOrder {
         document: Option<Digest>,
     },
@@ -44,7 +45,7 @@ pub struct Reversal {
     pub amount_idr: i64,
     pub stated: ReversedAmount,
     pub way: Transport,
-    /// It is reported again after it was acknowledged.
+    /// Whether the reversal is reported again after it was acknowledged.
     pub is_repeated: bool,
 }
 
@@ -66,7 +67,8 @@ pub(crate) fn draw_incidents(
     let shares = &traffic.shares;
     let order = buyer.order;
     let is_right_amount = buyer.payments[0].amount_idr == price_idr;
-    // A statement does not show a fee, and without an order nothing else does.
+    // A stray payment gets no fee. A statement does not show fees, and there is no order whose
+    // price would reveal the fee.
     for charge in buyer.payments.iter_mut().filter(|charge| charge.order == order) {
         if draw(rng, shares.fee) {
             charge.fee_idr = FEES_IDR[rng.random_range(0..FEES_IDR.len())];
@@ -75,8 +77,9 @@ pub(crate) fn draw_incidents(
         charge.has_second_id = draw(rng, shares.second_id) && !charge.is_of(Gateway::Midtrans);
     }
     buyer.incident = draw_incident(&mut buyer, traffic, rng).map(Box::new);
-    // `reconcile` leaves a payment to an operator if money of its order went back, or if the order
-    // has a payment at another gateway. It would take a small overpayment for a fee.
+    // A notification may be lost only if `reconcile` can record the payment by itself. It cannot if
+    // money of the order was returned, or if the order has a payment at another gateway. It would
+    // also mistake a small overpayment for a fee.
     let is_reversed = matches!(buyer.incident.as_deref(), Some(Incident::Reversed { .. }));
     let is_in_statement = buyer
         .payments
@@ -156,7 +159,7 @@ fn draw_reversals(charge: &Charge, rng: &mut ChaCha8Rng) -> Vec<Reversal> {
                 Transport::Unary { deadline_on_wire: false },
             ),
         };
-        // Midtrans sends no reference, and this is the one that a node gives its reversals.
+        // Midtrans sends no reference, so use the reference that a node derives for the reversal.
         let reference = format!("{}-{total}", kind.name()).into();
         Reversal { reference, kind, amount_idr, stated, way, is_repeated: rng.random_ratio(1, 4) }
     };

@@ -1,7 +1,7 @@
-//! The reversals of one payment, with the disputes around them and the undoing of one.
+//! The reversals of one payment, including disputes and reversals that are undone.
 //!
-//! The payment's id decides on these steps, because they depend on the cluster's feature level,
-//! which the buyer's plan does not know.
+//! These steps are drawn from the payment's id and are not in the buyer's plan. They depend on the
+//! cluster's feature level, which is unknown when the plan is drawn.
 
 use stampede_chaos_history::{
     Consistency, HistoryClosed, ProviderStep, Purpose, ReadAnswer, RefundStep, Request,
@@ -17,7 +17,8 @@ use crate::clerk::{BATCH, draw};
 const WON_DISPUTE: &str = "dispute-1";
 
 impl Workload {
-    /// Plays `reversals`. Returns whether one of them was undone, which needs `may_undo`.
+    /// Plays `reversals`, and returns whether one of them was then undone. None is undone unless
+    /// `may_undo` is set.
     pub(super) async fn reverse_all(
         &self,
         charge: &Charge,
@@ -32,7 +33,7 @@ impl Workload {
             self.win_dispute(charge, is_late).await?;
         }
         for reversal in reversals {
-            // A dispute that is lost ends in a chargeback with its reference.
+            // A lost dispute ends in a chargeback that has the dispute's reference.
             let is_lost_dispute = has_steps && reversal.kind == ReversalKind::Chargeback;
             if is_lost_dispute && !is_late {
                 self.open_dispute(charge, &reversal.reference).await?;
@@ -42,7 +43,8 @@ impl Workload {
                 self.open_dispute(charge, &reversal.reference).await?;
             }
         }
-        // A running total depends on the reversals before it, so those stay.
+        // A reversal that states a running total depends on the earlier reversals. In that case,
+        // only the last reversal may be undone.
         let are_parts =
             reversals.iter().all(|reversal| matches!(reversal.stated, ReversedAmount::Part(_)));
         let undone = if undoes_first && are_parts { reversals.first() } else { reversals.last() };
@@ -61,11 +63,12 @@ impl Workload {
         .await
     }
 
-    /// If the opening `is_late`, the ledger learns of the win first.
+    /// Opens a dispute that the seller wins. With `is_late`, the ledger learns of the win before it
+    /// learns of the dispute.
     async fn win_dispute(&self, charge: &Charge, is_late: bool) -> Result<(), HistoryClosed> {
         if !is_late {
             self.open_dispute(charge, WON_DISPUTE).await?;
-            // A refund is held meanwhile.
+            // An open dispute holds the payment's refund, so this claim must be refused.
             self.insist(
                 Purpose::Conflict,
                 Request::refund_step(&charge.payment, RefundStep::Claim(BATCH.into())),
@@ -78,8 +81,9 @@ impl Workload {
         if is_late { self.open_dispute(charge, WON_DISPUTE).await } else { Ok(()) }
     }
 
-    /// A disputed payment cannot be corrected. The attempt counts as a mistake, so that no node
-    /// still holds it when the dispute ends.
+    /// Tries to correct a disputed payment, which must be refused. The request is sent as a
+    /// mistake, because the tool then waits out any attempt without a response. Otherwise a node
+    /// could apply such an attempt after the dispute has ended.
     async fn try_to_correct(&self, charge: &Charge) -> Result<(), HistoryClosed> {
         let get = Request::GetPayment {
             payment: charge.payment.clone(),

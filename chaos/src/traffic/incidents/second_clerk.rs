@@ -7,7 +7,8 @@ use stampede_chaos_proto::admin::RefundPolicy;
 use super::UNARY;
 use crate::Workload;
 
-/// Far above any order, so that no other call of a drill needs an approval.
+/// The amount above which an entry needs approval. It is far above any order's amount, so that no
+/// other call of a drill is affected.
 const THRESHOLD_IDR: i64 = 100_000_000_000;
 /// The largest payment that the ledger takes.
 const AMOUNT_IDR: i64 = 1_000_000_000_000;

@@ -1,5 +1,5 @@
-//! The portals' two ways to their events: each reads its feed from a cursor, and the operator sets
-//! its endpoint for webhooks.
+//! The two ways in which a portal gets its events: a feed that it reads from a cursor, and webhooks
+//! to an endpoint that the operator sets.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,7 +28,7 @@ pub(super) struct Feed {
     index: u32,
     portal: String,
     pub(super) cursor: Mutex<String>,
-    /// The log index of the latest event for its endpoint.
+    /// The log index of the latest event that the portal's endpoint must receive.
     pub(super) latest: AtomicU64,
 }
 
@@ -93,7 +93,7 @@ impl PortalTraffic {
     }
 
     /// Heals the endpoints, reads the feeds to their ends, and waits for every webhook. It then
-    /// disables the endpoints, so that the log comes to rest, and records how far each has come.
+    /// disables the endpoints, so that the log stops growing, and records each endpoint's progress.
     pub(super) async fn finish_events(&self, log_index: u64) -> anyhow::Result<()> {
         if self.feeds.is_empty() {
             return Ok(());
@@ -103,14 +103,16 @@ impl PortalTraffic {
             while self.read_page(feed, 0).await? {}
         }
         self.record(Seen::FeedsReadThrough(log_index));
-        // Enabling it again ends the leader's backoff, and the attempts that still hang.
+        // Disabling and enabling the dead endpoint resets the leader's backoff, and cancels the
+        // attempts that still hang.
         for state in [EndpointState::Disabled, EndpointState::Active] {
             self.change(&self.feeds[DEAD as usize], Change::State(state.into())).await?;
         }
         let delivered = try_join_all(self.feeds.iter().map(|feed| self.wait_delivered(feed))).await;
         for feed in &self.feeds {
             self.change(feed, Change::State(EndpointState::Disabled.into())).await?;
-            // An event joins the failures before the cursor passes it, so the cursor is read first.
+            // Read the cursor before the failures. A failed event is listed before the cursor
+            // passes it, so this order misses no event.
             let next_log_index = self.endpoint(feed).await?.next_log_index;
             let portal = feed.portal.clone();
             let listed = call!(
@@ -118,7 +120,8 @@ impl PortalTraffic {
                 list_delivery_failures,
                 ListDeliveryFailuresRequest { portal: portal.clone() }
             )?;
-            // An entry does not name its further events, so any later event may be among them.
+            // A failure can cover further events without naming them. Any later event may be among
+            // those, so progress counts only up to the first such failure.
             let ranges = listed.failures.iter().filter(|failure| failure.further_events > 0);
             let starts = ranges.filter_map(|failure| failure.event.as_ref()?.position);
             let next_log_index = starts.map(|start| start.log_index).fold(next_log_index, u64::min);
@@ -130,7 +133,7 @@ impl PortalTraffic {
         delivered.map(drop)
     }
 
-    /// Returns whether there is more to read at once.
+    /// Reads the next page of the feed. Returns whether another page is available now.
     async fn read_page(&self, feed: &Feed, wait_ms: u32) -> anyhow::Result<bool> {
         let cursor = feed.cursor.lock().clone();
         let call = |node| {
@@ -163,8 +166,9 @@ impl PortalTraffic {
         Ok(page.has_more)
     }
 
-    /// The retry schedule of a listed failure takes hours, so the operator starts it again.
-    /// It does so only once, because each change drops the progress that is not yet recorded.
+    /// Waits until the endpoint has received all its events. The leader's own retries of a listed
+    /// failure take hours, so the operator asks for a retry. The operator asks only once, because
+    /// each change of an endpoint discards the progress that is not yet recorded.
     async fn wait_delivered(&self, feed: &Feed) -> anyhow::Result<()> {
         let end = Deadline::after(limits::DELIVERY_DEADLINE);
         let mut has_retried = false;
@@ -188,7 +192,7 @@ impl PortalTraffic {
         }
     }
 
-    /// Makes a change that gives the endpoint a new secret, and records that.
+    /// Makes a change that gives the endpoint a new secret, and records the secret as evidence.
     async fn make_secret(
         &self,
         feed: &Feed,

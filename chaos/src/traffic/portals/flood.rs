@@ -1,8 +1,9 @@
 //! The flood of a noisy portal: batches of orders that it never pays, and retries without a pause.
 //!
-//! Batches make it cheap for the tool, which shares its cores with the nodes. They are cheap for
-//! the nodes too, so a capacity that was measured with single orders would be far too low. The
-//! flood therefore offers a multiple of what the cluster has decided since it began.
+//! Batches make the flood cheap for the tool, which shares its cores with the nodes. Batches are
+//! cheap for the nodes too, so a capacity that was measured with single orders would be far too
+//! low. The flood therefore offers a multiple of the number of orders that the cluster has decided
+//! (accepted or refused) since the flood began.
 
 use std::ops::Range;
 use std::sync::atomic::Ordering;
@@ -18,10 +19,11 @@ use tokio::time::{Instant, interval, sleep_until};
 use super::PortalTraffic;
 use crate::limits;
 
-/// The flood numbers its orders from here. The operator's have lower numbers.
+/// The flood numbers its orders from here. The operator's orders have lower numbers.
 const FIRST_ORDER: u64 = 1 << 32;
 
-/// The orders that a flood may have offered after `elapsed`, if the cluster has decided so many.
+/// The total number of orders that a flood may have offered after `elapsed`, given the number that
+/// the cluster has `decided`.
 fn allowance(flood: Flood, elapsed: std::time::Duration, decided: u64) -> u64 {
     let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
     let batches_min = 1 + u64::try_from(elapsed.as_millis() / limits::FLOOD_INTERVAL_MAX.as_millis())
@@ -31,7 +33,7 @@ fn allowance(flood: Flood, elapsed: std::time::Duration, decided: u64) -> u64 {
 }
 
 impl PortalTraffic {
-    /// Returns once the calls in flight at the end of `time` have their responses.
+    /// Floods the cluster during `time`, and then waits for the calls that are still in flight.
     pub(super) async fn flood(
         &self,
         flood: Flood,
@@ -50,8 +52,8 @@ impl PortalTraffic {
         let mut decided = 0;
         let mut next_order = FIRST_ORDER;
         while Instant::now() < time.end {
-            let of_others = workload.gauges.placed.load(Ordering::Relaxed) - placed_before;
-            let allowed = allowance(flood, time.start.elapsed(), decided + of_others);
+            let placed_by_others = workload.gauges.placed.load(Ordering::Relaxed) - placed_before;
+            let allowed = allowance(flood, time.start.elapsed(), decided + placed_by_others);
             while in_flight.len() < flood.senders as usize
                 && offered + u64::from(flood.batch) <= allowed
             {
@@ -95,8 +97,8 @@ impl PortalTraffic {
         (first..*next).map(order).collect()
     }
 
-    /// Returns the number of orders that the ledger decided, and those that were not done. An
-    /// order with an unknown outcome is looked up after the heal.
+    /// Sends one batch. Returns how many orders the ledger decided, and the requests that ended
+    /// *not done*. An order with an unknown outcome is looked up after the heal.
     async fn offer(
         &self,
         session: u32,

@@ -1,7 +1,7 @@
 //! The traffic of a scenario with `[portals]`, besides their buyers: the operator's `quotas`, the
 //! `flood` of a noisy portal, and each portal's `events` with its `receiver` of webhooks.
 //!
-//! What they see is written to `portals.bin`, from which V32 and V33 are checked.
+//! The responses and webhooks are written to `portals.bin`, from which V32 and V33 are checked.
 
 mod events;
 mod flood;
@@ -36,13 +36,13 @@ pub struct PortalTraffic {
     seed: u64,
     epoch_ms: u64,
     admins: Vec<Channel>,
-    /// Each call goes to the next node.
+    /// Counts the calls, so that each one starts at the next node.
     calls: AtomicUsize,
     evidence: SharedWriter,
     /// One for each portal, if the scenario has webhooks.
     feeds: Vec<events::Feed>,
     connections: TaskGroup,
-    /// Every endpoint accepts everything from now on.
+    /// Once this is set, every endpoint accepts every webhook.
     is_healed: AtomicBool,
     /// Gets a permit for each of the operator's changes under load.
     changes_made: Semaphore,
@@ -86,9 +86,10 @@ impl PortalTraffic {
         Box::pin(async move {
             let start = Instant::now();
             let phases = self.scenario.phases;
-            let faults =
-                start + phases.warm_up.get()..start + phases.warm_up.get() + phases.faults.get();
-            // A disaster waits for the changes, so that its restore must keep them.
+            let faults_start = start + phases.warm_up.get();
+            let faults = faults_start..faults_start + phases.faults.get();
+            // A disaster waits for these changes, to test that the restore keeps them. They are
+            // therefore made as early as possible.
             let change_at = match self.scenario.disaster {
                 Some(_) => faults.start,
                 None => faults.start + phases.faults.get() / 4,
@@ -105,7 +106,8 @@ impl PortalTraffic {
         })
     }
 
-    /// Takes the final look, once the ledger is at rest at `log_index`. It writes to the log.
+    /// Collects the final quotas and events, once the ledger is at rest at `log_index`. This
+    /// changes the endpoints, and so appends to the log.
     pub fn audit(&self, log_index: u64) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
             self.list_quotas().await.context("listing the quotas")?;
@@ -113,7 +115,7 @@ impl PortalTraffic {
         })
     }
 
-    /// Gives `portals.bin` its name.
+    /// Finishes writing `portals.bin`.
     pub fn close(&self) -> anyhow::Result<()> {
         self.evidence.finish().context("writing portals.bin")
     }
@@ -128,7 +130,7 @@ impl PortalTraffic {
 
     /// A UUID of version 7. `tail` must be unique among the portals' own orders.
     fn order_id(now_ms: u64, tail: u64) -> OrderId {
-        // The version and the variant overwrite parts of the first three bytes.
+        // The UUID's version and variant overwrite parts of the first three bytes.
         let mut bytes = [0; 10];
         bytes[3..].copy_from_slice(&tail.to_be_bytes()[1..]);
         uuid::Builder::from_unix_timestamp_millis(now_ms, &bytes).into_uuid().into_bytes()

@@ -54,13 +54,14 @@ impl PortalTraffic {
         self.set_quota(DEFAULT, 1, closed).await?;
         self.set_quota(DEFAULT, 3, closed).await?;
         self.set_quota(&portal, 1, closed).await?;
-        // The first order exceeds only the portal's quota, and the second the account's too.
+        // The first order exceeds only the portal's quota. The second also exceeds the account's
+        // quota.
         for quantity in [1, self.terms.account_quota + 1] {
             let series = series_code(&self.scenario.traffic.series[0].code)
                 .context("a series code has three characters")?;
             let order = Self::order_id(self.now_ms(), quantity.into());
             let account = format!("{portal}.operator").into();
-            // A stream has no key, so the flood does not get these orders shed.
+            // A stream carries no portal's API key, so these orders are not shed with the flood's.
             let place = Request::PlaceOrder { order, account, series, quantity };
             self.workload.insist(Purpose::Traffic, place, Transport::Stream).await?;
         }
@@ -70,7 +71,8 @@ impl PortalTraffic {
         self.set_quota(&portal, 1, closed).await
     }
 
-    /// `limits` are the portal's and the account's. The checker decides what the response must be.
+    /// Sets a quota, and records the response for the checker. `limits` holds the portal's limit
+    /// and then the account's limit.
     async fn set_quota(
         &self,
         portal: &str,

@@ -26,17 +26,18 @@ const FLAKY: u32 = 1;
 pub(super) const DEAD: u32 = 2;
 const SELECTIVE: u32 = 3;
 
-/// The most frequent type, so that the refusals overflow the list of failures.
+/// The event type that the selective endpoint refuses. It is the most frequent type, so that the
+/// refusals overflow the list of failures.
 const REFUSED_TYPE: &str = "order.paid";
 const CHOSEN_TYPES: [&str; 3] = [REFUSED_TYPE, "order.expired", "refund.due"];
 
-/// Returns the types of a portal's endpoint, or none if it gets all.
+/// Returns the event types that a portal's endpoint subscribes to. An empty list means all types.
 pub(super) fn chosen_types(terms: Option<Webhooks>, portal: u32) -> Vec<String> {
     let is_selective = portal == SELECTIVE && terms.is_some_and(|terms| terms.selective);
     if is_selective { CHOSEN_TYPES.map(str::to_owned).into() } else { Vec::new() }
 }
 
-/// The checker reports a body that is not an event.
+/// Returns false for a body that is not an event. The checker reports such a body.
 fn has_refused_type(body: &[u8]) -> bool {
     serde_json::from_slice::<serde_json::Value>(body).is_ok_and(|body| body["type"] == REFUSED_TYPE)
 }
@@ -47,7 +48,8 @@ pub(super) struct Receiver {
     deliveries: AtomicU64,
 }
 
-/// The first two deliveries fail, one in each way, so that even a short run has both.
+/// Chooses the flaky endpoint's reaction to its `nth` delivery. The first gets an error and the
+/// second loses its response, so that even a short run has both kinds of failure.
 fn flaky_reaction(terms: Webhooks, seed: u64, nth: u64) -> Reaction {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(u64::MAX - nth);
@@ -77,13 +79,14 @@ impl Receiver {
     async fn serve(self: Arc<Self>, listener: TcpListener) {
         loop {
             let Ok((stream, _)) = listener.accept().await else {
-                // An error such as too many open files would recur at once.
+                // Pause, because an error such as "too many open files" would recur at once.
                 sleep(limits::SCRAPE_ACCEPT_PAUSE).await;
                 continue;
             };
             let receiver = Arc::clone(&self);
             let service = service_fn(move |request| Arc::clone(&receiver).respond(request));
-            // An error means that the node disconnected, or that the endpoint did on purpose.
+            // An error only means that the node disconnected, or that the endpoint closed the
+            // connection on purpose.
             let connection = async move {
                 drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await)
             };

@@ -1,4 +1,5 @@
-//! The part of the portals and their admin in a restore, as `docs/integrate/events.md` has it.
+//! The steps that the portals and their admin take in a restore, following
+//! `docs/integrate/events.md`.
 
 use std::sync::atomic::Ordering;
 
@@ -41,7 +42,8 @@ impl PortalTraffic {
         })
     }
 
-    /// Moves a cursor of the lost history to where the refusal says. Any other refusal is an error.
+    /// Handles the refusal of a cursor that points into the lost history, by continuing from the
+    /// cursor that the refusal names. Any other refusal is an error.
     pub(super) fn resume_feed(&self, feed: &Feed, refusal: &Status) -> anyhow::Result<()> {
         let resumed = resume_point(refusal).filter(|_| self.workload.is_after_disaster());
         let mut cursor = feed.cursor.lock();

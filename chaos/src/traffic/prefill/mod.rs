@@ -1,8 +1,8 @@
 //! The prefill, which gives a run old data: requests of every kind that are sent before the
 //! warm-up, and again during the run.
 //!
-//! Buyers who behave as those of the traffic come first, and plain paid orders then push their
-//! records out of memory. All calls are recorded and checked like any others.
+//! Ordinary buyers come first. Plain paid orders follow, and push the first buyers' records out of
+//! the nodes' memory. All calls are recorded and checked like any others.
 
 mod old_requests;
 
@@ -85,7 +85,7 @@ impl Prefill {
             .await
     }
 
-    /// One buyer of the scenario's own kind, whose refunds are paid at once.
+    /// Runs one ordinary buyer. If the scenario has a clerk, the buyer's refunds are paid at once.
     async fn buy_as_usual(&self, nth: u32) -> Result<(), HistoryClosed> {
         let workload = &self.workload;
         let number = FIRST_BUYER + self.scenario.traffic.prefill + nth;
@@ -164,8 +164,9 @@ impl Prefill {
         })
     }
 
-    /// Sends random orders and their payments again until `stop`, and each sampled request once.
-    /// What is left of the sample is sent after `stop`, so that a slow machine tests as much.
+    /// Repeats random prefilled orders and their payments until `stop`, and repeats each sampled
+    /// request once. The rest of the sample is sent after `stop`, so that a slow machine tests as
+    /// many requests as a fast one.
     ///
     /// # Errors
     /// The history can no longer be written.

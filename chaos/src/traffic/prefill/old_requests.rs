@@ -27,11 +27,12 @@ impl Kind {
     }
 }
 
-/// Each with its transport, because a notification and a call get different responses.
+/// Sampled requests. Each keeps its transport, because a notification and a call get different
+/// responses.
 pub(super) type Sample = Vec<(Request, Transport)>;
 
 pub(crate) struct OldRequests {
-    /// `None` once they have been taken.
+    /// The sample of each kind, or `None` once the sampling has ended.
     kinds: Mutex<Option<Vec<(Kind, Sample)>>>,
 }
 
@@ -49,7 +50,8 @@ impl OldRequests {
         way: Transport,
         outcome: &Outcome,
     ) {
-        // A wrong entry that is repeated after its correction would be a new one.
+        // Mistakes are not sampled. Repeating a wrong entry after its correction would make a new
+        // wrong entry.
         if purpose == Purpose::Mistake || !matches!(outcome, Outcome::Written(_) | Outcome::Read(_))
         {
             return;
@@ -57,19 +59,20 @@ impl OldRequests {
         let mut kinds = self.kinds.lock();
         let kind = Kind::from_request(request);
         let Some(kinds) = kinds.as_mut() else { return };
-        let at = kinds.iter().position(|(there, _)| *there == kind).unwrap_or_else(|| {
+        let at = kinds.iter().position(|(sampled, _)| *sampled == kind).unwrap_or_else(|| {
             kinds.push((kind, Vec::new()));
             kinds.len() - 1
         });
         let sample = &mut kinds[at].1;
         if sample.len() < limits::OLD_REQUESTS_OF_A_KIND_MAX
-            && sample.iter().all(|(there, _)| there != request)
+            && sample.iter().all(|(sampled, _)| sampled != request)
         {
             sample.push((request.clone(), way));
         }
     }
 
-    /// Ends the sampling. The kinds take turns, so that each is repeated during the faults.
+    /// Ends the sampling, and returns the requests with their kinds interleaved, so that every kind
+    /// is repeated during the faults.
     pub(super) fn take(&self) -> Sample {
         let kinds = self.kinds.lock().take().unwrap_or_default();
         let turn =

@@ -13,7 +13,7 @@ use stampede_chaos_util::hash::Map;
 use crate::charge::Charge;
 use crate::method::Method;
 
-/// The stages of a transfer, which only ever moves to a later one.
+/// The stages of a transfer, in order. A transfer never returns to an earlier stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
     Pending,
@@ -28,9 +28,9 @@ pub(super) enum Stage {
 /// A refund or a payout link.
 #[derive(Debug, Clone)]
 pub(super) struct Transfer {
-    /// The node's name for it.
+    /// The id that the node chose for the transfer.
     pub(super) key: Text,
-    /// The gateway's name for it.
+    /// The id that the gateway chose for the transfer.
     pub(super) reference: Text,
     pub(super) amount_idr: i64,
     pub(super) link: Option<Link>,
@@ -45,9 +45,9 @@ pub(super) struct Transfer {
 #[derive(Debug, Clone)]
 pub(super) struct Link {
     pub(super) address: Text,
-    /// The id of the disbursement that a claim begins.
+    /// The id of the disbursement that starts when the recipient claims the link.
     pub(super) disbursement: Text,
-    /// A node has shown the portal that the ledger has the link's id.
+    /// Whether a response to the portal has shown that the ledger knows the link's id.
     pub(super) is_in_ledger: bool,
 }
 
@@ -59,7 +59,7 @@ pub(super) struct Quirks {
     /// The response is lost, and the notifications lag too.
     pub(super) is_stalled: bool,
     pub(super) is_key_forgotten: bool,
-    /// If the transfer fails, the gateway names a cause that will pass.
+    /// If the transfer fails, the gateway reports a temporary cause.
     pub(super) is_failure_temporary: bool,
 }
 
@@ -68,14 +68,14 @@ impl Transfer {
         self.link.is_some()
     }
 
-    /// The id of its disbursement, if it is a link that has been claimed.
+    /// The disbursement's id, if this transfer is a link that has been claimed.
     pub(super) fn disbursement(&self) -> Option<&str> {
         let link = self.link.as_ref()?;
         let is_claimed = matches!(self.stage, Stage::Claimed | Stage::Paid | Stage::Failed);
         is_claimed.then_some(link.disbursement.as_str())
     }
 
-    /// The transfer as a look-up shows it, if one shows it at all yet.
+    /// The transfer as a look-up shows it at `now`, or `None` if it is not visible yet.
     fn shown_at(&self, now: Instant) -> Option<Self> {
         let lag = self.quirks.lag;
         let (_, stage) = self.timeline.iter().rfind(|(began, _)| *began + lag <= now)?;
@@ -87,7 +87,8 @@ impl Transfer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AddressEntry {
     NotAsked,
-    /// The buyer corrects it from this time on, until a node acknowledges that.
+    /// The address is wrong. From this time on, the buyer sends a correction until a node
+    /// acknowledges it.
     Mistyped(Instant),
     Right,
 }
@@ -104,8 +105,8 @@ pub(super) struct Account {
 impl Account {
     /// The account as a look-up shows it.
     ///
-    /// Assumption: look-ups may be behind responses and notifications. Neither gateway promises
-    /// that they are not.
+    /// Assumption: look-ups may lag behind responses and notifications. Neither gateway promises
+    /// that its look-ups are current.
     pub(super) fn shown_at(&self, now: Instant) -> Self {
         let transfers = self.transfers.iter().filter_map(|transfer| transfer.shown_at(now));
         Self { charge: self.charge.clone(), transfers: transfers.collect(), ..*self }
@@ -130,7 +131,7 @@ impl Account {
         self.transfers.iter().position(|transfer| transfer.is_link() && transfer.reference == id)
     }
 
-    /// Notes that the ledger has this id, if it is a link's.
+    /// Notes that the ledger knows the link with this id. Any other id is ignored.
     pub(super) fn note_link_in_ledger(&mut self, id: &str) {
         let Some(index) = self.link_index(id) else { return };
         if let Some(link) = &mut self.transfers[index].link {
@@ -151,7 +152,8 @@ impl Account {
     /// and not on the requests about other charges.
     pub(super) fn next_random(&mut self, seed: u64) -> ChaCha8Rng {
         self.draws += 1;
-        // The start of an order id is a time. A payment id ends with the charge's number.
+        // An order id starts with a time, which differs between runs, so only its end is hashed.
+        // The last character of the payment id tells the order's charges apart.
         let order: &OrderId = &self.charge.order;
         let id: &str = &self.charge.payment.payment_id;
         let mut hasher = blake3::Hasher::new();
@@ -163,7 +165,7 @@ impl Account {
     }
 }
 
-/// An account behind its own lock, which is held while its steps enter the books.
+/// An account with its own lock. The lock is held while a step is entered in the provider's books.
 #[derive(Clone)]
 pub(super) struct SharedAccount(Arc<Mutex<Account>>);
 
@@ -181,7 +183,8 @@ pub(crate) struct PaidLink {
     pub(crate) disbursement: Text,
 }
 
-/// The accounts of the charges that have a method, by every id that names one.
+/// The accounts of the charges that have a payment method. An account is listed under each id that
+/// refers to it.
 #[derive(Default)]
 pub struct Accounts(Mutex<Map<Text, SharedAccount>>);
 

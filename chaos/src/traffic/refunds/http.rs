@@ -51,8 +51,8 @@ impl Call {
         self.body[name].as_str()
     }
 
-    /// The refund APIs would take a missing amount for the whole payment. The provider requires
-    /// one, because V30 compares it with the attempt's.
+    /// The real refund APIs refund the whole payment if the amount is missing. The simulated
+    /// provider requires an amount, because V30 compares it with the amount of the node's attempt.
     pub(super) fn amount_idr(&self) -> Option<i64> {
         self.body["amount"].as_i64().filter(|amount_idr| *amount_idr > 0)
     }
@@ -69,20 +69,21 @@ pub(super) enum Ending {
     Silence,
 }
 
-/// The result of a route. The error is the reply to a call that is invalid or names nothing.
+/// The result of a route. The error is the reply to an invalid call or an unknown id.
 pub(super) type Routed = Result<Ending, Reply>;
 
 impl RefundProvider {
     pub(super) async fn serve(self: Arc<Self>, listener: TcpListener) {
         loop {
             let Ok((stream, _)) = listener.accept().await else {
-                // An error such as too many open files would recur at once.
+                // Pause, because an error such as "too many open files" would recur at once.
                 sleep(limits::SCRAPE_ACCEPT_PAUSE).await;
                 continue;
             };
             let provider = Arc::clone(&self);
             let service = service_fn(move |request| Arc::clone(&provider).respond(request));
-            // An error means that the node disconnected, or that the provider did on purpose.
+            // An error only means that the node disconnected, or that the provider closed the
+            // connection on purpose.
             self.spawn(async move {
                 drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await)
             });

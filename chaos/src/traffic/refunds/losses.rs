@@ -19,7 +19,8 @@ use super::transfers::{Instruction, Refusal};
 /// Renders the result of an instruction as its API does.
 type Render = fn(&Account, Result<Transfer, Refusal>) -> Reply;
 
-/// A node cannot tell a lost request from a lost response, because both end in the same ways.
+/// Draws how an exchange fails. Lost requests and lost responses both use this, so that a node
+/// cannot tell them apart.
 pub(super) fn unanswered(random: &mut ChaCha8Rng) -> Ending {
     match random.random_range(0..3) {
         0 => Ending::Close,
@@ -29,8 +30,8 @@ pub(super) fn unanswered(random: &mut ChaCha8Rng) -> Ending {
 }
 
 impl RefundProvider {
-    /// Describes the account as far as its status shows it yet. A look-up gets lost like any
-    /// request, which must not be taken for an absent refund.
+    /// Responds with the account's visible state, which may lag. A look-up can fail like any other
+    /// request, and a node must not conclude from the failure that the refund does not exist.
     pub(super) fn look_up(
         &self,
         call: &Call,
@@ -46,7 +47,8 @@ impl RefundProvider {
         Ending::Reply(describe(&shown))
     }
 
-    /// Carries the instruction out and responds, unless a mishap prevents either.
+    /// Carries the instruction out and responds. A mishap may lose or delay the request, or lose
+    /// the response.
     pub(super) fn receive(self: &Arc<Self>, instruction: Instruction, render: Render) -> Ending {
         let shared = instruction.account.clone();
         let mut account = shared.lock();
@@ -80,7 +82,8 @@ impl RefundProvider {
         let delay = timeout.mul_f64(random.random_range(0.0..0.9));
         self.begin(async move {
             tokio::time::sleep(delay).await;
-            // The nodes may rely on this bound, so a tool that wakes up late loses the request.
+            // The nodes may assume that no request takes effect after its timeout. If this task
+            // wakes up too late, the request therefore counts as lost.
             if arrived.elapsed() < timeout {
                 drop(provider.carry_out(&instruction));
             }

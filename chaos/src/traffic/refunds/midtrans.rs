@@ -13,18 +13,19 @@ use super::http::{Call, Reply, Routed};
 use super::transfers::{Instruction, Refusal};
 use crate::method::DANA;
 
-/// The provider has no calendar, so only the presence of this time has a meaning.
+/// A fixed time of confirmation. Only its presence in a response matters, not its value.
 const CONFIRMED_AT: &str = "2024-09-10 12:00:00";
 
-/// Serves `/v2/{id}/{action}`, where `id` is the order's or the transaction's
-/// (get-transaction-status, refund-transaction).
+/// Serves `/v2/{id}/{action}`, where `id` is the order id or the transaction id. Sources:
+/// get-transaction-status, refund-transaction.
 pub(super) fn route(provider: &Arc<RefundProvider>, call: &Call, id: &str, action: &str) -> Routed {
     if !call.is_authenticated() {
         return Err(error("401", "the server key is missing"));
     }
     let account = provider.accounts().find_at(Gateway::Midtrans, id).ok_or_else(not_found)?;
 
-    // DANA takes only the transaction's id, and a header (dana).
+    // A DANA payment is found only by its transaction id, and needs the header
+    // `transaction-source`. Source: dana.
     let is_dana = *account.lock().method == DANA;
     let transaction_id = account.lock().charge.second_id();
     if is_dana && id != transaction_id {
@@ -39,7 +40,7 @@ pub(super) fn route(provider: &Arc<RefundProvider>, call: &Call, id: &str, actio
             let order_id = if lacks_header { id } else { &*shown.charge.payment.payment_id };
             (StatusCode::OK, status(shown, order_id, &provider.secrets.midtrans_server_key))
         })),
-        // Assumption: the answer is 404. The reference only shows the header.
+        // Assumption: a refund without the header gets 404. The API reference does not say.
         ("POST", "refund") if lacks_header => Err(not_found()),
         ("POST", "refund") => {
             let key = call.field("refund_key").filter(|key| is_key(key)).ok_or_else(invalid)?;
@@ -128,8 +129,8 @@ fn refund_reply(account: &Account, result: Result<Transfer, Refusal>) -> Reply {
         Err(Refusal::Method | Refusal::OnlyInFull | Refusal::NothingLeft) => {
             error("412", "the transaction cannot be refunded")
         }
-        // The reference lacks this code, which merchants' published logs show. Assumption: it
-        // passes, as ShopeePay's nightly pause does (direct-refund-transaction).
+        // This code is in merchants' published logs, but not in the API reference. Assumption: the
+        // refusal is temporary, like ShopeePay's nightly pause (direct-refund-transaction).
         Err(Refusal::NotNow) => error("418", "the provider allows no refund at this time"),
     }
 }
@@ -150,7 +151,8 @@ fn approved(account: &Account, refund: &Transfer) -> Value {
     body
 }
 
-/// An error comes inside HTTP 200 (refund-transaction), and code-4xx lists the codes.
+/// Midtrans sends an error with HTTP status 200, and puts the code in the body. Sources:
+/// refund-transaction, code-4xx.
 fn error(code: &str, message: &str) -> Reply {
     (StatusCode::OK, json!({ "status_code": code, "status_message": message }))
 }

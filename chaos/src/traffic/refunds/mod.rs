@@ -1,17 +1,19 @@
 //! The provider's side of automatic refunds: the APIs of Midtrans and Xendit that the nodes call,
-//! the transfers that those begin, and their notifications.
+//! the resulting transfers, and the notifications about them.
 //!
-//! The provider does not protect the nodes. Like a real gateway it refuses to refund more than it
-//! received, but two refunds of half a payment fit, and a payout link knows nothing of refunds.
-//! Every step enters the history before a node can learn of it, and V30 checks those books.
+//! The provider does not keep the nodes from paying twice. Like a real gateway, it refuses to
+//! refund more than it received. But it accepts two refunds of half a payment each, and it pays a
+//! payout link regardless of any refund. Every step enters the provider's books in the history
+//! before a node can learn of it, and V30 checks those books.
 //!
 //! `http` serves `midtrans` and `xendit`, which read and change the `accounts` unless `losses`
 //! interferes. `transfers` moves the money, `recipients` claims the payout links, and `notify`
 //! reports the results. `portal` plays the portal, and `policy` the operator.
 //!
-//! The provider follows the gateways' documents, and never the product's clients. A comment names
-//! its source as an SDK, or as a page of docs.midtrans.com or docs.xendit.co by the last part of
-//! its address, such as refund-transaction. "Assumption" marks a choice where those are silent.
+//! The provider follows the gateways' documentation, and never the product's clients. Comments name
+//! their source, which is an SDK or a page of docs.midtrans.com or docs.xendit.co. A page is named
+//! by the last part of its address, such as refund-transaction. "Assumption" marks a behaviour that
+//! no source describes.
 
 mod accounts;
 mod http;
@@ -57,7 +59,7 @@ pub struct RefundProvider {
     tasks: TaskGroup,
     /// Slow requests, transfers and notifications that are in flight.
     unfinished: AtomicU32,
-    /// Transfers that were paid, including those that came back.
+    /// Transfers that were paid, including those that bounced later.
     paid: AtomicU32,
     low_balance_since: Mutex<Option<Instant>>,
 }
@@ -141,7 +143,7 @@ impl RefundProvider {
 
     /// Closes the books: nothing is served, paid or reported any more.
     pub async fn close(&self) {
-        // A task may begin another at the moment of its cancellation.
+        // Repeat the cancellation, because a task may spawn another just as it is cancelled.
         while tokio::time::timeout(limits::REFUND_INTERVAL, self.tasks.send_away()).await.is_err() {
         }
     }
@@ -155,7 +157,7 @@ impl RefundProvider {
         let _is_admitted = self.tasks.admit(task);
     }
 
-    /// Like [`Self::spawn`], but the end of the run waits for it.
+    /// Like [`Self::spawn`], but the run does not end until `work` has finished.
     fn begin(self: &Arc<Self>, work: impl Future<Output = ()> + Send + 'static) {
         self.unfinished.fetch_add(1, Ordering::SeqCst);
         let provider = Arc::clone(self);

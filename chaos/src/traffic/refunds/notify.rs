@@ -1,9 +1,10 @@
-//! Notifications of transfers. Each describes its transfer as it was, comes after a delay of its
-//! own, and is sent to one node after another until it gets a 2xx.
+//! Notifications of transfers. A notification describes the transfer at the time of a change, and
+//! is sent after a random delay. It goes to one node after another until it gets a 2xx.
 //!
-//! Xendit retries six times within a day (webhook-behavior). A drill cannot wait for that, so the
-//! provider retries quickly and without a limit. It gives up only on a link whose refund a restore
-//! may have lost, which the nodes are right to refuse.
+//! Xendit retries six times within a day (webhook-behavior). A drill cannot wait that long, so the
+//! provider retries quickly and without a limit. The exception is a payout link after a restore:
+//! the ledger may have lost the link's refund, and the nodes are then right to refuse the
+//! notification.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +47,7 @@ struct Notice {
     is_of_link: bool,
     gateway: Gateway,
     body: Bytes,
-    /// The report of the charge, if a node that lacks it records it from this notification.
+    /// The payment that a node may record from this notification, if its ledger lacks the payment.
     report: Option<Request>,
 }
 
@@ -64,7 +65,8 @@ impl Notifier {
         Self { nodes, slots: Semaphore::new(limits::REFUND_NOTICES_IN_FLIGHT_MAX) }
     }
 
-    /// Returns the status with which the node whose turn it is responds.
+    /// Posts the notification to the node that `turn` selects. Returns the response's status, if
+    /// any.
     async fn post(&self, turn: usize, notice: &Notice, token: &str) -> Option<StatusCode> {
         let (address, client) = &self.nodes[turn % self.nodes.len()];
         let request =
@@ -99,7 +101,7 @@ impl RefundProvider {
             Gateway::Midtrans => midtrans::notification(account, &self.secrets.midtrans_server_key),
             Gateway::Xendit => xendit::notification(account, transfer),
         };
-        // Only a restore can lose the payment of a refund.
+        // The ledger can lack a refunded payment only after a restore.
         let may_record_payment = is_from_midtrans && self.workload.records.is_some();
         let report = may_record_payment.then(|| charge.notice());
         let notice = Notice {

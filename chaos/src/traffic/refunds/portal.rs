@@ -1,7 +1,8 @@
 //! The portal, which asks for payout links at the addresses that buyers type.
 //!
-//! The portal's calls are not in the history. They commit the leader's own steps, which V30
-//! compares with the provider's books. Those books also get each acknowledged correction.
+//! The portal's calls are not in the history. They cause the leader to commit refund steps, which
+//! V30 compares with the provider's books. Each acknowledged correction of an address is entered in
+//! those books too.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -71,7 +72,7 @@ impl Portal {
         }
     }
 
-    /// Whether only a clerk could pay more. V30 checks what is left to one.
+    /// Whether every unpaid refund is left to a clerk. V30 checks that this was justified.
     pub(super) async fn shows_all_paid(&self) -> bool {
         self.unpaid()
             .await
@@ -98,7 +99,8 @@ fn is_at_bank(refund: &Refund) -> bool {
     refund.payment.as_ref().is_some_and(|payment| payment.gateway == BANK)
 }
 
-/// Only the portal has the buyer's address, so it repeats a request that Xendit has not answered.
+/// Whether the portal should request a link for this refund. The portal also repeats a request that
+/// Xendit has not answered, because the nodes do not keep the buyer's address.
 fn wants_link(refund: &Refund) -> bool {
     let is_unanswered = refund
         .attempt
@@ -158,8 +160,9 @@ impl RefundProvider {
         let address = shared.lock().mistyped_address();
         self.portal.request_link(shared, address).await;
         let mut account = shared.lock();
-        // A node that still has this call could serve it after the correction, and would be right
-        // to take it for the buyer's last word.
+        // If no link exists yet, a node may still hold this call. It could serve the call after the
+        // correction, and would then rightly use the mistyped address. So the correction waits for
+        // the call's deadline.
         let has_taken_effect = account.transfers.iter().any(Transfer::is_link);
         let pause = if has_taken_effect { Duration::ZERO } else { limits::SERVER_DEADLINE };
         account.address_entry = AddressEntry::Mistyped(Instant::now() + pause);

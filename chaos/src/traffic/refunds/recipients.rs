@@ -34,7 +34,8 @@ impl RefundProvider {
         let expiring = self.terms.share_of(Mishap::ExpiredLink);
         let is_ignored = !is_stranger && draw(&mut random, expiring);
         let delay = if is_stranger {
-            // Most corrections come first, but some race with the claim.
+            // The buyer's correction usually comes before the stranger's claim, but sometimes the
+            // two race.
             up_to(self.times.repeat_after().into(), &mut random)
         } else if is_ignored {
             self.terms.transfer_delay_max.get() + limits::LINK_EXPIRY_MARGIN
@@ -62,8 +63,9 @@ impl RefundProvider {
         if transfer.stage == Stage::Voided {
             return;
         }
-        // No API shows the expiry of a link whose id was lost. Only a clerk could end it, and none
-        // does, so the buyer claims such a link after all.
+        // A link expires only if the ledger knows its id, because a node cannot see the expiry
+        // otherwise. Only a clerk could then end the attempt, and the drill's clerk does not. So
+        // the buyer claims such a link after all.
         if is_ignored && link.is_in_ledger {
             self.note(&account, Mishap::ExpiredLink);
             self.advance(shared, &mut account, index, Stage::Expired);

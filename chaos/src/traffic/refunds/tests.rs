@@ -21,7 +21,7 @@ use crate::Workload;
 use crate::charge::Charge;
 use crate::method::{DANA, QRIS, VIRTUAL_ACCOUNT};
 
-/// It is so long that no test outlasts it.
+/// A lag that is longer than any test.
 const LAG: Duration = Duration::from_secs(60 * 60);
 const NO_DISBURSEMENT: &str = "DIRECT_DISBURSEMENT_NOT_FOUND_ERROR";
 

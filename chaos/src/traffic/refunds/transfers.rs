@@ -40,7 +40,8 @@ pub(super) fn up_to(max: Span, random: &mut ChaCha8Rng) -> Duration {
 }
 
 impl Instruction {
-    /// The ids have the forms of Xendit's examples. Midtrans shows none of them.
+    /// Creates a pending transfer. Its ids look like those in Xendit's examples. Midtrans'
+    /// responses do not include these ids.
     fn new_transfer(&self, quirks: Quirks, random: &mut ChaCha8Rng) -> Transfer {
         let id = uuid::Builder::from_random_bytes(random.random()).into_uuid();
         let disbursement = Text::from(format!("{:024x}", random.random::<u128>() >> 32));
@@ -134,8 +135,9 @@ impl RefundProvider {
         Ok(account.transfers[index].clone())
     }
 
-    /// Assumption: a gateway checks the key first. A refused request leaves its key free, as
-    /// Midtrans says of a low balance (refund-transaction).
+    /// Decides whether the gateway accepts the instruction. Assumption: it checks the key first.
+    /// The key of a refused request can be used again, as Midtrans documents for a low balance
+    /// (refund-transaction).
     fn admit(
         &self,
         account: &Account,
@@ -162,7 +164,8 @@ impl RefundProvider {
         Ok(())
     }
 
-    /// The time counts from the first request that is refused, so that an election cannot hide it.
+    /// Whether the merchant's balance is too low now. The shortage is timed from the first refused
+    /// request, so that it cannot pass unnoticed during an election.
     fn is_balance_low(&self) -> bool {
         let Some(lasts) = self.terms.low_balance else { return false };
         if self.paid.load(Ordering::SeqCst) < self.terms.at_least / 3 {
@@ -178,7 +181,8 @@ impl RefundProvider {
     fn draw_quirks(&self, account: &Account, is_link: bool, random: &mut ChaCha8Rng) -> Quirks {
         let mut quirks = Quirks { is_failure_temporary: random.random(), ..Quirks::default() };
         if !is_link && self.befalls(account, Mishap::StalledStatus, random) {
-            // Only the key keeps the node's repeat from paying twice, so it is not forgotten.
+            // The gateway remembers a stalled refund's key, because nothing else keeps the node's
+            // repeated request from paying twice.
             return Quirks { lag: self.times.stalled_lag(), is_stalled: true, ..quirks };
         }
         if self.befalls(account, Mishap::LaggingStatus, random) {
@@ -188,8 +192,8 @@ impl RefundProvider {
         quirks
     }
 
-    /// Midtrans notifies a refund before and after the bank confirms it, and describes none that
-    /// fails (refund-transaction).
+    /// Midtrans sends a notification before and after the bank confirms a refund. The refund never
+    /// fails, because Midtrans documents no such case (refund-transaction).
     fn begin_midtrans_refund(
         self: &Arc<Self>,
         shared: &SharedAccount,

@@ -1,7 +1,7 @@
 //! The receipts of sealed files, which the portal keeps and redeems after a restore.
 //!
-//! A sealer's response names no log position, so the portal redeems them all. That of a file which
-//! was not lost must change nothing.
+//! A sealer's response names no log position, so the portal cannot tell which files were lost, and
+//! redeems every receipt. Redeeming the receipt of a file that was not lost must change nothing.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +15,10 @@ use crate::{Workload, limits};
 
 #[derive(Default)]
 pub(super) struct FileReceipts {
-    /// By account, in the order in which the files came.
+    /// Each account's requests to redeem receipts, in the order in which the files arrived.
     redemptions: BTreeMap<String, Vec<Request>>,
-    /// The stamping's key by its code. A later request for the stamp may omit its reference.
+    /// Each stamping's key, by the stamp's code. The first key is kept, because a later request for
+    /// the same stamp may omit the reference that the key is made from.
     keys: BTreeMap<String, Digest>,
 }
 
@@ -27,7 +28,8 @@ impl Workload {
         let Some(records) = self.records.as_ref().filter(|it| it.is_before_disaster()) else {
             return;
         };
-        // V31 reports a file whose receipt is never redeemed.
+        // A malformed response can be skipped, because V31 reports a file whose receipt is never
+        // redeemed.
         let Some(order) = order_id(&response.order_id) else { return };
         let Some((series, number)) = self.codes.read(&response.code) else { return };
         let key = wire::stamping_key(sha256(&upload.original), &upload.reference);
@@ -43,7 +45,8 @@ impl Workload {
     }
 }
 
-/// Redeems the receipt of each file of the old cluster. It works while the cluster holds traffic.
+/// Redeems the receipt of each file that the old cluster stamped. This works even while the
+/// restored cluster holds back other traffic.
 ///
 /// # Errors
 /// A call got no definite response.

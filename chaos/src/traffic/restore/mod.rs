@@ -99,7 +99,7 @@ impl ClientRecords {
     }
 
     /// Enters a payout in the provider's books, and returns its reference. A further payout for the
-    /// same payment gets one of its own.
+    /// same payment gets a numbered reference, so that the two differ.
     pub(crate) fn note_payout(
         &self,
         payment: &PaymentName,
@@ -114,21 +114,23 @@ impl ClientRecords {
         reference
     }
 
-    /// The successor of a retired series, once that is open.
+    /// Returns the successor if `series` is retired and its successor is open, and `series`
+    /// otherwise.
     pub(crate) fn current_series(&self, series: SeriesCode) -> SeriesCode {
         self.successors.lock().get(&series).copied().unwrap_or(series)
     }
 
-    /// A deliberate conflict is refused only if the ledger has the original. If that was lost, the
-    /// ledger would rightly accept money that the provider never moved.
+    /// Whether the request is a deliberate conflict about money, which must not be sent after a
+    /// disaster. The ledger refuses a conflict only if it has the original request. If the restore
+    /// lost the original, the ledger would rightly accept money that the provider never moved.
     pub(crate) fn forbids(&self, purpose: Purpose, request: &Request) -> bool {
         let moves_money =
             matches!(request, Request::RecordPayment { .. } | Request::SettleRefund { .. });
         purpose == Purpose::Conflict && moves_money && !self.is_before_disaster()
     }
 
-    /// A number above all that the old cluster issued: it allocates consecutively, and no more
-    /// stamps than were ordered.
+    /// A serial number above all that the old cluster issued. The bound holds because a cluster
+    /// allocates serials consecutively, and issues no more stamps than were ordered.
     pub fn proven_floor(&self, series: &Series) -> u64 {
         let ordered =
             series_code(&series.code).and_then(|code| self.ordered.lock().get(&code).copied());
@@ -172,7 +174,7 @@ pub async fn open_successor(
     let without_floor =
         Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms };
     operator::send(workload, Purpose::Conflict, without_floor).await?;
-    // The old cluster never had this code.
+    // The old cluster never had this series, so it is safe to sell from the first number.
     let floor = first_number;
     let open = Request::OpenSeriesWithFloor {
         series,

@@ -21,14 +21,16 @@ pub(super) struct Journal {
     accounts: Map<OrderId, Text>,
     /// The payments that were reported for each order, whatever the response.
     reported: Map<OrderId, Set<PaymentName>>,
-    /// The writes that the old cluster acknowledged, and the redemption of each of its receipts.
+    /// The writes that the old cluster acknowledged, and a request to redeem each receipt that it
+    /// returned. Each has the log index of its write.
     old: Vec<(u64, Request)>,
     /// The payments that either cluster acknowledged.
     pub(super) accepted: Set<PaymentName>,
     /// The payments that the old cluster applied.
     applied: Set<PaymentName>,
-    /// The new cluster's payments for unknown orders with their price, and the price of its orders.
+    /// The payments that the new cluster recorded for an unknown order, each with its amount.
     early: Vec<(PaymentName, OrderId, i64)>,
+    /// The price of each order that the new cluster accepted.
     prices: Map<OrderId, i64>,
     pub(super) payouts: Vec<Payout>,
 }
@@ -68,10 +70,9 @@ impl Journal {
                     ) => (receipt.place, *order, Some(Box::new((*document, *series, *number)))),
                     (Request::RecordPayment { payment, order, .. }, _) => {
                         self.accepted.insert(payment.clone());
-                        self.applied.extend(
-                            (answer.payment_outcome() == Some(PaymentOutcome::Applied))
-                                .then(|| payment.clone()),
-                        );
+                        if answer.payment_outcome() == Some(PaymentOutcome::Applied) {
+                            self.applied.insert(payment.clone());
+                        }
                         (receipt.place, *order, None)
                     }
                     _ => return,
@@ -102,8 +103,8 @@ impl Journal {
         }
     }
 
-    /// The requests after `kept_through`, each once and in their order, by the order that they
-    /// concern. Settlements are under `None`.
+    /// The requests after the log index `kept_through`, grouped by order id. Each group keeps its
+    /// original sequence and has no duplicates. Settlements are grouped under `None`.
     pub(super) fn lost(&self, kept_through: u64) -> BTreeMap<Option<OrderId>, Vec<Request>> {
         let mut lost: BTreeMap<_, Vec<Request>> = BTreeMap::new();
         for (_, request) in self.old.iter().filter(|(index, _)| *index > kept_through) {
@@ -135,14 +136,14 @@ impl Journal {
         lost
     }
 
-    /// Whether this is the order's only payment, and has its price. Reconciliation leaves others to
-    /// an operator.
+    /// Whether this is the order's only payment, and the old cluster applied it. Reconciliation
+    /// leaves any other payment to an operator.
     pub(super) fn is_plain(&self, payment: &PaymentName, order: OrderId) -> bool {
         self.applied.contains(payment)
             && self.reported.get(&order).is_some_and(|payments| payments.len() == 1)
     }
 
-    /// The payments that arrived ahead of an order with their price.
+    /// The payments that reached the new cluster before their order did, and that match its price.
     pub(super) fn early_payments(&self) -> Vec<(PaymentName, OrderId)> {
         let is_placed = |(_, order, amount_idr): &&(PaymentName, OrderId, i64)| {
             self.prices.get(order) == Some(amount_idr)

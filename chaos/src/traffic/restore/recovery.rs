@@ -1,7 +1,8 @@
 //! The clients' part of a recovery, and the files that its commands read.
 //!
-//! The steps for one lost order run one after the other, in an order that the seed chooses. So a
-//! receipt comes before or after a further stamping, and a payment before or after its order.
+//! The steps for one lost order run one after the other, in a sequence that the seed chooses. A
+//! receipt may therefore come before or after a further stamping, and a payment may come before or
+//! after its order.
 
 use std::fmt::Write as _;
 use std::fs::File;
@@ -30,10 +31,10 @@ use crate::{Workload, limits};
 
 /// For one lost order in this many, the portal has kept no receipt.
 const WITHOUT_RECEIPTS_ONE_IN: u32 = 10;
-/// For one in this many, it hands them in before anything else.
+/// For one lost order in this many, the portal redeems the receipts before any other step.
 const RECEIPTS_FIRST_ONE_IN: u32 = 4;
 
-/// The lost requests about one order, and its choices.
+/// The lost requests about one order, and the random choices for repeating them.
 struct LostOrder {
     requests: Vec<Request>,
     random: ChaCha8Rng,
@@ -43,7 +44,8 @@ struct LostOrder {
 impl LostOrder {
     fn new(order: OrderId, mut requests: Vec<Request>, seed: u64) -> Self {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
-        // The start of an order id is a time, and its end is from the seed.
+        // Use the end of the order id, which comes from the seed. Its start is a time, which
+        // differs between runs.
         random.set_stream(u64::from_le_bytes(*order.last_chunk().expect("an id has 16 bytes")));
         if random.random_ratio(1, WITHOUT_RECEIPTS_ONE_IN) {
             requests.retain(|request| !is_receipt(request));
@@ -56,14 +58,16 @@ impl LostOrder {
         steps
     }
 
-    /// Repeats what was lost, and goes on using the stamps that are on lost documents.
+    /// Returns the lost requests to repeat, mixed with attempts to void or reuse the stamps whose
+    /// stampings were lost.
     fn steps(mut self, workload: &Workload, records: &ClientRecords) -> Vec<Request> {
         let is_voided =
             self.requests.iter().any(|request| matches!(request, Request::VoidOrder { .. }));
         let mut steps = Vec::new();
         for request in std::mem::take(&mut self.requests) {
             let is_chosen = self.random.random_ratio(1, 2);
-            // The order may be an account buyer's, beside sealers.
+            // The order may belong to an account buyer in a run with sealers, so the checker must
+            // be able to tell that no sealer stamped this document.
             let document = mark_direct(self.random.random());
             match request {
                 Request::PlaceOrder { order, account, series, quantity } => {
@@ -74,7 +78,8 @@ impl LostOrder {
                         quantity,
                     });
                 }
-                // A lost payout needs its payment, so that of a voided order is always retried.
+                // Some payments are left to reconciliation. The payment of a voided order is always
+                // repeated, because a lost payout can be recorded only if its payment exists.
                 Request::RecordPayment { ref payment, order, details: None, .. }
                     if is_chosen
                         && !is_voided
@@ -163,7 +168,8 @@ async fn send_all(workload: &Workload, sequences: Vec<Vec<Request>>) -> anyhow::
         .await
 }
 
-/// Redeems the receipts of some lost orders. It works while the cluster holds traffic.
+/// Redeems the receipts of some lost orders. This works even while the restored cluster holds back
+/// other traffic.
 ///
 /// # Errors
 /// A call got no definite response.
@@ -183,8 +189,8 @@ pub fn redeem_receipts(
     })
 }
 
-/// Repeats the lost requests, but for the payments that are left to reconciliation. The voids and
-/// the settlements among them must have no effect, because the recovery is open.
+/// Repeats the lost requests, except the payments that are left to reconciliation. The repeated
+/// voids and settlements must have no effect, because the recovery is still open.
 ///
 /// # Errors
 /// A call got no definite response.
@@ -205,7 +211,8 @@ pub fn catch_up(
     })
 }
 
-/// Finishing the recovery would refund a payment that the leader has not yet turned into stamps.
+/// Waits until the leader has applied the payments that arrived before their orders. Finishing the
+/// recovery earlier would refund those payments instead of issuing stamps.
 async fn await_early_payments(workload: &Workload, records: &ClientRecords) -> anyhow::Result<()> {
     let until = Deadline::after(limits::REAPPLY_DEADLINE);
     let session = workload.provider.session();
@@ -235,7 +242,8 @@ async fn await_early_payments(workload: &Workload, records: &ClientRecords) -> a
 }
 
 /// Writes the provider's statement of the charges whose notification a cluster has accepted. Until
-/// the guard is dropped, `stampede reconcile` may record those that [`catch_up`] left out.
+/// the returned guards are dropped, `stampede reconcile` may record the payments that [`catch_up`]
+/// left out.
 ///
 /// # Errors
 /// The file or the history cannot be written.
@@ -260,8 +268,9 @@ pub fn write_statement<'a>(
     Ok(left.into_iter().map(expect).collect::<Result<_, _>>()?)
 }
 
-/// Waits until the gateways' lists are complete, as the manual tells the clerk to. The restored
-/// ledger knows neither the open links nor the keys of its lost history.
+/// Waits until the gateways' lists show the result of every transfer, as the manual tells a clerk
+/// to do. The restored ledger cannot follow these transfers itself, because it has lost their links
+/// and keys.
 ///
 /// # Errors
 /// A transfer is still open after `within`.
@@ -274,8 +283,8 @@ pub async fn await_payout_results(workload: &Workload, within: Duration) -> anyh
     Ok(())
 }
 
-/// Writes the file of the clerk's payouts and the paid links, unless there is none. Returns whether
-/// it did. Refunds by API are left out, so that the leader has to find them.
+/// Writes a file that lists the clerk's payouts and the paid links. Returns false, and writes
+/// nothing, if the list is empty. Refunds by API are left out, so that the leader has to find them.
 ///
 /// # Errors
 /// The file cannot be written.
@@ -283,14 +292,16 @@ pub fn write_payouts(workload: &Workload, path: &Path) -> anyhow::Result<bool> {
     let mut text = "payment,amount,reference,status\n".to_owned();
     let mut listed = Set::default();
     let payouts = records(workload)?.journal.lock().payouts.clone();
-    // The command would refuse the whole file for a second payout, which V29 reports.
+    // List each payment once, because a second payout would make the command refuse the whole file.
+    // V29 reports a second payout.
     for Payout { payment, amount_idr, reference } in payouts {
         let name = format!("{}/{}", payment.gateway, payment.payment_id);
         if listed.insert(payment) {
             writeln!(text, "{name},{amount_idr},{reference},success")?;
         }
     }
-    // Xendit's report has a link's key and its disbursement's id, whichever id the ledger has.
+    // Like Xendit's report, name a link by its key and its disbursement's id, even if the ledger
+    // knows it by another id.
     for link in workload.provider.accounts.paid_links() {
         if listed.insert(link.payment) {
             writeln!(text, "{},{},{},success", link.key, link.amount_idr, link.disbursement)?;

@@ -1,7 +1,7 @@
 //! Xendit's payout links, and the disbursements that pay them.
 //!
-//! The source is integration-payout-links, unless a comment names another. Assumption: its errors,
-//! for which it gives no HTTP status, have 400, and an unknown id has 404.
+//! The source is integration-payout-links, unless a comment names another. That page gives no HTTP
+//! status for errors. Assumption: an unknown id gets 404, and other errors get 400.
 
 use std::sync::Arc;
 
@@ -16,10 +16,12 @@ use crate::refunds::http::{Call, Ending, Reply, Routed};
 use crate::refunds::losses::unanswered;
 use crate::refunds::transfers::{Instruction, Refusal};
 
-/// A link expires by the provider's plan, and not by any clock.
+/// The expiry time that responses show. It has no effect, because the provider draws which links
+/// expire.
 const EXPIRES_AT: &str = "2099-01-01T00:00:00.000Z";
 
-/// A link goes to its address, whatever its key says. A repeat does not return the link.
+/// Creates a link. The email address decides who gets it, regardless of the key. A repeated request
+/// gets an error instead of the existing link.
 pub(super) fn create(provider: &Arc<RefundProvider>, call: &Call) -> Routed {
     let key = call.field("external_id").ok_or_else(invalid)?;
     let amount_idr = call.amount_idr().ok_or_else(invalid)?;
@@ -30,7 +32,7 @@ pub(super) fn create(provider: &Arc<RefundProvider>, call: &Call) -> Routed {
     Ok(provider.receive(instruction, |_, result| match result {
         Ok(transfer) => (StatusCode::OK, link(&transfer)),
         Err(Refusal::Duplicate) => bad_request("DUPLICATE_PAYOUT_ERROR"),
-        // Every other refusal is of refunds only.
+        // A low balance is the only other reason to refuse a link.
         Err(_) => bad_request("INSUFFICIENT_BALANCE"),
     }))
 }
@@ -43,8 +45,8 @@ pub(super) fn get(provider: &RefundProvider, call: &Call, id: &str) -> Routed {
     }))
 }
 
-/// Only a pending link can be voided. Assumption: any other gets a validation error, also one that
-/// is void already.
+/// Only a pending link can be voided. Assumption: any other link gets a validation error, even if
+/// it is already void.
 pub(super) fn void(provider: &Arc<RefundProvider>, id: &str) -> Routed {
     let shared = provider.accounts().find(id).ok_or_else(not_found)?;
     let mut account = shared.lock();
@@ -76,7 +78,7 @@ pub(super) fn get_disbursement(provider: &RefundProvider, call: &Call, id: &str)
     }))
 }
 
-/// Source: `GetByExternalID` in the same client, which reads a bare array.
+/// Source: `GetByExternalID` in xendit-go's disbursement client, which reads a bare array.
 pub(super) fn list_disbursements(provider: &RefundProvider, call: &Call) -> Routed {
     let key = call.parameter("external_id").ok_or_else(invalid)?;
     let account = provider.accounts().find(key).ok_or_else(no_disbursement)?;
@@ -94,7 +96,8 @@ fn no_disbursement() -> Reply {
     error(StatusCode::NOT_FOUND, "DIRECT_DISBURSEMENT_NOT_FOUND_ERROR")
 }
 
-/// Assumption: the names of the states after `PENDING`, of which the examples have only `VOIDED`.
+/// Renders a link. Xendit's examples show only the states `PENDING` and `VOIDED`, so the other
+/// names are assumptions.
 fn link(transfer: &Transfer) -> Value {
     let status = match transfer.stage {
         Stage::Pending => "PENDING",
@@ -115,8 +118,8 @@ fn link(transfer: &Transfer) -> Value {
     if transfer.stage != Stage::Voided {
         body["payout_url"] = format!("https://payout.example/{}", transfer.reference).into();
     }
-    // `Payout` in xendit-go has this field, and `email`, as optional. Assumption: a claim adds this
-    // one, and `email` is never shown, as in the examples.
+    // In xendit-go's `Payout`, `disbursement_id` and `email` are optional. Assumption:
+    // `disbursement_id` appears after a claim, and `email` never appears, as in the examples.
     if let Some(id) = transfer.disbursement() {
         body["disbursement_id"] = id.into();
     }

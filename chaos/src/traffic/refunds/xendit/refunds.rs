@@ -1,4 +1,5 @@
-//! Xendit's two refund APIs: that of v3 payments, and that of the payment requests of its SDKs.
+//! Xendit's two refund APIs: one for v3 payments, and one for the payment requests that its SDKs
+//! use.
 
 use std::sync::Arc;
 
@@ -37,7 +38,8 @@ pub(super) fn get_payment(provider: &RefundProvider, call: &Call, id: &str) -> R
     }))
 }
 
-/// The list is a bare array, and takes no older kind of id (list-refunds-for-a-payment).
+/// Lists a payment's refunds as a bare array. The route accepts only the id of a v3 payment
+/// (list-refunds-for-a-payment).
 pub(super) fn list_of_payment(provider: &RefundProvider, call: &Call) -> Routed {
     let id = call.parameter("payment_id").ok_or_else(invalid)?;
     let account = find(provider, id, V3_PAYMENT_PREFIX)?;
@@ -51,7 +53,8 @@ pub(super) fn list_of_payment(provider: &RefundProvider, call: &Call) -> Routed 
     }))
 }
 
-/// This takes the id of an older payment too, but not that of a request (create-a-refund).
+/// Refunds a payment. The route also accepts payments from before v3, but not the id of a payment
+/// request (create-a-refund).
 pub(super) fn refund_payment(provider: &Arc<RefundProvider>, call: &Call) -> Routed {
     let id = call.field("payment_id").ok_or_else(invalid)?;
     if id.starts_with(PAYMENT_REQUEST_PREFIX) {
@@ -129,7 +132,7 @@ fn instruction(call: &Call, account: SharedAccount) -> Result<Instruction, Reply
 /// node's second refund.
 fn refused(refusal: Refusal) -> Reply {
     match refusal {
-        // Assumption: a repeated `reference_id` causes it. The reference names no cause.
+        // Assumption: a repeated `reference_id` causes this error. Xendit documents no cause.
         Refusal::Duplicate => error(StatusCode::CONFLICT, "DUPLICATE_ERROR"),
         Refusal::Method => bad_request("REFUND_NOT_SUPPORTED"),
         Refusal::OnlyInFull => bad_request("PARTIAL_REFUND_NOT_SUPPORTED"),
