@@ -1,5 +1,5 @@
-//! Model rules for issued orders: stamping documents, voiding orders and settling refunds; and for
-//! the policies and the serial key, which govern those.
+//! Model rules for issued orders: stamping documents, voiding orders and settling refunds. The
+//! rules for the void policy and the serial key are here too.
 
 use stampede_chaos_history::{
     Digest, OrderId, OrderState, PartSeen, PaymentName, Place, RefundReason, Text, withdrawn_idr,
@@ -32,7 +32,8 @@ impl Ledger {
             return refused(place, "ORDER_NOT_ISSUED", vec![]);
         };
         if let (OrderState::Voided, Some(voided)) = (order.state, order.settled) {
-            // A buyer's void owes nothing if the gateway has already returned its share.
+            // The refund may be absent: a buyer's void owes nothing if the gateway has already
+            // returned the refundable share.
             let owed = self
                 .refunds
                 .get(paid_by)
@@ -64,7 +65,7 @@ impl Ledger {
         executed(place, self.void(place, id, reason))
     }
 
-    /// What a void of an issued order owes.
+    /// The refund that voiding this issued order would make due.
     pub(crate) fn void_refund_idr(&self, order: &Order, reason: RefundReason) -> i64 {
         let name = &order.issued.as_ref().expect("the caller has seen that it is issued").paid_by;
         let payment = &self.payments[name];
@@ -74,10 +75,9 @@ impl Ledger {
             }
             _ => payment.amount_idr,
         };
-        (share_idr
-            - withdrawn_idr(&payment.reversals)
-            - self.refunds.get(name).map_or(0, Refund::total_idr))
-        .max(0)
+        let reversed_idr = withdrawn_idr(&payment.reversals);
+        let owed_before_idr = self.refunds.get(name).map_or(0, Refund::total_idr);
+        (share_idr - reversed_idr - owed_before_idr).max(0)
     }
 
     /// Voids an order that is issued and unused.
@@ -175,14 +175,14 @@ impl Ledger {
             return reply;
         }
         let progress = self.progress(payment);
-        if let Some(reason) = progress
-            .open_attempt()
-            .map(|_| "ATTEMPT_OPEN")
-            .or(self.is_recovery_open().then_some("RECOVERY_OPEN"))
-        {
-            return refused(place, reason, vec![]);
+        if progress.open_attempt().is_some() {
+            return refused(place, "ATTEMPT_OPEN", vec![]);
         }
-        // More may have fallen due since the clerk claimed it.
+        if self.is_recovery_open() {
+            return refused(place, "RECOVERY_OPEN", vec![]);
+        }
+        // The refund may have grown since the clerk claimed it. The claimed amount then settles
+        // only a part.
         if amount_idr < due_idr
             && progress.claim.as_ref().is_some_and(|claim| claim.amount_idr == amount_idr)
         {
@@ -193,7 +193,8 @@ impl Ledger {
         self.settle_refund_now(place, payment, amount_idr, reference)
     }
 
-    /// The reply if this transfer has failed, or has already paid the refund or a part of it.
+    /// Returns the reply to a settlement whose reference is already known, as a failed transfer or
+    /// as an earlier settlement. Returns `None` for a new reference.
     pub(crate) fn repeated_settlement(
         &self,
         place: Place,
@@ -214,7 +215,7 @@ impl Ledger {
         })
     }
 
-    /// Settles whether or not the refund is held or in flight.
+    /// Settles the refund without checking for an open recovery or an open attempt.
     pub(crate) fn settle_refund_now(
         &mut self,
         place: Place,
@@ -259,7 +260,8 @@ impl Ledger {
         self.change_progress(payment, |progress| progress.claim = None);
     }
 
-    /// As [`Self::pay_part`], for a transfer that is not a reversal.
+    /// Like [`Self::pay_part`], but also lists the transfer among the refund's paid parts. A
+    /// reversal is not listed there.
     pub(crate) fn settle_part(
         &mut self,
         place: Place,
@@ -277,7 +279,7 @@ impl Ledger {
         self.pay_part(payment, amount_idr);
     }
 
-    /// Records that less than is due was paid out.
+    /// Records that a part of the refund was paid out. The rest stays due.
     pub(crate) fn pay_part(&mut self, payment: &PaymentName, amount_idr: i64) {
         let refund = self.refunds.get_mut(payment).expect("looked up by the caller");
         refund.amount_idr -= amount_idr;
@@ -290,7 +292,8 @@ impl Ledger {
         self.payouts.policy
     }
 
-    /// No drill opens a series after a rotation, so only the rotations themselves depend on it.
+    /// Records a key rotation. No drill opens a series after a rotation, so the model uses this
+    /// record only to decide later rotations.
     pub(crate) fn rotate_serial_key(&mut self, place: Place, from: &Text, to: &Text) -> Reply {
         if let Some((.., first)) =
             self.key_rotations.iter().find(|(old, new, _)| (old, new) == (from, to))

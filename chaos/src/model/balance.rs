@@ -7,12 +7,13 @@ use stampede_chaos_history::{
 
 use super::ledger::{Ledger, Order, Refund};
 
-/// The difference between a payment's amount and what its buyer has in stamps and money.
+/// The part of a payment that its buyer has neither as valid stamps nor as money returned or owed.
+/// If the buyer has more than was paid, the excess is a loss.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Balance {
-    /// What the buyer did not get back of the fee.
+    /// The part of the fee that the buyer did not get back.
     fees_idr: i64,
-    /// What the seller kept of the price of void stamps.
+    /// The part of the price of void stamps that the seller kept.
     held_idr: i64,
     pub(crate) lost_idr: i64,
 }
@@ -32,7 +33,7 @@ impl Ledger {
         let refund_idr = self.refunds.get(name).map_or(0, Refund::total_idr);
         let left_idr =
             payment.amount_idr - stamps_idr - refund_idr - withdrawn_idr(&payment.reversals);
-        // Held money is used up first, so the fee is the last to go.
+        // Money that goes back comes out of the held money first, and out of the fee last.
         let fees_idr = left_idr.clamp(0, payment.fee_idr);
         Balance { fees_idr, held_idr: (left_idr - fees_idr).max(0), lost_idr: (-left_idr).max(0) }
     }
@@ -51,7 +52,8 @@ impl Ledger {
         self.payments[name].lost_idr = after.lost_idr;
     }
 
-    /// Moves `stamps` of an order from the issued to the voided ones in all counts.
+    /// Updates the series and the totals so that `stamps` of the order's stamps count as voided
+    /// instead of issued.
     pub(crate) fn count_as_void(&mut self, id: OrderId, stamps: u32) {
         let order = &self.orders[&id];
         let series = self

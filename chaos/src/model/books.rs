@@ -27,7 +27,7 @@ type Journal<Name> = BTreeMap<(Name, MovementKind, i64), (u64, BookAmounts)>;
 pub struct Books {
     money: Journal<Text>,
     stamps: Journal<SeriesCode>,
-    /// The ledger's counts as far as they are booked.
+    /// The ledger's totals at the last booking. A command's movement is the change since then.
     booked_money: BookAmounts,
     booked_series: BTreeMap<SeriesCode, BookAmounts>,
     booked_stampings: u64,
@@ -93,7 +93,7 @@ impl Books {
         report(&self.money, days, ToString::to_string)
     }
 
-    /// Likewise for the series.
+    /// The sum of all series' books, and then each series' book by its code.
     pub fn series_books(&self, days: &RangeInclusive<i64>) -> Vec<Book> {
         report(&self.stamps, days, |code| series_text(*code))
     }
@@ -131,7 +131,8 @@ fn kind_of(answer: &Answer) -> Option<MovementKind> {
     })
 }
 
-/// The last step of a recovery's command names its payment or its serial.
+/// Returns the request and the answer to book. For a recovery command they are those of its last
+/// step, which names the payment or the serial.
 fn last_step<'a>(
     command: &'a LoggedCommand,
     answer: &'a Answer,

@@ -48,7 +48,8 @@ impl Ledger {
         let paid_out =
             (settled.is_some() || !progress.parts.is_empty()).then_some("REFUND_SETTLED");
         let disputed = self.open_disputes(name).next().map(|_| "PAYMENT_DISPUTED");
-        // A dispute comes before a settlement in the order of the refusals.
+        // The order of the refusals matters. A dispute is reported before a full settlement, but
+        // after a partial settlement or a payout in flight.
         let first = if settled.is_some() {
             disputed.or(paid_out)
         } else {
@@ -80,7 +81,8 @@ impl Ledger {
         executed(place, Answer::Corrected(Box::new(correction)))
     }
 
-    /// Makes the refund due again, at the end of the list but with its age. Returns its amount.
+    /// Makes the refund due again, and returns its amount. The refund moves to the end of the list,
+    /// but keeps the time at which it first fell due.
     fn undo_settlement(&mut self, place: Place, name: &PaymentName) -> i64 {
         let is_link = self.refunds[name]
             .settled
@@ -107,7 +109,7 @@ impl Ledger {
                 self.revoke(correction.place, id, u32::MAX);
             let order = &mut self.orders[&id];
             correction.loss_idr = order.value_of(order.valid_stamps());
-            // The stamps of an order that was voided before now count as void by the correction.
+            // If the order was already void, all its stamps now count as revoked by the correction.
             if let (OrderState::Voided, Some(issued)) = (order.state, &mut order.issued) {
                 issued.revoked = order.quantity;
             }

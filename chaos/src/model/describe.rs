@@ -171,7 +171,7 @@ fn document_command(command: &DocumentCommand) -> String {
 
 pub fn command(command: &LoggedCommand) -> String {
     match command {
-        LoggedCommand::Client(of_client) => request(of_client),
+        LoggedCommand::Client(client_request) => request(client_request),
         LoggedCommand::Recovery(command) => format!("recovery: {}", plain(&command)),
         LoggedCommand::Document(command) => document_command(command),
         LoggedCommand::SetQuota(request) => format!("set {}", plain(&request)),

@@ -1,7 +1,8 @@
 //! Model rules for stamps on documents: references, accounts, and seals.
 //!
-//! An order's stampings are known by their [`wire::stamping_key`], so the other rules and the
-//! checks treat a stamping with a reference as one on a document of its own.
+//! An order's stampings are identified by their [`wire::stamping_key`], which combines the
+//! document's digest with the reference. The other rules and the checks therefore treat each
+//! reference as a separate document.
 
 use std::collections::BTreeMap;
 
@@ -14,12 +15,14 @@ use super::ledger::{Ledger, Order, Settled};
 use super::recovery::{Serial, Stamping, conflict, done};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 
-/// Set by the protocol.
+/// The most seals that one stamp can have. The protocol sets this limit.
 const SEALS_MAX: usize = 8;
-/// A receipt's file exists whether or not its stamp has room, so its limit is higher.
+/// The limit for seals that are put back from recovery receipts. It is higher, because those files
+/// already exist even if the stamp has reached the usual limit.
 const RESTORED_SEALS_MAX: usize = 32;
 
-/// A stamping with a reference or from an account, or a seal. An empty reference is none.
+/// A stamping with a reference, a stamping from an account, or a seal. An empty `reference` means
+/// that there is no reference.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DocumentCommand {
     FromOrder { order: OrderId, document: Digest, reference: Text },
@@ -36,12 +39,12 @@ coded_enum! {
 
 #[derive(Debug, Clone, Default)]
 pub struct Documents {
-    /// The document and the reference of each stamping key that has one.
+    /// The document and the reference behind each stamping key that was made with a reference.
     references: Map<Digest, (Digest, Text)>,
     /// The sealed files of each stamp, oldest first.
     seals: BTreeMap<Serial, Vec<(Digest, Settled)>>,
-    /// The orders of each account, among the first `indexed`. It is filled on demand, because most
-    /// runs have millions of orders and never need it.
+    /// Each account's orders, covering the first `indexed` orders of the ledger. This index is
+    /// filled on demand, because most runs have millions of orders and never need it.
     accounts: Map<Text, Vec<OrderId>>,
     indexed: usize,
 }
@@ -86,7 +89,8 @@ impl Ledger {
         &self.documents.seals
     }
 
-    /// A request without a reference repeats its order's earliest stamping on the document.
+    /// The order's earliest stamping on the document, whatever its reference. A request without a
+    /// reference counts as a repeat of this stamping.
     pub(crate) fn stamping_under_any_reference(
         &self,
         id: OrderId,
@@ -139,7 +143,8 @@ impl Ledger {
         document: Digest,
         reference: &Text,
     ) -> Reply {
-        // From level 3, a node makes such a reference from an `Idempotency-Key`.
+        // From feature level 3, a node derives a reference with this prefix from an
+        // `Idempotency-Key`. Such a request repeats any earlier stamping of the same document.
         if reference.starts_with("stampede:key:") {
             let by_digest = match named {
                 Some(id) => self.stamping_under_any_reference(id, document).map(|it| (id, it)),
@@ -173,7 +178,8 @@ impl Ledger {
         Reply { answer: Answer::StampUsed { order, serial: (series, number) }, ..reply }
     }
 
-    /// The account's stamping with this reference or, without one, its earliest on the document.
+    /// The account's stamping with this reference. If the reference is empty, returns the account's
+    /// earliest stamping on the document.
     fn earlier(&mut self, account: &Text, document: Digest, reference: &str) -> Option<Earlier> {
         self.index_accounts();
         let keys = self.orders_of(account).flat_map(|(id, order)| {
@@ -202,12 +208,12 @@ impl Ledger {
         self.orders_of(account).filter_map(issue).min().map(|(_, id)| id)
     }
 
-    /// In the order in which they were placed. Call [`Self::index_accounts`] first.
+    /// The account's orders, oldest first. Call [`Self::index_accounts`] first.
     pub fn orders_of(&self, account: &Text) -> impl Iterator<Item = (OrderId, &Order)> {
         self.documents.accounts.get(account).into_iter().flatten().map(|id| (*id, &self.orders[id]))
     }
 
-    /// Those that have an order, in no order. Call [`Self::index_accounts`] first.
+    /// The accounts that have placed an order, unsorted. Call [`Self::index_accounts`] first.
     pub fn accounts(&self) -> impl Iterator<Item = &Text> {
         self.documents.accounts.keys()
     }
@@ -228,14 +234,12 @@ impl Ledger {
             return None;
         }
         // A seal follows its sale closely, so the search begins with the newest orders.
-        let (key, _) = self.orders.values().rev().filter(|order| order.series == series).find_map(
-            |order| {
-                let issued = order.issued.as_ref()?;
-                issued
-                    .documents
-                    .get(usize::try_from(number.checked_sub(issued.first_number)?).ok()?)
-            },
-        )?;
+        let newest_first = self.orders.values().rev();
+        let (key, _) = newest_first.filter(|order| order.series == series).find_map(|order| {
+            let issued = order.issued.as_ref()?;
+            let offset = number.checked_sub(issued.first_number)?;
+            issued.documents.get(usize::try_from(offset).ok()?)
+        })?;
         Some(self.document_of(key).0)
     }
 
@@ -244,7 +248,7 @@ impl Ledger {
         let serial = (series_code(&seal.series_code)?, seal.number);
         let document = wire::digest(&seal.document_sha256)?;
         let file = wire::digest(&seal.sealed_sha256)?;
-        // A ledger that was never restored cannot lack a genuine seal.
+        // A ledger that was never restored cannot lack a genuine seal, so it accepts only repeats.
         let seals_max = if self.has_begun_recovery() { RESTORED_SEALS_MAX } else { 0 };
         let reply = self.record_seal(place, serial, document, file, seals_max);
         if reply.answer != Answer::SealRecorded {

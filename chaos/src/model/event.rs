@@ -226,7 +226,8 @@ fn recovery_events(command: &Recovery, reply: &Reply) -> Vec<Event> {
         return Vec::new();
     }
     match command {
-        // Its step has only the stamping's key.
+        // The event is built from the command, because the step has only the stamping key and lacks
+        // the digest and the reference.
         Recovery::RestoreStamping(lost) => vec![Event::DocumentStamped(admin::DocumentStamped {
             order_id: lost.order_id.clone(),
             document_sha256: lost.document_sha256.clone(),
@@ -248,12 +249,12 @@ fn recovery_events(command: &Recovery, reply: &Reply) -> Vec<Event> {
 fn step_events(steps: &[(Request, Answer)], reply: &Reply) -> Vec<Event> {
     let is_issued =
         steps.iter().any(|(_, answer)| matches!(answer, Answer::Recorded { serials: Some(_), .. }));
-    let of_step = |(request, answer): &(Request, Answer)| {
-        // An order that is put back has expired, unless it is issued at once.
+    let events_for_step = |(request, answer): &(Request, Answer)| {
+        // A lost order is put back as expired, unless the same command issues it.
         let expiry = request.placed_order().filter(|_| !is_issued).map(expired);
         events_of(request, &executed(reply.place, answer.clone())).chain(expiry)
     };
-    steps.iter().flat_map(of_step).collect()
+    steps.iter().flat_map(events_for_step).collect()
 }
 
 /// The event of a command that a restore wrote. `None` for any other command, and for a refusal.

@@ -48,7 +48,7 @@ impl Series {
     }
 }
 
-/// A step, and when it was taken.
+/// The log position and the ledger time at which something happened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Settled {
     pub place: Place,
@@ -92,12 +92,13 @@ pub struct Issued {
     pub paid_by: PaymentName,
     pub at_ms: i64,
     pub place: Place,
-    /// The n-th document has the n-th stamp. After a restore, another serial may stand in for it.
-    /// With a reference, a key that is derived from both stands in for the digest.
+    /// The stamping keys, in order: a document's digest, or a key derived from the digest and a
+    /// reference. The n-th stamping uses the order's n-th stamp, although after a restore the
+    /// document may show a replacement serial.
     pub documents: Vec<(Digest, Settled)>,
-    /// The last stamps, which a reversal or a correction voided.
+    /// How many stamps a reversal or a correction has voided, counted from the order's last stamp.
     pub revoked: u32,
-    /// When the latest of them was voided.
+    /// When a stamp of this order was last revoked.
     pub revoked_at_ms: i64,
 }
 
@@ -113,9 +114,11 @@ pub struct Payment {
     pub aliases: Vec<PaymentId>,
     /// Oldest first, without those that were undone.
     pub reversals: Vec<ReversalSeen>,
-    /// What the buyer has in valid stamps and returned money beyond the amount.
+    /// The seller's loss: by how much the buyer's valid stamps and returned money exceed
+    /// `amount_idr`.
     pub lost_idr: i64,
-    /// The number of its method in [`Ledger::method`]. Millions of payments have one.
+    /// The payment method, as a number that [`Ledger::method`] resolves. A number saves memory in a
+    /// run with millions of payments.
     pub method: u32,
 }
 
@@ -128,12 +131,12 @@ pub struct Refund {
     pub due: Settled,
     /// The settlement, with the transfer's reference.
     pub settled: Option<(Text, Settled)>,
-    /// What was paid of it before, which is no longer part of `amount_idr`.
+    /// The part of the refund that was paid earlier. `amount_idr` does not include it.
     pub returned_idr: i64,
 }
 
 impl Refund {
-    /// All that ever fell due.
+    /// The whole refund, including the parts that are already paid.
     #[inline]
     pub(crate) const fn total_idr(&self) -> i64 {
         self.amount_idr + self.returned_idr
@@ -171,9 +174,9 @@ pub struct Ledger {
     pub refunds: BTreeMap<PaymentName, Refund>,
     /// Unsettled refunds, oldest first. A command makes at most one refund due.
     pub refunds_due: BTreeMap<Place, PaymentName>,
-    /// The name under which the payment with each alias is recorded.
+    /// Maps each alias to the name under which its payment is recorded.
     pub aliases: Map<PaymentName, PaymentName>,
-    /// By the position of the wrong entry.
+    /// The corrections, by the position of the wrong entry.
     pub corrections: BTreeMap<Place, CorrectionSeen>,
     /// Version n is at index n - 1.
     pub policies: Vec<Policy>,
@@ -186,7 +189,7 @@ pub struct Ledger {
     pub payouts: Payouts,
     pub documents: Documents,
     pub(crate) quotas: Quotas,
-    /// The check values of each replaced key and its successor.
+    /// For each rotation, the check values of the old and the new key, and the rotation's position.
     pub(crate) key_rotations: Vec<(Text, Text, Place)>,
     /// Orders that wait for their payment, by expiry, then id.
     waiting: BTreeSet<(i64, OrderId)>,
@@ -438,7 +441,8 @@ impl Ledger {
         Answer::Placed { amount_idr, expires_at_ms }
     }
 
-    /// `lost_first` is the first number that the order had in a lost history.
+    /// Issues the order's serials. `lost_first` is set when a lost sale is put back, and is the
+    /// first serial number that the order had before the restore.
     pub(crate) fn issue(
         &mut self,
         place: Place,
@@ -476,7 +480,7 @@ impl Ledger {
         (order.series, issued.first_number, order.quantity)
     }
 
-    /// Takes an order out of its state, with its reservation if it had one.
+    /// Moves an order to the state `to`, and releases its reservation if it had one.
     pub(crate) fn leave_state(
         &mut self,
         id: OrderId,

@@ -47,18 +47,19 @@ pub enum LoggedCommand {
 }
 
 impl LoggedCommand {
-    /// Whether only a restore may write it.
+    /// Whether only a restore may write this command.
     #[must_use]
     pub const fn is_of_restore(&self) -> bool {
         matches!(self, Self::RecordRestore { .. } | Self::SkipSerials { .. })
     }
 
-    /// Whether a restore may write it after its gaps. A leader also sets leases later.
+    /// Whether a restore may write this command after it has skipped serials. `SetLeases` is one
+    /// such command, although a leader also writes it later.
     pub fn is_of_recovery_start(&self) -> bool {
         matches!(self, Self::Recovery(command) if matches!(**command, Recovery::Begin(_) | Recovery::SetLeases(_)))
     }
 
-    /// The payment that it records.
+    /// The payment that this command records, if any.
     #[must_use]
     #[inline]
     pub fn payment(&self) -> Option<&PaymentName> {
@@ -211,7 +212,7 @@ impl Log {
         self.entries.get(at)
     }
 
-    /// In the order of the log.
+    /// All entries without their commands, in log order.
     #[must_use]
     pub fn outlines(&self) -> &[Outline] {
         &self.entries
@@ -325,7 +326,7 @@ impl Entry {
 }
 
 fn parse_command(exported: Exported) -> Option<LoggedCommand> {
-    let of_sealer = |command| Some(LoggedCommand::Document(Box::new(command)));
+    let document_command = |command| Some(LoggedCommand::Document(Box::new(command)));
     let request = match exported.command? {
         Command::ExpireOrders(expire) => {
             return Some(LoggedCommand::ExpireOrders { limit: expire.limit });
@@ -350,8 +351,8 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::RotateSerialKey(it) => {
             Request::RotateSerialKey { from: it.from_key_check.into(), to: it.to_key_check.into() }
         }
-        // No drill shares the real ledger's log with another. A live drill never sees the commands
-        // of real customers.
+        // The checker never expects this command. A local drill uses the real ledger, with no other
+        // drill beside it. A live drill's export hides the commands of other ledgers.
         Command::Drill(_) => return None,
         Command::SetQuota(set) => return Some(LoggedCommand::SetQuota(Box::new(set))),
         Command::Endpoint(_) => return Some(LoggedCommand::Endpoint),
@@ -373,7 +374,7 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
             let order = order_id(&stamp.order_id)?;
             let document = wire::digest(&stamp.document_sha256)?;
             if !stamp.document_ref.is_empty() {
-                return of_sealer(DocumentCommand::FromOrder {
+                return document_command(DocumentCommand::FromOrder {
                     order,
                     document,
                     reference: stamp.document_ref.into(),
@@ -384,7 +385,7 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::StampFromAccount(stamp) => {
             let account = stamp.account_id.into();
             let document = wire::digest(&stamp.document_sha256)?;
-            return of_sealer(DocumentCommand::FromAccount {
+            return document_command(DocumentCommand::FromAccount {
                 account,
                 document,
                 reference: stamp.document_ref.into(),
@@ -393,7 +394,7 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::RecordSeal(seal) => {
             let document = wire::digest(&seal.document_sha256)?;
             let file = wire::digest(&seal.sealed_sha256)?;
-            return of_sealer(DocumentCommand::RecordSeal {
+            return document_command(DocumentCommand::RecordSeal {
                 serial: (series_code(&seal.series_code)?, seal.number),
                 document,
                 file,

@@ -8,8 +8,8 @@ use stampede_chaos_history::{
 use super::ledger::{Ledger, Payment, Series};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 
-/// At Xendit, a UUID with and without a prefix is one id. With any prefix but these, the bare UUID
-/// becomes an alias.
+/// At Xendit, a UUID names the same payment with or without a prefix. Look-ups try these known
+/// prefixes. For an id with any other prefix, the bare UUID is stored as an alias.
 const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
 const PREFIX_LETTERS_MAX: usize = 5;
 const UUID_CHARS: usize = 36;
@@ -43,8 +43,8 @@ fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
 }
 
 impl Payment {
-    /// The fields in which a repeated report differs. If either report states no fee, it may give
-    /// the other's amount with or without the fee.
+    /// The fields in which a repeated report differs from this payment. Unless both state a fee,
+    /// their amounts may differ by exactly the fee.
     fn differences(&self, order: OrderId, amount_idr: i64, fee_idr: i64) -> Vec<Text> {
         let both_state_fees = self.fee_idr > 0 && fee_idr > 0;
         let lacks_only_the_fee =
@@ -84,12 +84,12 @@ impl Ledger {
         details: &PaymentDetails,
     ) -> Option<(&PaymentName, &Payment)> {
         let exclusive = || self.find_payment(&with_id(name, details.exclusive_id.clone()?));
-        let of_order = |id: &PaymentId| {
+        let for_same_order = |id: &PaymentId| {
             self.recorded_as(&with_id(name, id.clone())).filter(|(_, there)| there.order == order)
         };
         self.find_payment(name)
             .or_else(exclusive)
-            .or_else(|| details.other_ids.iter().find_map(of_order))
+            .or_else(|| details.other_ids.iter().find_map(for_same_order))
     }
 
     pub(crate) fn record_payment(
@@ -189,7 +189,7 @@ impl Ledger {
     /// Removes a payment and frees its ids.
     pub(crate) fn remove_payment(&mut self, name: &PaymentName) {
         self.payouts.forget(name);
-        // The others must stay in the order of time.
+        // `shift_remove` keeps the remaining payments in chronological order.
         for id in self.payments.shift_remove(name).into_iter().flat_map(|payment| payment.aliases) {
             self.aliases.remove(&with_id(name, id));
         }
@@ -197,18 +197,21 @@ impl Ledger {
 
     /// Whether a payment of this price would issue stamps above the ceiling of their series.
     pub(crate) fn awaits_lease(&self, id: OrderId, price_idr: i64) -> bool {
-        self.has_leases()
-            && self.payment_outcome(id, price_idr, false) == PaymentOutcome::Applied
-            && {
-                let order = &self.orders[&id];
-                let series = &self.series[&order.series];
-                let others =
-                    if order.state == OrderState::AwaitingPayment { 0 } else { series.reserved };
-                !self.lease_covers(series, others + u64::from(order.quantity))
-            }
+        if !self.has_leases() {
+            return false;
+        }
+        if self.payment_outcome(id, price_idr, false) != PaymentOutcome::Applied {
+            return false;
+        }
+        let order = &self.orders[&id];
+        let series = &self.series[&order.series];
+        let has_reservation = order.state == OrderState::AwaitingPayment;
+        let reserved_ahead = if has_reservation { 0 } else { series.reserved };
+        !self.lease_covers(series, reserved_ahead + u64::from(order.quantity))
     }
 
-    /// An order that `has_serials` from a lost history needs no stock.
+    /// The outcome of a new payment of `price_idr` for the order. With `has_serials`, the order
+    /// gets back the serials that it had before a restore, and so needs no stock.
     pub fn payment_outcome(
         &self,
         id: OrderId,
@@ -229,7 +232,7 @@ impl Ledger {
             OrderState::Issued => PaymentOutcome::AlreadyPaid,
             _ if order.amount_idr != price_idr => PaymentOutcome::WrongAmount,
             OrderState::Expired if too_few(Series::free) => PaymentOutcome::NoStock,
-            // Only a gap can take stamps that are reserved.
+            // An order with a reservation lacks stock only if a restore has skipped those serials.
             OrderState::AwaitingPayment if too_few(Series::remaining) => PaymentOutcome::NoStock,
             OrderState::Expired | OrderState::AwaitingPayment => PaymentOutcome::Applied,
         }

@@ -10,20 +10,21 @@ use super::ledger::Settled;
 #[derive(Debug, Clone, Default)]
 pub struct Payouts {
     pub(crate) policy: RefundPolicy,
-    /// The day of the latest attempt, and what counts against that day's cap.
+    /// The day of the latest attempt, and the amount that counts against that day's cap.
     pub(crate) spent: (i64, i64),
     /// How often a settled refund fell due again without a correction.
     pub(crate) reopened: u64,
-    /// Without refunds whose progress is the default.
+    /// The progress of each refund's payout. A refund with the default progress has no entry.
     pub(crate) progress: Map<PaymentName, Progress>,
     /// The references of each payment's disputes, open or not.
     pub(crate) disputes: Map<PaymentName, Vec<Text>>,
     pub(crate) failures: Map<PaymentName, Vec<FailureSeen>>,
     /// The references of the payout links that have paid, even if they then bounced.
     pub(crate) paid_links: Map<PaymentName, Vec<Text>>,
-    /// By the id that the entry will use.
+    /// The second clerk's approvals, by the payment id that the approved entry must use.
     pub(crate) approvals: Map<PaymentName, (ManualEntry, Settled)>,
-    /// Each method that the log has named. A payment holds its number, from 1.
+    /// Each payment method that the log has named. A payment stores its method's position in this
+    /// list, counted from 1.
     pub(crate) methods: Vec<Text>,
 }
 
@@ -33,7 +34,7 @@ pub struct Progress {
     /// The latest attempt, and the position at which it started.
     pub attempt: Option<(AttemptSeen, Place)>,
     pub claim: Option<Claim>,
-    /// Why the last try did not pay it, or empty.
+    /// Why the last attempt did not pay the refund, or empty.
     pub obstacle: Text,
     /// Accepted attempts that failed since the last retry.
     pub failures: u32,
@@ -51,7 +52,7 @@ pub struct Progress {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
     pub batch: Text,
-    /// What was due at the time.
+    /// The amount that was due when the claim was made.
     pub amount_idr: i64,
     pub at: Settled,
 }
@@ -70,21 +71,22 @@ pub(crate) static UNTRIED: Progress = Progress {
 };
 
 impl Progress {
-    /// The refusal for whatever must wait until nobody is paying the refund.
+    /// The reason to refuse a command while an attempt is open or a clerk has claimed the refund.
     pub(crate) fn refusal_while_in_flight(&self) -> Option<&'static str> {
         self.open_attempt()
             .map(|_| "ATTEMPT_OPEN")
             .or(self.claim.as_ref().map(|_| "REFUND_CLAIMED"))
     }
 
-    /// After a payout that only a clerk says has come back, a clerk must pay again.
+    /// Makes a clerk pay the refund next. This applies when the only evidence that a payout came
+    /// back is a clerk's entry.
     pub(crate) fn leave_to_clerk(&mut self) {
         self.obstacle = "payout_bounced".into();
     }
 }
 
 impl Payouts {
-    /// Returns 0 for no method.
+    /// Returns the method's number, and assigns one if the method is new. Returns 0 for `None`.
     pub(crate) fn number_of_method(&mut self, method: Option<&Text>) -> u32 {
         let Some(method) = method else { return 0 };
         if !self.methods.contains(method) {

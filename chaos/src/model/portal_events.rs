@@ -17,7 +17,7 @@ const STAMPS_VOIDED: &str = "stamps.voided";
 const REFUND_UPDATED: &str = "refund.updated";
 /// Every portal gets the events of this type, although they have no account.
 pub const REFUNDS_RELEASED: &str = "ledger.refunds_released";
-/// Every portal gets these too.
+/// Every portal gets the events of this type, although they have no account.
 pub const LEDGER_RESTORED: &str = "ledger.restored";
 
 /// Whether release 0.3.0 lacks this type of event. A feed lists such events last in their entry.
@@ -112,7 +112,8 @@ impl Ledger {
         [only, None]
     }
 
-    /// A void of the whole order and a settlement follow as ledger events of their own.
+    /// The events for a reversal that voids some stamps or pays part of a refund. A void of the
+    /// whole order and a full settlement are separate ledger events.
     fn about_reversal(&self, reversed: PaymentReversed) -> [Option<Event>; 2] {
         let PaymentReversed { payment, order_id, reversal } = reversed;
         let reversal = reversal.unwrap_or_default();
@@ -160,7 +161,8 @@ impl Ledger {
         if has_event { self.about_payment(REFUND_UPDATED, step.payment, 0) } else { None }
     }
 
-    /// The account is empty if the order is unknown, so that no portal is told.
+    /// An event about an order. If the order is unknown, the account is empty, so no portal gets
+    /// the event.
     fn about_order(&self, kind: &str, order: String) -> Event {
         let account = order_id(&order)
             .and_then(|id| self.orders.get(&id))

@@ -21,7 +21,7 @@ pub enum Answer {
         amount_idr: i64,
         expires_at_ms: i64,
     },
-    /// `first_number` of the serials, if applied; their series and quantity are the order's.
+    /// If the payment was applied, `serials` has the series, the first number and the quantity.
     Recorded {
         outcome: PaymentOutcome,
         serials: Option<(SeriesCode, u64, u32)>,
@@ -38,7 +38,7 @@ pub enum Answer {
     PolicySet,
     Reversed(Box<PaymentReversed>),
     Corrected(Box<CorrectionSeen>),
-    /// A step of a payout or a refund policy, whose command says all that happened.
+    /// A step was applied, and there is no result beyond what its command states.
     StepTaken,
     Claimed {
         amount_idr: i64,
@@ -59,10 +59,11 @@ pub enum Answer {
     /// The ordinary steps that a recovery command performed, in order.
     Recovered {
         steps: Vec<(Request, Answer)>,
-        /// It put a stamping back whose order had no stamp left for it.
+        /// Whether the command put back a stamping for which the order had no stamp left.
         is_surplus: bool,
     },
-    /// `differs`: the fields that may be named.
+    /// `differs` lists the fields that differ from the original request. The refusal may name any
+    /// of them.
     Refused {
         reason: Text,
         differs: Vec<Text>,

@@ -1,4 +1,4 @@
-//! Rules of a restore: the mark in the log, and the gaps of serial numbers that are never issued.
+//! Rules of a restore: its entry in the log, and the gaps of serial numbers that are never issued.
 
 use std::ops::Range;
 
@@ -36,7 +36,8 @@ impl Series {
         self.first_number.saturating_add(self.capacity)
     }
 
-    /// Seals the series if it would still issue a number that a lost history has issued.
+    /// Retires the series if it could still issue `number`, which a lost history has already
+    /// issued.
     pub(crate) fn retire_if_reached(&mut self, number: u64) {
         if number >= self.next_number() {
             self.skip_to(self.end_number());

@@ -8,7 +8,7 @@ use stampede_chaos_history::{
 use super::ledger::{Ledger, Payment, Refund, Settled};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 
-/// Beyond this many reversals, a payment takes only one that returns all that is left.
+/// Once a payment has this many reversals, a further reversal must return all that is left.
 const PARTIAL_REVERSALS_MAX: usize = 16;
 
 /// The reference and the kind of a reversal, and whether it is known to come from an attempt.
@@ -23,7 +23,8 @@ fn answer(name: &PaymentName, payment: &Payment, reversal: &ReversalSeen) -> Ans
 }
 
 impl Payment {
-    /// Each reversal with the sum of it and the earlier ones. The gateway's sum lacks the `links`.
+    /// Each reversal, with the running total up to and including it. The total omits the payout
+    /// `links`, as the gateway's own total does.
     fn running_totals(&self, links: &[Text]) -> impl Iterator<Item = (&ReversalSeen, i64)> {
         self.reversals.iter().scan(0, |total_idr, reversal| {
             *total_idr +=
@@ -32,7 +33,7 @@ impl Payment {
         })
     }
 
-    /// The amount that a request states, if `earlier_idr` went back before it.
+    /// The amount of a single reversal, given that `earlier_idr` was reversed before it.
     const fn stated_idr(&self, stated: ReversedAmount, earlier_idr: i64) -> i64 {
         match stated {
             ReversedAmount::Part(idr) => idr,
@@ -82,14 +83,14 @@ impl Ledger {
                 refused(place, "REVERSAL_REUSED", differs)
             };
         }
-        let of_kind = payment
+        let same_kind = payment
             .reversals
             .iter()
             .filter(|earlier| earlier.effect.kind == kind && !links.contains(&earlier.reference));
-        let of_kind_idr: i64 = of_kind.map(|earlier| earlier.effect.amount_idr).sum();
-        // A bank can take back money that was already refunded, so a first chargeback repeats
-        // nothing.
-        let is_first_chargeback = kind == ReversalKind::Chargeback && of_kind_idr == 0;
+        let same_kind_idr: i64 = same_kind.map(|earlier| earlier.effect.amount_idr).sum();
+        // A bank can take back money that was already refunded, so a first chargeback is never a
+        // repeat of an earlier reversal.
+        let is_first_chargeback = kind == ReversalKind::Chargeback && same_kind_idr == 0;
         let reached = payment
             .running_totals(links)
             .find(|(_, total_idr)| payment.stated_idr(stated, *total_idr) <= 0);
@@ -100,11 +101,10 @@ impl Ledger {
             payment.running_totals(links).last().map_or(0, |(_, total_idr)| total_idr);
         let amount_idr = payment.stated_idr(stated, earlier_idr);
         let left_idr = payment.amount_idr - earlier_idr;
-        // A link is paid from the seller's balance, whatever else went back.
+        // A link is paid from the seller's balance, so earlier reversals do not limit its amount.
         let is_link = links.contains(reference);
-        if amount_idr <= 0
-            || amount_idr + if is_link { 0 } else { of_kind_idr } > payment.amount_idr
-        {
+        let counted_before_idr = if is_link { 0 } else { same_kind_idr };
+        if amount_idr <= 0 || amount_idr + counted_before_idr > payment.amount_idr {
             return refused(place, "REVERSAL_TOO_LARGE", vec![]);
         }
         if payment.reversals.len() >= PARTIAL_REVERSALS_MAX
@@ -118,7 +118,8 @@ impl Ledger {
         executed(place, answer(&name, &self.payments[&name], &reversal))
     }
 
-    /// Uses the amount for the refund, then for stamps, then for held money and the fee.
+    /// Applies a reversal. Its amount first pays the refund, then voids stamps, and then comes out
+    /// of the held money and the fee.
     fn take_back(
         &mut self,
         place: Place,
@@ -129,7 +130,8 @@ impl Ledger {
         let (reference, kind, _) = transfer;
         let before = self.balance(name);
         let (refund_part_idr, settles_refund) = self.pay_refund(place, name, transfer, amount_idr);
-        // An order with valid stamps has a refund only for those that an undone reversal voided.
+        // If an order with valid stamps has a refund, the refund is for stamps that an undone
+        // reversal voided. It therefore counts toward the stamps that must be void.
         let refund_idr = self.refunds.get(name).map_or(0, Refund::total_idr);
         let taken_idr = withdrawn_idr(&self.payments[name].reversals) + amount_idr
             - refund_part_idr
@@ -156,7 +158,8 @@ impl Ledger {
         self.rebalance(name, before);
         let payment = &mut self.payments[name];
         let reversal = payment.reversals.last_mut().expect("it was just added");
-        // The loss shrinks when two parts together pay for a stamp.
+        // The payment's loss can shrink, when two partial reversals together void a stamp. A
+        // reversal's own loss is never negative.
         reversal.effect.loss_idr = (payment.lost_idr - before.lost_idr).max(0);
         reversal.clone()
     }
@@ -193,8 +196,9 @@ impl Ledger {
         (amount_idr.min(due_idr), amount_idr >= due_idr)
     }
 
-    /// Whether a reversal may be the money that `settled` stands for. A clerk may settle what it
-    /// refunded at the gateway, and a recovery settles what the lost history's attempts paid.
+    /// Whether a reversal may report the same payout as the refund's settlement. This happens when
+    /// a clerk refunds at the gateway and then settles, or when a recovery settles a refund that a
+    /// lost attempt had paid.
     fn may_be_settlement(
         &self,
         name: &PaymentName,

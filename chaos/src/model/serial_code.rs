@@ -56,7 +56,7 @@ impl SerialCodes {
         text
     }
 
-    /// The fold of a response that has exactly these codes.
+    /// The summary that the history records for a response with exactly these codes.
     #[must_use]
     pub fn fold(&self, series: SeriesCode, first_number: u64, quantity: u32) -> CodesSeen {
         let codes: Vec<_> = (0..u64::from(quantity))
@@ -65,8 +65,8 @@ impl SerialCodes {
         CodesSeen::of(codes.iter().map(String::as_str))
     }
 
-    /// The stamp that a genuine code names. The system also reads typed spellings, but the tool
-    /// sends only clean ones.
+    /// The stamp that a genuine code names. Only the exact form is read. The product also accepts
+    /// variants that people type, but the tool never sends those.
     #[must_use]
     pub fn read(&self, code: &str) -> Option<(SeriesCode, u64)> {
         let bytes = code.as_bytes();

@@ -1,8 +1,9 @@
 //! Model rules for quotas: limits on the stamps that unpaid orders reserve (`quotas.proto`).
 //!
-//! The model counts only once a quota is set, which spares most drills the work. It then counts
-//! every open order, although a node leaves out those from below feature level 2. The log does not
-//! show the level, and no drill sets a quota while such an order is open.
+//! The model starts counting unpaid stamps when the first quota is set, which spares most drills
+//! the work. It then counts every open order, although a node omits the orders that were placed
+//! below feature level 2. The model cannot do the same, because the log does not show the level. No
+//! drill sets a quota while such an order is open.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,12 +21,12 @@ pub const ACCOUNT_QUOTA_EXCEEDED: &str = "ACCOUNT_QUOTA_EXCEEDED";
 pub const PORTAL_QUOTA_EXCEEDED: &str = "PORTAL_QUOTA_EXCEEDED";
 /// The name of the default quota.
 const DEFAULT: &str = "";
-/// The portal of the accounts that name none.
+/// The portal name for accounts whose id has no portal prefix.
 const UNNAMED: &str = "_none";
 const NAME_CHARS_MAX: usize = 32;
 
-/// The portal that orders for an account. The log names no callers, so a drill's credentials for a
-/// portal always have the name with which its account ids start.
+/// The portal that orders for an account. The log names no callers, so the model takes the portal
+/// from the prefix of the account id. A drill always gives a portal's credentials that same name.
 pub fn portal_of(account: &str) -> &str {
     let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     let is_name =
@@ -39,11 +40,11 @@ pub fn is_quota_refusal(reason: &str) -> bool {
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Quotas {
-    /// By portal, with the position at which they were set.
+    /// Each portal's quota, with the position at which it was set.
     terms: BTreeMap<Text, (QuotaTerms, Place)>,
-    /// Unpaid stamps. Neither map has a zero.
-    of_portals: Map<Text, u64>,
-    of_accounts: Map<Text, u64>,
+    /// The number of unpaid stamps. In both maps, an entry is removed when it reaches zero.
+    unpaid_by_portal: Map<Text, u64>,
+    unpaid_by_account: Map<Text, u64>,
 }
 
 impl Quotas {
@@ -58,17 +59,21 @@ impl Quotas {
         }
     }
 
-    /// Why a new order is refused. It may reach a limit, but not exceed it.
+    /// Returns the reason to refuse a new order, if any. An order may reach a limit, but not exceed
+    /// it.
     pub(crate) fn refusal(&self, account: &str, quantity: u32) -> Option<&'static str> {
-        let portal = Some(account).filter(|_| !self.terms.is_empty()).map(portal_of)?;
+        if self.terms.is_empty() {
+            return None;
+        }
+        let portal = portal_of(account);
         let exceeds = |unpaid: &Map<Text, u64>, holder: &str, limit: Option<u64>| {
             limit
                 .is_some_and(|limit| unpaid.get(holder).unwrap_or(&0) + u64::from(quantity) > limit)
         };
-        if exceeds(&self.of_accounts, account, self.limit(portal, |terms| terms.account_limit)) {
+        if exceeds(&self.unpaid_by_account, account, self.limit(portal, |terms| terms.account_limit)) {
             return Some(ACCOUNT_QUOTA_EXCEEDED);
         }
-        exceeds(&self.of_portals, portal, self.limit(portal, |terms| terms.portal_limit))
+        exceeds(&self.unpaid_by_portal, portal, self.limit(portal, |terms| terms.portal_limit))
             .then_some(PORTAL_QUOTA_EXCEEDED)
     }
 
@@ -78,14 +83,10 @@ impl Quotas {
             return;
         }
         for (counts, holder) in
-            [(&mut self.of_portals, portal_of(account)), (&mut self.of_accounts, account)]
+            [(&mut self.unpaid_by_portal, portal_of(account)), (&mut self.unpaid_by_account, account)]
         {
-            match counts
-                .get(holder)
-                .unwrap_or(&0)
-                .checked_add_signed(stamps)
-                .expect("an order is counted before it ends")
-            {
+            let before = counts.get(holder).copied().unwrap_or(0);
+            match before.checked_add_signed(stamps).expect("an order is counted before it ends") {
                 0 => counts.remove(holder),
                 unpaid => counts.insert(holder.into(), unpaid),
             };
@@ -114,16 +115,16 @@ impl Ledger {
         executed(place, Answer::PolicySet)
     }
 
-    /// The response to `ListQuotas` for all portals, without its mark.
+    /// The response to `ListQuotas` for all portals, without its read position.
     pub fn listed_quotas(&self) -> ListQuotasResponse {
         let quotas = &self.quotas;
-        let names: BTreeSet<&Text> = quotas.terms.keys().chain(quotas.of_portals.keys()).collect();
+        let names: BTreeSet<&Text> = quotas.terms.keys().chain(quotas.unpaid_by_portal.keys()).collect();
         let listed = |name: &Text| PortalQuota {
             portal: name.to_string(),
             terms: Some(quotas.terms_of(name)),
             portal_stamps_max: quotas.limit(name, |terms| terms.portal_limit),
             account_stamps_max: quotas.limit(name, |terms| terms.account_limit),
-            unpaid_stamps: quotas.of_portals.get(name).copied().unwrap_or(0),
+            unpaid_stamps: quotas.unpaid_by_portal.get(name).copied().unwrap_or(0),
         };
         let portals = names.into_iter().filter(|name| **name != DEFAULT).map(listed).collect();
         ListQuotasResponse {

@@ -31,17 +31,18 @@ pub struct Recovery {
     pub(crate) terms: RecoveryTerms,
     /// The log index and the time at which the open recovery began.
     open: Option<(u64, i64)>,
-    /// How long recoveries were open in all, and when the last one ended.
+    /// The total time for which recoveries were open, during which buyers could not void orders.
     void_delay_ms: i64,
     finished_at_ms: i64,
     lease_revision: u64,
-    /// Empty without leases.
+    /// The backup target that holds the serial leases. It is empty if leases are off.
     lease_target: String,
-    /// Stampings that differ from the ordinary: the n-th document with the order's n-th serial.
+    /// The stampings that break the ordinary rule, by which an order's n-th document has exactly
+    /// the order's n-th serial.
     stampings: BTreeMap<(OrderId, Digest), Stamping>,
     /// The order and the document of each serial in `stampings`.
     documents: Map<Serial, (OrderId, Digest)>,
-    /// Serials of orders for which another stood in.
+    /// Orders' own serials whose stamp was used by a replacement or a restored stamping.
     replaced: Set<Serial>,
     /// Serials in gaps that belong to an order again.
     restored: Map<Serial, OrderId>,
@@ -66,13 +67,14 @@ pub(crate) fn conflict(place: Place) -> Reply {
     refused(place, "RECEIPT_CONFLICT", vec![])
 }
 
-/// The log has the command, but no node can have accepted it.
+/// The reply to a logged command that is invalid, and that no node should have accepted.
 fn malformed(place: Place) -> Reply {
     refused(place, "INVALID_FIELD", vec![])
 }
 
-/// The part of a `RedeemReceipt` call that a logged command shows. `None` for other commands.
-/// A stamping is named by its key.
+/// Rebuilds the `RedeemReceipt` request behind a logged command, as far as the log shows it. The
+/// request names a stamping by its key. Returns `None` unless the command puts back a sale or a
+/// stamping.
 pub fn receipt_of(command: &Command) -> Option<Request> {
     let (order, stamping) = match command {
         Command::RestoreSale(sale) => (&sale.payment.as_ref()?.order_id, None),
@@ -145,7 +147,8 @@ impl Ledger {
         }
     }
 
-    /// The reason with which a rehearsal or a hold refuses a request, even a repeated one.
+    /// The reason to refuse a request because the restore is a rehearsal, or because it still holds
+    /// back traffic. Even a repeated request is refused.
     pub(crate) fn hold_on(&self, request: &Request) -> Option<&'static str> {
         match request {
             Request::OpenSeries { .. }
@@ -192,12 +195,13 @@ impl Ledger {
         is_after_start && (self.is_recovery_open() || step.at_ms <= self.recovery.finished_at_ms)
     }
 
-    /// Whether the list of refunds due shows none, so that none is paid out.
+    /// Whether the list of refunds due is shown as empty, so that no refund is paid out.
     pub const fn holds_refunds(&self) -> bool {
         self.is_recovery_open() || self.recovery.terms.is_rehearsal
     }
 
-    /// No drill opens a series after it has rotated the key, so only the restore can open one.
+    /// Whether a new series is refused because the restore requires a new serial key. The model
+    /// ignores rotations here, because no drill opens a series after rotating the key.
     pub(crate) fn needs_new_key(&self) -> bool {
         self.recovery.terms.needs_new_key
             && self.restored_at_index < self.recovery.began_at_index
@@ -213,7 +217,8 @@ impl Ledger {
             || self.series[&order.series].is_in_gap(issued.first_number)
     }
 
-    /// The time during which voids were refused does not count against an order's void window.
+    /// The start of an order's void window. It is postponed by the time for which recoveries
+    /// refused voids.
     pub(crate) fn void_window_start_ms(&self, issued_at_ms: i64) -> i64 {
         issued_at_ms
             + (self.recovery.finished_at_ms - issued_at_ms).clamp(0, self.recovery.void_delay_ms)
@@ -223,7 +228,8 @@ impl Ledger {
         !self.recovery.lease_target.is_empty()
     }
 
-    /// Whether the series may issue `stamps` more. The ceiling is exclusive, as is the sum.
+    /// Whether the lease allows the series to issue `stamps` more. The ceiling is the first number
+    /// that is not allowed, so the next number may reach it.
     pub(crate) fn lease_covers(&self, series: &Series, stamps: u64) -> bool {
         !self.has_leases() || series.next_number() + stamps <= series.recovery.ceiling
     }
@@ -272,7 +278,9 @@ impl Ledger {
         executed(place, done(vec![]))
     }
 
-    /// The transfer settles the refund, or voids the order again, or else is a reversal.
+    /// Records a payout that the restore lost. It settles the payment's refund if there is a
+    /// matching one. If the amount matches a void that was lost too, the order is voided first. Any
+    /// other payout is recorded as a reversal.
     fn record_lost_payout(&mut self, place: Place, payout: &RecordLostPayoutRequest) -> Reply {
         let id = PaymentName {
             gateway: payout.gateway.as_str().into(),
@@ -293,7 +301,8 @@ impl Ledger {
         let is_refund = refund
             .is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr)
             || self.progress(&name).parts.iter().any(|part| part.reference == reference);
-        // With a refund of another amount, more would be due after the void than the transfer paid.
+        // Assume a lost void only if the payment has no refund. Otherwise more would be due after
+        // the void than the transfer paid.
         let void = self.lost_void(&name, amount_idr).filter(|_| is_new && refund.is_none());
         let is_released =
             !self.is_recovery_open() && refund.is_some_and(|refund| refund.settled.is_none());

@@ -10,7 +10,7 @@ use super::{Serial, conflict, done};
 use crate::ledger::{Ledger, Payment};
 use crate::reply::{Answer, Reply, executed, refused, replay};
 
-/// The reason of the correction with which a refund becomes stamps.
+/// The reason given in the correction that cancels a refund, so that its payment can issue stamps.
 const REASON: &str = "its order was lost in a restore";
 
 impl Ledger {
@@ -66,12 +66,13 @@ impl Ledger {
             known.is_none_or(|order| (order.series, order.quantity) == (code, quantity));
         let lost_first =
             (is_payable && has_its_terms && holders.iter().all(Option::is_none)).then_some(first);
-        // A statement may have given the amount without its fee, or without naming the fee.
-        let pays = |it: &Payment| {
+        // If the payment was recorded from a statement, its amount may lack the fee, or may include
+        // a fee that was not stated.
+        let pays_price = |it: &Payment| {
             it.amount_idr == *amount_idr || [0, it.fee_idr].contains(&(it.amount_idr - price_idr))
         };
         let waiting =
-            recorded.filter(|(name, payment)| is_payable && pays(payment) && self.is_waiting(name));
+            recorded.filter(|(name, payment)| is_payable && pays_price(payment) && self.is_waiting(name));
         if lost_first.is_none()
             && (recorded.is_none() || waiting.is_some())
             && self.awaits_lease(id, price_idr)
@@ -80,7 +81,8 @@ impl Ledger {
         }
         let issues = waiting.is_some()
             && self.payment_outcome(id, price_idr, lost_first.is_some()) == PaymentOutcome::Applied;
-        // Its money has gone back, or stays owed.
+        // The payment is already recorded but cannot issue the order. Its money has been returned
+        // or is still owed, so nothing changes.
         if let Some((_, payment)) = recorded.filter(|_| known.is_some() && !issues) {
             return Some(replay(payment.recorded, done(vec![])));
         }
@@ -102,7 +104,8 @@ impl Ledger {
         Some(executed(place, done(steps)))
     }
 
-    /// Refused unless it issues the order.
+    /// Applies a payment that arrived before its order during a recovery. The command is refused
+    /// unless the payment now issues the order.
     pub(super) fn reapply_payment(&mut self, place: Place, id: &PaymentName) -> Reply {
         let Some((name, payment)) = self.find_payment(id) else {
             return refused(place, "PAYMENT_UNKNOWN", vec![]);
@@ -114,7 +117,8 @@ impl Ledger {
         if !is_early || payment.outcome != PaymentOutcome::OrderUnknown || !self.is_waiting(name) {
             return refused(place, "REFUND_UNKNOWN", vec![]);
         }
-        // A notification may list a fee that the seller bears. Only the order shows that.
+        // A notification may list a fee that the seller bears. In that case the whole amount equals
+        // the order's price, and the fee is ignored.
         let is_price = self
             .orders
             .get(&payment.order)
@@ -131,8 +135,9 @@ impl Ledger {
         executed(place, done(self.record_again(place, &name, fee_idr, None).into()))
     }
 
-    /// The order to which a receipt has given a serial, if any. `None` unless the ledger itself has
-    /// never issued the serial.
+    /// Who holds a serial that only a lost history can have issued. Returns `Some(Some(order))` if
+    /// a receipt gave it to an order, and `Some(None)` if it is still free. Returns `None` if this
+    /// ledger issued the serial, or if it is outside the series.
     pub(super) fn lost_holder(&self, serial @ (code, number): Serial) -> Option<Option<OrderId>> {
         let series = &self.series[&code];
         let is_unissued = series.is_in_gap(number)
@@ -141,7 +146,7 @@ impl Ledger {
         is_unissued.then(|| self.recovery.restored.get(&serial).or(on_document).copied())
     }
 
-    /// Whether the payment issued nothing, and all of its money is still here.
+    /// Whether the payment issued nothing, and its money is neither returned nor being paid out.
     fn is_waiting(&self, name: &PaymentName) -> bool {
         let payment = &self.payments[name];
         payment.outcome != PaymentOutcome::Applied
@@ -199,7 +204,7 @@ impl Ledger {
         ]
     }
 
-    /// Gives back to an order the serials that a lost history issued to it.
+    /// Gives an order the serials that it had before the restore.
     pub(crate) fn restore_serials(
         &mut self,
         id: OrderId,

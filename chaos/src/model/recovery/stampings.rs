@@ -45,7 +45,8 @@ impl Ledger {
         })
     }
 
-    /// The stampings that have an origin or other serials.
+    /// The stampings that a restore has affected: those with a replacement serial, those that were
+    /// put back, and those with further serials.
     pub fn unusual_stampings(&self) -> impl Iterator<Item = (&(OrderId, Digest), &Stamping)> {
         self.recovery.stampings.iter()
     }
@@ -63,7 +64,8 @@ impl Ledger {
         self.recovery.documents.get(&serial)
     }
 
-    /// Whether a serial on no document verifies as in a gap.
+    /// Whether verification reports this serial as being in a gap, provided that it is on no
+    /// document.
     pub fn is_lost_or_replaced(&self, serial @ (code, number): Serial) -> bool {
         // The lost history may have opened a series that a restored ledger does not know.
         let is_in_gap = self

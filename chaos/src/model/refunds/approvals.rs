@@ -1,7 +1,7 @@
 //! Model rules for the second clerk.
 //!
-//! Every entry counts as a clerk's. That is true in a drill, whose threshold is above any amount
-//! that a gateway reports.
+//! The model treats every entry as made by a clerk, although a gateway's report needs no approval.
+//! This is safe in a drill, because its threshold is above any amount that a gateway reports.
 
 use stampede_chaos_history::{
     PaymentName, Place, RefundStep, Request, ReversedAmount, order_text, read_requests, wire,
@@ -14,7 +14,8 @@ use crate::reply::{Answer, Reply, executed, refused, replay};
 
 const VALID_MS: i64 = 7 * 24 * 60 * 60 * 1_000;
 
-/// The approval that a request needs if it is large enough, with the id that it must be given for.
+/// Returns the payment id and the entry that a second clerk must approve if the request's amount is
+/// large. Returns `None` for a request that never needs approval.
 pub fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEntry)> {
     let (payment, entry) = match request {
         Request::RecordPayment { payment, order, amount_idr, .. } => (
@@ -92,7 +93,8 @@ impl Ledger {
         self.payouts.approvals.iter()
     }
 
-    /// Its last millisecond counts.
+    /// The position of a valid approval for this entry. An approval is valid up to and including
+    /// the last millisecond of `VALID_MS`.
     fn approved_at(&self, id: &PaymentName, entry: &ManualEntry) -> Option<Place> {
         let (approved, at) = self.payouts.approvals.get(id)?;
         (approved == entry && self.now_ms - at.at_ms <= VALID_MS).then_some(at.place)
@@ -139,7 +141,8 @@ impl Ledger {
         let found = self.find_payment(recorded);
         let (whole_idr, reversals) =
             found.map_or((stated_idr, &[][..]), |(_, it)| (it.amount_idr, &it.reversals));
-        // Sums count, so that a large entry cannot be made in parts.
+        // Earlier reversals and failures are added, so that a clerk cannot avoid approval by
+        // splitting a large entry.
         let reversed_idr: i64 = reversals.iter().map(|it| it.effect.amount_idr).sum();
         let failed_idr: i64 =
             found.iter().flat_map(|(name, _)| self.failures(name)).map(|it| it.amount_idr).sum();
@@ -151,7 +154,8 @@ impl Ledger {
             return execute(self);
         };
 
-        // A drill makes only a few such entries, at its start, so a copy is cheap.
+        // Try the command on a copy of the ledger to learn its amount. The copy is cheap, because a
+        // drill makes only a few such entries, while the ledger is still small.
         let tried = execute(&mut self.clone());
         let amount_idr = match (&tried.answer, entry.entry) {
             _ if tried.replayed || !tried.answer.has_effect() => return tried,

@@ -9,24 +9,21 @@ use stampede_chaos_proto::admin::refund_command::{
 use stampede_chaos_proto::v1::RefundPayer;
 
 use super::{DOUBTS, Decided, FOR_A_CLERK, FOR_A_LINK, PASSING, Progress};
+use crate::books::day_in_jakarta;
 use crate::ledger::Ledger;
 use crate::reply::{Answer, Reply, executed, replay};
 
 const STALE: &str = "ATTEMPT_STALE";
-/// After this many failed transfers, the refund API is given up. After twice as many, so are links.
+/// After this many failed transfers, the leader stops using the refund API. After twice as many, it
+/// stops using payout links too.
 const FAILURES_MAX: u32 = 5;
-/// From feature level 3, a refund that fails with one of these is not counted. The log does not
-/// show the level, but no drill has such a failure below it.
+/// From feature level 3, a refund that fails with one of these obstacles does not count toward
+/// `FAILURES_MAX`. The log does not show the level, so the model always applies this rule. No drill
+/// has such a failure below level 3.
 const UNCOUNTED: [&str; 2] = ["low_balance", "temporarily_refused"];
-/// It begins the key of every request to a refund API.
+/// The prefix of the idempotency key in every request to a refund API.
 const KEY_PREFIX: &str = "stp-";
 const ABANDON_AFTER_MS: i64 = 10 * 60 * 1_000;
-const HOUR_MS: i64 = 60 * 60 * 1_000;
-
-/// A day ends at midnight in Jakarta.
-const fn day_of(at_ms: i64) -> i64 {
-    at_ms.saturating_add(7 * HOUR_MS) / (24 * HOUR_MS)
-}
 
 fn is_stored(obstacle: &str) -> bool {
     PASSING.iter().chain(&FOR_A_LINK).chain(&FOR_A_CLERK).any(|stored| *stored == obstacle)
@@ -58,7 +55,8 @@ impl Progress {
         change(&mut self.attempt.as_mut().expect("looked up by the caller").0);
     }
 
-    /// A link that the gateway never accepted leaves its number to the next one.
+    /// Ends the latest attempt. If it was a link that failed before the gateway accepted it, the
+    /// next link reuses its number.
     fn end_attempt(&mut self, state: &str) {
         self.noted_obstacle = Text::new();
         self.recipient = None;
@@ -69,14 +67,14 @@ impl Progress {
         }
     }
 
-    /// Ends the open attempt if the gateway accepted it as this transfer, which has now been paid.
+    /// Marks the open attempt as paid if `reference` names its transfer.
     pub(crate) fn note_paid(&mut self, reference: &Text) {
         if self.open_attempt().is_some_and(|attempt| attempt.reference == *reference) {
             self.end_attempt("paid");
         }
     }
 
-    /// Fails the latest attempt if it made this transfer, whose money is due again.
+    /// Marks the latest attempt as failed if `reference` names its transfer.
     pub(super) fn note_bounce(&mut self, reference: &str) {
         if self.latest().is_some_and(|attempt| attempt.reference == reference) {
             self.end_as_failed("transfer_failed");
@@ -104,19 +102,20 @@ impl Progress {
 impl Ledger {
     fn spent_today_idr(&self) -> i64 {
         let (day, spent_idr) = self.payouts.spent;
-        if day == day_of(self.now_ms) { spent_idr } else { 0 }
+        if day == day_in_jakarta(self.now_ms) { spent_idr } else { 0 }
     }
 
     fn spend(&mut self, amount_idr: i64) {
-        self.payouts.spent = (day_of(self.now_ms), self.spent_today_idr() + amount_idr);
+        self.payouts.spent = (day_in_jakarta(self.now_ms), self.spent_today_idr() + amount_idr);
     }
 
-    /// The cap itself may be reached.
+    /// Whether paying this amount would exceed today's cap. Reaching the cap exactly is allowed.
     pub(super) fn exceeds_cap(&self, amount_idr: i64) -> bool {
         self.spent_today_idr() + amount_idr > self.payouts.policy.daily_cap_idr
     }
 
-    /// The number of the latest attempt or 0, unless the refund is paid or that attempt is open.
+    /// The number of the latest attempt, or 0 if there was none. Returns `None` if the refund is
+    /// paid or an attempt is open.
     fn ended_attempts(&self, name: &PaymentName) -> Option<u32> {
         let progress = self.progress(name);
         let is_waiting = self.refunds[name].settled.is_none() && progress.open_attempt().is_none();
@@ -151,7 +150,8 @@ impl Ledger {
         if stored == obstacle {
             return Ok(replay(place, Answer::StepTaken));
         }
-        // A refund moves only away from the leader, until a clerk asks for a retry.
+        // A refund passes from the leader to a payout link to a clerk. Only a clerk's retry moves
+        // it back.
         let goes_back = FOR_A_CLERK.contains(&stored)
             || (FOR_A_LINK.contains(&stored) && PASSING.contains(&obstacle));
         let hides_doubt = DOUBTS.contains(&stored) && obstacle == "look_up_failing";
@@ -184,9 +184,9 @@ impl Ledger {
         }
         progress.refusal_while_in_flight().map_or(Ok(()), Err)?;
         self.check_hold(name)?;
-        if self.next_payer(name).0
-            != if link == 0 { RefundPayer::Automatic } else { RefundPayer::Portal }
-        {
+        let (next_payer, _) = self.next_payer(name);
+        let attempt_payer = if link == 0 { RefundPayer::Automatic } else { RefundPayer::Portal };
+        if next_payer != attempt_payer {
             return Err("REFUND_NOT_AUTOMATIC");
         }
         if self.exceeds_cap(amount_idr) {
@@ -217,8 +217,8 @@ impl Ledger {
         {
             return Err("REFUND_NOT_AUTOMATIC");
         }
-        // A request counts against the cap of its own day.
-        if day_of(attempt.sent_at_ms) < day_of(self.now_ms) {
+        // A request that is sent again on a later day also counts against that day's cap.
+        if day_in_jakarta(attempt.sent_at_ms) < day_in_jakarta(self.now_ms) {
             if self.exceeds_cap(attempt.amount_idr) {
                 return Err("DAILY_CAP_REACHED");
             }
@@ -236,7 +236,8 @@ impl Ledger {
         if self.failure(name, &reference).is_some() {
             return Err("TRANSFER_FAILED");
         }
-        // The gateway may be paying an attempt that was given up.
+        // The gateway may accept an attempt that the ledger has already given up. The attempt is
+        // then opened again.
         let is_paid = self.progress(name).attempt_in("paid", number).is_some();
         if self.ended_attempts(name).is_some_and(|last| number >= last.max(1)) && !is_paid {
             return Ok(self.open_attempt(
@@ -297,7 +298,7 @@ impl Ledger {
             return Err(STALE);
         }
         let (day, spent_idr) = &mut self.payouts.spent;
-        if *day == day_of(attempt.sent_at_ms) {
+        if *day == day_in_jakarta(attempt.sent_at_ms) {
             *spent_idr = (*spent_idr - attempt.amount_idr).max(0);
         }
         if !reference.is_empty() {
@@ -314,9 +315,8 @@ impl Ledger {
         if progress.attempt_in("abandoned", number).is_some() {
             return Ok(replay(place, Answer::StepTaken));
         }
-        if self.now_ms - progress.attempt_in("open", number).ok_or(STALE)?.sent_at_ms
-            < ABANDON_AFTER_MS
-        {
+        let attempt = progress.attempt_in("open", number).ok_or(STALE)?;
+        if self.now_ms - attempt.sent_at_ms < ABANDON_AFTER_MS {
             return Err("ATTEMPT_OPEN");
         }
         Ok(self.step(place, name, |it| {
@@ -325,7 +325,8 @@ impl Ledger {
         }))
     }
 
-    /// A repeat that still ends its attempt is no replay.
+    /// Records that the gateway paid a transfer. If the transfer was already recorded but this
+    /// command ends its attempt, the command does not count as a replay.
     pub(super) fn record_payout(
         &mut self,
         place: Place,
@@ -360,7 +361,8 @@ impl Ledger {
         self.payouts.paid_links.get(name).map_or(&[], Vec::as_slice)
     }
 
-    /// The link pays what was due when it was made. Unless that is still due, it is a reversal.
+    /// Records a paid link, whose amount is what was due when the link was made. If less is due by
+    /// now, the payout is recorded as a reversal instead of a settlement.
     fn pay_by_link(
         &mut self,
         place: Place,

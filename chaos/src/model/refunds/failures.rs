@@ -12,7 +12,8 @@ use crate::reply::{Answer, executed, replay};
 
 const DISPUTES_MAX: usize = 16;
 const FAILURES_MAX: usize = 256;
-/// With this many failures, a payment takes no reference that it does not know.
+/// Once a payment has this many failed transfers, a failure with an unknown reference is not
+/// recorded.
 const UNKNOWN_FAILURES_MAX: usize = 64;
 
 impl Ledger {
@@ -75,7 +76,8 @@ impl Ledger {
         self.payouts.failures.entry(name.clone()).or_default().push(failure);
     }
 
-    /// Notes the reference of an attempt that failed, unless the payment knows it or has no room.
+    /// Records the reference of a failed attempt, unless the reference is already known or the
+    /// payment's list of failures is full.
     pub(super) fn remember_failure(&mut self, place: Place, name: &PaymentName, reference: &str) {
         if !self.has_ended(name, reference) && self.failures(name).len() < UNKNOWN_FAILURES_MAX {
             self.add_failure(name, self.bare_failure(place, reference));
@@ -102,7 +104,8 @@ impl Ledger {
         let is_known = self.has_reversal(name, reference)
             || self.open_disputes(name).any(|dispute| dispute == reference)
             || self.settlements(name).iter().any(|part| part.reference == reference);
-        if self.failures(name).len() >= if is_known { FAILURES_MAX } else { UNKNOWN_FAILURES_MAX } {
+        let failures_max = if is_known { FAILURES_MAX } else { UNKNOWN_FAILURES_MAX };
+        if self.failures(name).len() >= failures_max {
             return Err("TRANSFERS_FULL");
         }
         let before = self.balance(name);
@@ -131,7 +134,8 @@ impl Ledger {
         self.progress(name).parts.iter().cloned().chain(last).collect()
     }
 
-    /// Takes the transfer out of the books, and owes the buyer what is then missing.
+    /// Removes the failed transfer from the payment, and makes the money that the buyer now lacks
+    /// due.
     fn undo_transfer(&mut self, place: Place, name: &PaymentName, reference: &str) -> FailureSeen {
         let mut settlements = self.settlements(name);
         let settled_idr = settlements
@@ -151,15 +155,18 @@ impl Ledger {
         }
         let (total_idr, due_before_idr) =
             self.refunds.get(name).map_or((0, 0), |it| (it.total_idr(), it.due_idr()));
-        // A settlement and a reversal that followed it are one payout.
+        // A settlement and a reversal with the same reference are one payout, so their amounts are
+        // not added.
         let unpaid_again_idr = refund_part_idr.max(settled_idr);
         let by_hand_idr: i64 = settlements.iter().map(|part| part.amount_idr).sum();
-        let paid_idr = (total_idr - due_before_idr - unpaid_again_idr)
-            .clamp(by_reversals_idr, by_reversals_idr + by_hand_idr);
-        // Only a clerk can tell whether the buyer still has a settlement that no longer counts.
-        let needs_clerk = (settled_idr > 0
-            && self.paid_links(name).iter().all(|link| link != reference))
-            || by_hand_idr > paid_idr;
+        let paid_before_idr = total_idr - due_before_idr;
+        let paid_max_idr = by_reversals_idr + by_hand_idr;
+        let paid_idr = (paid_before_idr - unpaid_again_idr).clamp(by_reversals_idr, paid_max_idr);
+        // If a manual settlement no longer counts as paid, only a clerk can tell whether the buyer
+        // still has that money.
+        let was_settled_by_hand =
+            settled_idr > 0 && self.paid_links(name).iter().all(|link| link != reference);
+        let needs_clerk = was_settled_by_hand || by_hand_idr > paid_idr;
         let mut room_idr = paid_idr;
         for part in &mut settlements {
             part.amount_idr = part.amount_idr.min(room_idr);
@@ -171,7 +178,8 @@ impl Ledger {
             }
         }
 
-        // What the buyer lacks of the entitlement. It is negative if other reversals took more.
+        // The part of the buyer's entitlement that neither the refund nor the other reversals
+        // cover. It is negative if they exceed the entitlement.
         let short_idr =
             self.entitlement_idr(name) - total_idr - withdrawn_idr(&self.payments[name].reversals);
         let newly_owed_idr = short_idr.clamp(0, reversed_idr - refund_part_idr);
@@ -210,8 +218,8 @@ impl Ledger {
         }
     }
 
-    /// Makes `due_idr` due, of which `parts` and reversals have paid `paid_idr` before. A refund
-    /// that was settled joins the end of the list.
+    /// Sets the refund to `due_idr` still due and `paid_idr` already paid, by `parts` and by
+    /// reversals. A refund that was settled joins the end of the list of refunds due.
     pub(crate) fn owe_again(
         &mut self,
         place: Place,
@@ -259,8 +267,8 @@ impl Ledger {
     }
 }
 
-/// Counts up to `wanted_idr` of what the reversals withdrew as payouts of the refund, the latest
-/// first. Returns how much that was.
+/// Reclassifies up to `wanted_idr` of the reversals' money as payouts of the refund, starting with
+/// the latest reversal. Returns the amount that was reclassified.
 fn count_as_refund(reversals: &mut [ReversalSeen], wanted_idr: i64) -> i64 {
     reversals.iter_mut().rev().fold(0, |found_idr, ReversalSeen { effect, .. }| {
         let part_idr = (wanted_idr - found_idr).min(effect.amount_idr - effect.refund_part_idr);

@@ -1,9 +1,9 @@
 //! Model rules for the payout of refunds: the refund policy, who pays a refund next, and a clerk's
 //! claims and retries.
 //!
-//! The log export names no callers. The model therefore takes all claims and entries to be one
-//! clerk's, all approvals to be another's, and the failure of an attempt to be a node's report.
-//! That is how a drill has them.
+//! The log export names no callers. The model therefore assumes that one clerk makes all claims and
+//! entries, that another clerk gives all approvals, and that a node reports each failed attempt. A
+//! drill always behaves this way.
 
 mod approvals;
 mod attempts;
@@ -21,7 +21,7 @@ use super::ledger::Ledger;
 use super::payouts::{Claim, Progress, UNTRIED};
 use super::reply::{Answer, Reply, executed, refused, replay};
 
-/// The leader tries again after these obstacles.
+/// Temporary obstacles, after which the leader tries again.
 const PASSING: [&str; 8] = [
     "low_balance",
     "not_settled",
@@ -32,7 +32,7 @@ const PASSING: [&str; 8] = [
     "look_up_failing",
     "status_lagging",
 ];
-/// After these, the refund needs a payout link.
+/// Obstacles after which the refund needs a payout link.
 pub(crate) const FOR_A_LINK: [&str; 6] = [
     "method_not_refundable",
     "partial_not_supported",
@@ -41,7 +41,7 @@ pub(crate) const FOR_A_LINK: [&str; 6] = [
     "too_many_failures",
     "link_failed",
 ];
-/// After these, it needs a clerk.
+/// Obstacles after which the refund needs a clerk.
 const FOR_A_CLERK: [&str; 7] = [
     "not_confirmed",
     "books_differ",
@@ -51,7 +51,8 @@ const FOR_A_CLERK: [&str; 7] = [
     "outcome_unknown",
     "duplicate_request",
 ];
-/// With these, the gateway may have paid the refund, or may never have had the money.
+/// Obstacles that make a payout risky: the gateway may already have paid the refund, or may never
+/// have received the payment.
 const DOUBTS: [&str; 6] = [
     "not_confirmed",
     "books_differ",
@@ -81,12 +82,13 @@ impl Ledger {
         }
     }
 
-    /// The method with the number that a payment holds.
+    /// The name of the payment method with this number.
     pub fn method(&self, number: u32) -> Option<&Text> {
         self.payouts.methods.get(number.checked_sub(1)? as usize)
     }
 
-    /// Settlements that bounced, or that more money due has reopened. The totals still count them.
+    /// How many settled refunds became due again, because a payout bounced or more money fell due.
+    /// The totals still count their settlements.
     pub const fn reopened_refunds(&self) -> u64 {
         self.payouts.reopened
     }
@@ -142,7 +144,8 @@ impl Ledger {
         }
     }
 
-    /// A step that changes nothing is a replay, and names its own position.
+    /// Applies `change` to the refund's progress. If nothing changes, the reply is a replay that
+    /// carries this command's position, not the original's.
     fn step_unless_repeated(
         &mut self,
         place: Place,
@@ -181,7 +184,9 @@ impl Ledger {
         self.check_due(name)?;
         self.progress(name).refusal_while_in_flight().map_or(Ok(()), Err)?;
         Ok(self.step_unless_repeated(place, name, |it| {
-            (it.obstacle, it.failures, it.is_released) = (Text::new(), 0, true)
+            it.obstacle = Text::new();
+            it.failures = 0;
+            it.is_released = true;
         }))
     }
 
@@ -189,7 +194,8 @@ impl Ledger {
         if self.refunds[name].settled.is_none() { Ok(()) } else { Err("REFUND_UNKNOWN") }
     }
 
-    /// The obstacle and the refusal, while nobody may send money for this payment.
+    /// If a recovery or a dispute blocks payouts for this payment, returns the obstacle to show and
+    /// the reason to refuse with.
     fn hold_on_payout(&self, name: &PaymentName) -> Option<(&'static str, &'static str)> {
         if self.is_recovery_open() {
             return Some(("recovery_open", "RECOVERY_OPEN"));
@@ -206,7 +212,8 @@ impl Ledger {
         (midtrans && name.gateway == "midtrans") || (xendit && name.gateway == "xendit")
     }
 
-    /// Who takes the next step for a refund that is due and not in flight, and what is in its way.
+    /// Returns who must act next on a refund that is due and not in flight, and the refund's
+    /// obstacle.
     fn next_payer(&self, name: &PaymentName) -> (RefundPayer, &str) {
         if let Some((obstacle, _)) = self.hold_on_payout(name) {
             return (RefundPayer::Nobody, obstacle);
@@ -226,8 +233,8 @@ impl Ledger {
             (FOR_A_LINK.contains(&stored), link_payer, stored),
             (self.exceeds_cap(refund.amount_idr), RefundPayer::Automatic, "daily_cap_reached"),
         ];
-        let (_, payer, obstacle) =
-            rules.into_iter().find(|rule| rule.0).unwrap_or((true, RefundPayer::Automatic, stored));
+        let first_match = rules.into_iter().find(|(applies, ..)| *applies);
+        let (_, payer, obstacle) = first_match.unwrap_or((true, RefundPayer::Automatic, stored));
         let goes_to_clerk = policy.dry_run || payer == RefundPayer::Clerk;
         if goes_to_clerk && DOUBTS.contains(&stored) {
             (RefundPayer::Clerk, stored)
@@ -238,7 +245,7 @@ impl Ledger {
         }
     }
 
-    /// Whether the list of refunds to pay by hand offers this one, which is due.
+    /// Whether the list of refunds to pay by hand includes this refund. The refund must be due.
     pub fn is_payable_by_hand(&self, name: &PaymentName) -> bool {
         let (payer, _) = self.next_payer(name);
         let is_doubtful = DOUBTS.contains(&self.progress(name).obstacle.as_str());
@@ -247,7 +254,7 @@ impl Ledger {
             && !is_doubtful
     }
 
-    /// What a node must show of the payout of this payment's refund, which exists.
+    /// The payout state that a node must show for this payment's refund. The refund must exist.
     pub fn payout_of(&self, name: &PaymentName) -> PayoutSeen {
         let progress = self.progress(name);
         let (state, (payer, obstacle)) = if self.refunds[name].settled.is_some() {
@@ -281,7 +288,8 @@ impl Ledger {
         }
     }
 
-    /// Whether the refund can be as it is on a node that knows nothing of payouts.
+    /// Whether no refund policy or payout step has affected this refund. Only then may a node of a
+    /// release without payouts show it.
     pub fn is_payout_untouched(&self, name: &PaymentName) -> bool {
         self.payouts.policy.version == 0 && !self.payouts.progress.contains_key(name)
     }

@@ -330,7 +330,7 @@ fn five_failed_transfers_lead_to_a_link_which_is_a_settlement() {
         (start(7, 2), "done"),
         (payout(7, 2, PRICE_IDR, "l2"), "done"),
         (settle(PRICE_IDR, "l2"), "again"),
-        // A refund at the gateway is never the link's money.
+        // A refund at the gateway is a second transfer, never a report of the link's payout.
         (reverse(ReversalKind::Refund, PRICE_IDR, "r"), "done"),
     ]);
     assert_eq!(story.money(), [0, PRICE_IDR, PRICE_IDR, PRICE_IDR]);
