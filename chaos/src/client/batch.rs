@@ -1,7 +1,7 @@
 //! Batch calls: many commands in one `SubmitBatch`, each recorded as a call of its own.
 //!
-//! Unlike on a stream, a command has no task, channel or timer here. A batch outwaits the node's
-//! own deadline, so the client does not listen for a late response.
+//! Unlike on a stream, a command has no task, channel or timer here. A batch's timeout is longer
+//! than the node's own deadline, so the client does not listen for a late response.
 
 use futures_util::future::BoxFuture;
 use stampede_chaos_history::{HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Request};
@@ -17,7 +17,7 @@ pub struct BatchCall<'a> {
     pub intended_ns: u64,
     pub node: u16,
     pub purpose: Purpose,
-    /// Only payments, or none: they need another role than orders.
+    /// A batch must not mix payments with other commands, because payments need a different role.
     pub requests: &'a [Request],
 }
 
@@ -36,7 +36,8 @@ impl Client {
             let mut sent: Vec<SentCall> = Vec::with_capacity(requests.len());
             for request in requests {
                 let op = recorder.next_op();
-                // The first op numbers the batch. The numbers of streams are above every op.
+                // The batch takes the number of its first op. Batches on streams have numbers above
+                // every op, so the two cannot collide.
                 let batch = sent.first().map_or(op, |first| first.op).0;
                 recorder.record(Record::Invoke(Invoke {
                     op,
@@ -65,7 +66,7 @@ impl Client {
         })
     }
 
-    /// Returns one outcome for each request, of which there is at least one.
+    /// Returns one outcome for each request. `requests` must not be empty.
     async fn submit(&self, node: u16, batch_id: u64, requests: &[Request]) -> Vec<Outcome> {
         let mut client = self.node(node).unary_for(&requests[0]).for_command(&requests[0]);
         let batch = SubmitBatchRequest {

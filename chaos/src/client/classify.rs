@@ -65,7 +65,8 @@ fn outcome_without_info(status: &Status) -> Outcome {
     Outcome::Unknown { why: format!("{:?}: {}", status.code(), status.message()).into() }
 }
 
-/// The kernel reports a refusal only while connecting, so no byte of the request was sent.
+/// Whether the connection was refused. The kernel reports that only while connecting, so no byte of
+/// the request was sent.
 pub(crate) fn was_never_sent(error: &dyn Error) -> bool {
     let mut cause = error.source();
     while let Some(error) = cause {

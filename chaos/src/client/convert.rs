@@ -163,8 +163,8 @@ pub(crate) fn or_unknown(outcome: Option<Outcome>, what: &str) -> Outcome {
     })
 }
 
-pub(crate) fn written(of: Option<v1::Receipt>, answer: WriteAnswer) -> Option<Outcome> {
-    Some(Outcome::Written(Written { receipt: wire::receipt(of)?, answer }))
+pub(crate) fn written(commit_info: Option<v1::Receipt>, answer: WriteAnswer) -> Option<Outcome> {
+    Some(Outcome::Written(Written { receipt: wire::receipt(commit_info)?, answer }))
 }
 
 pub(crate) fn placed(response: v1::PlaceOrderResponse) -> Outcome {
@@ -212,7 +212,8 @@ pub(crate) fn redeemed(response: v1::RedeemReceiptResponse) -> Outcome {
 }
 
 pub(crate) fn read(mark: Option<v1::ReadMark>, answer: ReadAnswer) -> Outcome {
-    // A missing mark is recorded as missing: the checker knows which responses may lack it.
+    // A missing read position is recorded as missing, because the checker knows which responses may
+    // lack it.
     let ledger_time_ms = mark.map(|mark| mark.ledger_time_ms).unwrap_or_default();
     Outcome::Read(Read { read_index: mark.map(|mark| mark.read_index), ledger_time_ms, answer })
 }
@@ -245,7 +246,8 @@ pub(crate) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
     } = response;
     let holder = || order_id(&response.order_id);
     let answer = match response.status() {
-        // The tool asks only the ledger whose key made a code, so TEST disowns it as FORGED does.
+        // The tool verifies a code only at the ledger whose key made it. `TEST` and `FORGED`
+        // therefore both mean that the ledger does not accept the code as its own.
         v1::SerialStatus::Forged | v1::SerialStatus::Test => Some(ReadAnswer::SerialForged),
         v1::SerialStatus::Unknown => Some(ReadAnswer::SerialUnknown),
         v1::SerialStatus::Gap => Some(ReadAnswer::SerialInGap),

@@ -157,11 +157,11 @@ pub struct Client {
     pub failed_calls: FailedCalls,
     pub rest_share: RestShare,
     pub receipts: Arc<Receipts>,
-    /// Every node has reported the feature level that brought the refund service.
+    /// Whether every node has reported the feature level that introduced the refund service.
     has_refund_service: AtomicBool,
-    /// Approvals are sent under another name than entries.
+    /// Whether the tool has a second clerk's certificate, with which it sends approvals.
     pub has_second_clerk: bool,
-    /// The tool started the nodes, so it has a portal's role and the real ledger.
+    /// Whether the tool started the nodes. If so, it has a portal's role and uses the real ledger.
     pub is_local: bool,
     /// The nodes are local and enforce no roles, so the tool may act as a sealer and as an auditor.
     pub has_every_role: bool,
@@ -188,13 +188,13 @@ struct NodeClient {
     node: u16,
     unary: Renewing<Unary>,
     rest: Renewing<Rest>,
-    /// Payments have their own stream. In a batch with orders they would be shed with them, and on
-    /// a shared stream they would queue behind them.
+    /// Payments have their own stream. In a shared batch they would be shed along with the orders,
+    /// and on a shared stream they would queue behind the orders.
     payments: Stream,
     commands: Stream,
     webhook: Renewing<Webhook>,
     slots: ConnectionSlots,
-    /// By name. Empty unless the scenario has portals.
+    /// Each portal's connection, by the portal's name. Empty unless the scenario has portals.
     portals: BTreeMap<String, Renewing<Channel>>,
 }
 
@@ -224,7 +224,7 @@ impl Client {
     ) -> Self {
         let attempt_deadline = clients.attempt_deadline.get();
         let gateways = Arc::new(gateways.clone());
-        let aftermath = Arc::new(LateResponses {
+        let late_responses = Arc::new(LateResponses {
             listeners: TaskGroup::new(limits::LATE_CALLS_MAX),
             violations: Mutex::default(),
         });
@@ -236,7 +236,7 @@ impl Client {
                 nth,
                 recorder.clone(),
                 attempt_deadline,
-                Arc::clone(&aftermath),
+                Arc::clone(&late_responses),
                 Arc::clone(&receipts),
             )
         };
@@ -261,7 +261,7 @@ impl Client {
             nodes: addresses.iter().map(connect).collect(),
             recorder: recorder.clone(),
             attempt_deadline,
-            late_responses: aftermath,
+            late_responses,
             failed_calls: FailedCalls::default(),
             rest_share: RestShare::default(),
             receipts,
@@ -305,9 +305,9 @@ impl Client {
         self.send_after(0, call, beside).await
     }
 
-    /// As [`Self::send`], for a request that has had so many unknown outcomes. Beyond a few, each
-    /// doubles the deadline. Otherwise an overloaded cluster could finish every retry just too
-    /// late.
+    /// Like [`Self::send`], for a request whose earlier attempts had `unknowns` unknown outcomes.
+    /// After the first few, each unknown outcome doubles the deadline. Otherwise an overloaded
+    /// cluster could finish every retry just too late.
     pub async fn send_after(
         &self,
         unknowns: u32,
@@ -316,7 +316,8 @@ impl Client {
     ) -> Result<CallResult, HistoryClosed> {
         let node = self.node(call.node);
         let deadline = deadline_after(unknowns, self.attempt_deadline);
-        // All calls on a stream have one deadline.
+        // All calls on a stream share one deadline, so a call with a longer deadline is sent as a
+        // unary call.
         let leaves_stream =
             matches!(call.way, Transport::Stream) && deadline > self.attempt_deadline;
         let call = if leaves_stream {
@@ -350,7 +351,8 @@ impl Client {
         Ok(result)
     }
 
-    /// Like the next two, this is not `async`, so that the transport is compiled only here.
+    /// This function, `call_webhook` and `call_rest` return boxed futures instead of being `async`,
+    /// so that the transport's code is compiled only in this crate.
     fn call_grpc(
         &self,
         node: &NodeClient,
@@ -368,7 +370,8 @@ impl Client {
         node.webhook.get().post(gateway, call).boxed()
     }
 
-    /// A malformed response is also a protocol violation, or else a retry over gRPC would hide it.
+    /// A malformed response is also recorded as a protocol violation. Otherwise a successful retry
+    /// over gRPC would hide it.
     fn call_rest(
         &self,
         node: &NodeClient,
@@ -424,8 +427,9 @@ impl Client {
         Ok(SentCall { op, recorder: &self.recorder, is_settled: false })
     }
 
-    /// `answer` sends the request when it is first polled. It is boxed because it is large, and
-    /// would otherwise enlarge every caller's future up to the buyer's.
+    /// Sends and records one call. `answer` sends the request when it is first polled. It is boxed
+    /// because it is large, and would otherwise enlarge the future of every caller, including each
+    /// buyer.
     async fn send_single(
         &self,
         node: &NodeClient,
@@ -464,11 +468,12 @@ impl Client {
             return outcome;
         }
         let recorder = self.recorder.clone();
-        // Above the limit, late responses are not worth a task each.
+        // If too many tasks are already listening, this late response is ignored.
         let _is_listened_for = self.late_responses.listeners.admit(async move {
             if let Ok(outcome) = tokio::time::timeout(limits::LATE_RESPONSE_TIMEOUT, answer).await {
                 let late = Record::LateReturn(Return { op, at_ns: recorder.now_ns(), outcome });
-                // A closed history ends the run elsewhere.
+                // The error can be ignored, because the next call also finds the history closed and
+                // ends the run.
                 let _closed = recorder.record(late);
             }
         });

@@ -37,9 +37,9 @@ pub const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(5);
 pub const WEBHOOKS_IN_FLIGHT_MAX: u32 = 128;
 /// Size of a webhook response, which holds an outcome and its log position.
 pub const WEBHOOK_RESPONSE_BYTES_MAX: usize = 64 << 10;
-/// Concurrent REST calls to one node, for a portal and again for payments. Each has a connection of
-/// its own. With as many idle ones, and a second set during a certificate rotation, that stays
-/// within a node's 1,024.
+/// Concurrent REST calls to one node. The portal's calls and payments each have this limit, and
+/// each call has its own connection. Even with equally many idle connections, and twice the total
+/// during a certificate rotation, the tool stays within a node's limit of 1,024.
 pub const REST_CALLS_IN_FLIGHT_MAX: u32 = 128;
 /// An idle REST connection is not reused after this long. A node closes it after 30 seconds, and a
 /// call that picks it at that moment ends unknown.
@@ -58,12 +58,14 @@ pub const BATCH_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// Time after which an upload is unknown. A sealer allows itself 10 s for each of four steps.
 pub(crate) const UPLOAD_DEADLINE: Duration = Duration::from_secs(45);
-/// Longest time from the start of an upload until `kill-sealer` fires, so that it has several tries
-/// within `TARGET_WAIT_MAX`.
+/// Longest time from the start of an upload until `kill-sealer` fires. It is short, so that the
+/// fault can try several uploads within `TARGET_WAIT_MAX`.
 pub(crate) const KILL_DELAY_MAX: Duration = Duration::from_secs(1);
 
-/// A request keeps its deadline until it has been to each of three nodes.
+/// Unknown outcomes after which a request still has its first deadline. It can thus try three nodes
+/// before the deadline grows.
 pub(crate) const UNKNOWNS_AT_FIRST_DEADLINE: u32 = 2;
-/// A cluster that serves a hundred calls a second finishes all retries in flight within this time.
-/// It is below `SERVER_DEADLINE`, for which the tool waits before it looks outcomes up.
+/// The longest deadline of a retry. A cluster that serves a hundred calls a second finishes all
+/// retries in flight within this time. It is below `SERVER_DEADLINE`, which is how long the tool
+/// waits before it looks up unknown outcomes.
 pub(crate) const RETRY_DEADLINE_MAX: Duration = Duration::from_secs(3);

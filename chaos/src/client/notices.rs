@@ -48,7 +48,8 @@ pub(crate) fn midtrans(call: &Call, server_key: &str) -> Value {
     }
 }
 
-/// Midtrans identifies a payment by the merchant's order id, which begins with the ledger's.
+/// Midtrans identifies a payment by the merchant's order id, which begins with the ledger's order
+/// id.
 fn midtrans_charge(order_id: &str, amount_idr: i64, fee_idr: i64, server_key: &str) -> Value {
     let status_code = "200";
     let gross_amount = decimal(amount_idr);
@@ -68,7 +69,8 @@ fn midtrans_charge(order_id: &str, amount_idr: i64, fee_idr: i64, server_key: &s
     body
 }
 
-/// The payment of a payment request. Only a charge that the nodes can refund states its method.
+/// The `payment.succeeded` notification of a charge that the nodes can refund. Only such a charge
+/// states its method, so any other request gives `None`.
 fn xendit_payment(request: &Request) -> Option<Value> {
     let Request::RecordPayment { payment, order, amount_idr, details } = request else {
         return None;

@@ -1,8 +1,8 @@
 //! The connections of the portals that have an API key of their own.
 //!
-//! They carry a portal's unary orders, its batches and its feed. A node divides its capacity for
-//! new orders by these keys. Every other call is anonymous, or with TLS an admin's, and so may
-//! touch any portal's orders.
+//! These connections carry a portal's unary orders, its batches and its feed. A node divides its
+//! capacity for new orders among the API keys. Every other call is anonymous, or is made as an
+//! admin if the cluster has TLS, and so may touch any portal's orders.
 
 use hyper::header::HeaderValue;
 use stampede_chaos_history::Request;

@@ -1,6 +1,6 @@
-//! The parts of responses that are no part of their outcomes. Recovery receipts are opaque and
-//! large, so the history has only those that a portal redeems. The present state differs between
-//! repeats, so it is a record of its own.
+//! Recovery receipts and present states, which come with responses but are not recorded in their
+//! outcomes. Receipts are opaque and large, so the history has only those that a portal redeems.
+//! The present state differs between repeats of a request, so it gets a separate record.
 
 use std::mem::take;
 use std::sync::OnceLock;
@@ -16,7 +16,7 @@ use super::{accounts, convert};
 
 #[derive(PartialEq, Eq, Hash)]
 enum Subject {
-    /// By its first serial.
+    /// A sale, identified by its first serial.
     Sale(SeriesCode, u64),
     Stamping(SeriesCode, u64),
 }
@@ -44,10 +44,12 @@ impl Subject {
 
 #[derive(Default)]
 pub struct Receipts {
-    /// Unset by default, because only a scenario with a disaster has a use for them.
+    /// The receipts of sales and stampings. Unset by default, because only a scenario with a
+    /// disaster needs them.
     kept: OnceLock<Mutex<Map<Subject, Text>>>,
-    /// Those of the few calls about documents, by the position of their first execution.
-    of_documents: Mutex<Map<Place, Text>>,
+    /// The receipts of the few calls about documents, by the position of each call's first
+    /// execution.
+    document_receipts: Mutex<Map<Place, Text>>,
     recorder: Option<Recorder>,
 }
 
@@ -62,7 +64,8 @@ impl Receipts {
             (&self.recorder, state, &outcome)
             && receipt.replayed
         {
-            // A closed history ends the run elsewhere.
+            // The error can be ignored, because the next call also finds the history closed and
+            // ends the run.
             let _closed = recorder.record(Record::Present {
                 at_ns: recorder.now_ns(),
                 first: receipt.place,
@@ -92,14 +95,14 @@ impl Receipts {
         self.kept.get().is_some()
     }
 
-    /// Keeps the receipt that came with `outcome`, which it returns.
+    /// Keeps the receipt that came with `outcome`. Returns `outcome`.
     pub(crate) fn keep(&self, receipt: &str, outcome: Outcome) -> Outcome {
         if let Outcome::Written(Written {
             receipt: at,
             answer: WriteAnswer::StampUsed { .. } | WriteAnswer::SealRecorded,
         }) = &outcome
         {
-            self.of_documents.lock().insert(at.place, receipt.into());
+            self.document_receipts.lock().insert(at.place, receipt.into());
         }
         if let (Some(kept), false) = (self.kept.get(), receipt.is_empty()) {
             kept.lock().extend(Subject::from_outcome(&outcome).map(|subject| (subject, receipt.into())));
@@ -138,7 +141,7 @@ impl Receipts {
 
     /// The receipt of the stamping or the seal at this position.
     pub fn for_document(&self, place: Place) -> Option<Text> {
-        self.of_documents.lock().get(&place).cloned()
+        self.document_receipts.lock().get(&place).cloned()
     }
 
     pub(crate) fn order_read(&self, mut response: v1::GetOrderResponse) -> Outcome {

@@ -78,8 +78,9 @@ impl RefundClients {
 }
 
 impl Client {
-    /// Whether the refund service takes writes. Until every node has said so, it asks them again,
-    /// because an upgrade raises the level during a run. The history has no record of that.
+    /// Whether every node is at the feature level that the refund service needs. The nodes are
+    /// asked again until they all are, because an upgrade raises the level during a run. These
+    /// status calls are not in the history.
     pub async fn finds_refund_service(&self) -> bool {
         if !self.has_refund_service.load(Ordering::Relaxed) {
             let has_level = async |node: &NodeClient| {
@@ -103,7 +104,8 @@ fn taken(response: admin::RefundStepResponse) -> Outcome {
     or_unknown(written(response.receipt, WriteAnswer::StepTaken), "a step of a payout")
 }
 
-/// The refund is read after the claim, which may have ended by then.
+/// A node reads the refund after committing the claim. The claim may have ended by then, in which
+/// case the response shows no claimed amount.
 fn claimed(response: admin::ClaimRefundResponse) -> Outcome {
     let refund = response.refund.filter(|refund| refund.claim.is_some());
     let answer = refund.map_or(WriteAnswer::StepTaken, |refund| WriteAnswer::Claimed {

@@ -1,6 +1,7 @@
 //! The client of one sealer, written from `docs/integrate/documents.md`.
 //!
-//! Each upload has a connection of its own, so a broken one shows that the sealer had the request.
+//! Each upload has its own connection, so a broken connection shows that the sealer was handling
+//! that upload.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -20,7 +20,8 @@ impl Drop for SentCall<'_> {
     fn drop(&mut self) {
         if !self.is_settled {
             let outcome = Outcome::Unknown { why: "the drill stopped waiting".into() };
-            // A closed history ends the run elsewhere.
+            // The error can be ignored, because the next call also finds the history closed and
+            // ends the run.
             let _closed = self.recorder.record(Record::Return(Return {
                 op: self.op,
                 at_ns: self.recorder.now_ns(),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use stampede_chaos_history::Request;
 use tokio::sync::Semaphore;
 
-use super::unary::{of_clerks, of_operators, of_refunds};
+use super::unary::{clerk_requests, operator_requests, refund_requests};
 use super::{Call, Transport, rest};
 use crate::limits;
 
@@ -45,7 +45,7 @@ impl ConnectionSlots {
             }
             (Transport::Rest { .. }, _) => &self.rest_portal,
             (_, Request::RecordPayment { .. }) => &self.gateways,
-            (_, of_operators!() | of_clerks!() | of_refunds!()) => &self.operators,
+            (_, operator_requests!() | clerk_requests!() | refund_requests!()) => &self.operators,
             _ => &self.public,
         }
     }

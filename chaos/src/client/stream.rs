@@ -54,7 +54,7 @@ impl Stream {
         nth: u64,
         recorder: Recorder,
         attempt_deadline: Duration,
-        aftermath: Arc<LateResponses>,
+        late_responses: Arc<LateResponses>,
         receipts: Arc<Receipts>,
     ) -> Self {
         let (queue, items) = mpsc::channel(limits::STREAM_QUEUE_MAX);
@@ -62,7 +62,7 @@ impl Stream {
         let sender = Sender {
             recorder,
             attempt_deadline,
-            late_responses: aftermath,
+            late_responses,
             receipts,
             node: address.node,
             next_batch,
@@ -96,7 +96,8 @@ async fn run(address: NodeAddress, mut items: mpsc::Receiver<Submission>, mut se
         if is_renewed || renewal.take() {
             client = connect();
         }
-        // The node has just responded, so a slow handshake does not mean that it is down.
+        // Allow more time to connect after a certificate renewal. The node has just responded, so a
+        // slow handshake does not mean that it is down.
         let deadline =
             if std::mem::take(&mut is_renewed) { sender.attempt_deadline } else { Duration::ZERO };
         let (outbound, batches) = mpsc::channel(OUTBOUND_BATCHES_MAX);
@@ -253,12 +254,12 @@ impl Sender {
 struct SentBatches {
     /// Batches in flight.
     waiting: BTreeMap<u64, Vec<PendingCommand>>,
-    /// In the order of sending, which is that of the deadlines.
+    /// The deadline of each batch, earliest first.
     deadlines: VecDeque<(Instant, u64)>,
     /// Batches that timed out, or were answered within the last [`limits::LATE_RESPONSE_TIMEOUT`].
     /// A response to one counts as an observation.
     settled: BTreeMap<u64, SettledBatch>,
-    /// When to forget the settled ones, in that order.
+    /// When to remove each batch from `settled`, earliest first.
     forget: VecDeque<(Instant, u64)>,
 }
 
@@ -405,12 +406,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (writer, recorder) =
             HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
-        let aftermath =
+        let late_responses =
             Arc::new(LateResponses { listeners: TaskGroup::new(8), violations: Mutex::default() });
         let mut sender = Sender {
             recorder,
             attempt_deadline,
-            late_responses: aftermath,
+            late_responses,
             receipts: Arc::default(),
             node: 2,
             next_batch: 0,

@@ -17,7 +17,7 @@ use super::{Channel, NodeAddress, Receipts, call, channel, convert, issuance_cli
 use crate::limits;
 
 /// Matches the requests that go to the admin port.
-macro_rules! of_operators {
+macro_rules! operator_requests {
     () => {
         Request::OpenSeries { .. }
             | Request::OpenSeriesWithFloor { .. }
@@ -30,25 +30,25 @@ macro_rules! of_operators {
             | Request::ListPayments(_)
     };
 }
-pub(crate) use of_operators;
+pub(crate) use operator_requests;
 
 /// Matches the requests that go to the admin port's refund service.
-macro_rules! of_refunds {
+macro_rules! refund_requests {
     () => {
         Request::Refund { .. } | Request::SetRefundPolicy(_)
     };
 }
-pub(crate) use of_refunds;
+pub(crate) use refund_requests;
 
 /// Matches the requests that go to the admin port's payment service.
-macro_rules! of_clerks {
+macro_rules! clerk_requests {
     () => {
         Request::ReversePayment { .. }
             | Request::CorrectEntry { .. }
             | Request::VoidForSellerFault { .. }
     };
 }
-pub(crate) use of_clerks;
+pub(crate) use clerk_requests;
 
 /// Clients for unary calls, one for each connection.
 #[derive(Clone)]
@@ -175,8 +175,8 @@ pub(crate) async fn call_unary(
         }
         Request::Document(call) => accounts.write(call, deadline, &receipts).await,
         Request::Query(query) => accounts.query((**query).clone(), deadline).await,
-        of_clerks!() => operators::call_payments(clerks, request, deadline, &receipts).await,
-        of_refunds!() => refunds.call(request, deadline).await,
-        of_operators!() => operators::call_admin(operators, request, deadline, &receipts).await,
+        clerk_requests!() => operators::call_payments(clerks, request, deadline, &receipts).await,
+        refund_requests!() => refunds.call(request, deadline).await,
+        operator_requests!() => operators::call_admin(operators, request, deadline, &receipts).await,
     }
 }

@@ -1,8 +1,8 @@
 //! Webhook notifications as payment gateways post them, and classification of the responses.
 //!
-//! As with gRPC, a response carries the log position of a recorded payment, or the reason why it
-//! was refused or not done. The checker verifies both. A real gateway looks only at the status, so
-//! a 2xx without a position is recorded as an acknowledgement without one.
+//! As with gRPC, a response carries the log position of a recorded payment, or the reason why the
+//! payment was refused or not done. The checker verifies both. A real gateway looks only at the
+//! status, so any 2xx is recorded as an acknowledgement, even if it has no position.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -97,7 +97,7 @@ impl Webhook {
         let status = answer.status();
         match Limited::new(answer.into_body(), limits::WEBHOOK_RESPONSE_BYTES_MAX).collect().await {
             Ok(body) => outcome(status, &body.to_bytes()),
-            // The node died during the response, so the gateway has none.
+            // The connection broke during the response, so the gateway got no acknowledgement.
             Err(error) => unknown(&error),
         }
     }
@@ -167,7 +167,8 @@ fn bare_acknowledgement() -> Outcome {
 
 fn outcome(status: StatusCode, body: &[u8]) -> Outcome {
     let body: Body = serde_json::from_slice(body).unwrap_or_default();
-    // A late report of a transfer that has failed is refused, but acknowledged to the gateway.
+    // The ledger refuses a late report of a failed transfer, but the node still sends the gateway a
+    // 2xx. Such a response counts as a refusal.
     if status.is_success()
         && body.error.as_ref().is_none_or(|error| error.reason != "TRANSFER_FAILED")
     {

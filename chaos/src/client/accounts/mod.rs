@@ -133,13 +133,13 @@ impl AccountClients {
             Query::CheckStamp { code, document, order } => {
                 let check =
                     v1::CheckStampRequest { code: code.into(), document_sha256: document.to_vec() };
-                let of_order = |it| {
+                let with_order_id = |it| {
                     convert::serial_read(v1::VerifySerialResponse {
                         order_id: order_text(order),
                         ..it
                     })
                 };
-                get!(StampServiceClient, portal, check_stamp, check, of_order)
+                get!(StampServiceClient, portal, check_stamp, check, with_order_id)
             }
             Query::GetStampQr { code } => {
                 get!(
@@ -178,7 +178,7 @@ impl AccountClients {
                 let list = admin::ListRefundsRequest { page_size, ..Default::default() };
                 get!(RefundServiceClient, admin, list_refunds, list, refunds_listed)
             }
-            of_console => console::query(self.admin, of_console, deadline).await,
+            console_query => console::query(self.admin, console_query, deadline).await,
         }
     }
 }
@@ -197,7 +197,8 @@ pub(crate) fn stamp_from_account(request: &DocumentCall) -> v1::StampFromAccount
     }
 }
 
-/// Adds the order, which is all that the two responses differ in.
+/// Converts the response by adding the order id, which is the only difference between the two
+/// types.
 pub(crate) fn with_order(
     order: OrderId,
     response: v1::StampDocumentResponse,

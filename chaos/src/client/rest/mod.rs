@@ -110,7 +110,8 @@ impl Rest {
             Err(error) if error.is_connect() && was_never_sent(&error) => {
                 return Err(Outcome::NotDone { reason: CONNECTION_REFUSED.into() });
             }
-            // That includes a pooled connection that the node closed just as it was picked.
+            // The outcome is unknown even if the node only closed a pooled connection just as the
+            // call picked it.
             Err(error) => return Err(unknown(anyhow::Error::new(error).root_cause())),
         };
         let body = Limited::new(body, limits::MESSAGE_BYTES_MAX)
@@ -151,8 +152,8 @@ fn unknown(why: &dyn Display) -> Outcome {
     Outcome::Unknown { why: format!("REST: {why}").into() }
 }
 
-/// Reads an order to find out whether the node serves REST at its client address. Returns why not.
-/// Any problem details will do, so the node needs no leader.
+/// Reads an order to find out whether the node serves REST at its client address. Returns the
+/// reason if it does not. A well-formed error counts as served, so the node needs no leader.
 pub async fn rest_problem(node: &NodeAddress) -> Option<String> {
     let read = Request::GetOrder { order: [0; 16], consistency: Consistency::Stale };
     let why =

@@ -9,7 +9,7 @@ use crate::convert;
 
 /// Returns the path with its query, and the body of a POST.
 pub(super) fn route(request: &Request) -> (String, Option<Value>) {
-    let of_order = |order, rest: &str| format!("/v1/orders/{}{rest}", order_text(order));
+    let order_path = |order, rest: &str| format!("/v1/orders/{}{rest}", order_text(order));
     match request {
         Request::PlaceOrder { order, account, series, quantity } => {
             let body = json!({
@@ -31,12 +31,12 @@ pub(super) fn route(request: &Request) -> (String, Option<Value>) {
             }
             ("/v1/payments".to_owned(), Some(body))
         }
-        Request::CancelOrder { order } => (of_order(*order, "/cancel"), Some(json!({}))),
-        Request::VoidOrder { order } => (of_order(*order, "/void"), Some(json!({}))),
+        Request::CancelOrder { order } => (order_path(*order, "/cancel"), Some(json!({}))),
+        Request::VoidOrder { order } => (order_path(*order, "/void"), Some(json!({}))),
         Request::StampDocument { order, document } => {
-            (of_order(*order, "/stamps"), Some(json!({ "document_sha256": hex(document) })))
+            (order_path(*order, "/stamps"), Some(json!({ "document_sha256": hex(document) })))
         }
-        Request::GetOrder { order, consistency } => (of_order(*order, query(*consistency)), None),
+        Request::GetOrder { order, consistency } => (order_path(*order, query(*consistency)), None),
         Request::GetPayment { payment, consistency } => {
             let gateway = escaped(&payment.gateway);
             let payment_id = escaped(&payment.payment_id);
@@ -54,7 +54,7 @@ pub(super) fn route(request: &Request) -> (String, Option<Value>) {
                     (format!("/v1/accounts/{}/stamps", escaped(account)), document, reference)
                 }
                 DocumentCall::StampDocument { order, document, reference } => {
-                    (of_order(*order, "/stamps"), document, reference)
+                    (order_path(*order, "/stamps"), document, reference)
                 }
                 DocumentCall::RecordSeal { .. } => unreachable!("seals go over gRPC"),
             };

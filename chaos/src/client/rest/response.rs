@@ -147,6 +147,7 @@ fn result(request: &Request, body: &[u8]) -> Result<Outcome, String> {
             unreachable!("only calls of the public API go through REST: {other:?}")
         }
     };
-    // A success is unknown only if it lacks a message that it must have.
+    // A successful response converts to an unknown outcome only if it lacks a required message, so
+    // it is malformed.
     if let Outcome::Unknown { why } = outcome { Err(why.into()) } else { Ok(outcome) }
 }

@@ -18,8 +18,8 @@ pub struct RestShare {
 impl RestShare {
     /// The transport of the `attempt`-th attempt of a call, from 0.
     ///
-    /// Each attempt has a generator of its own. Retries therefore cross between the protocols, and
-    /// the seed's other choices are the same with and without REST.
+    /// Each attempt has its own random generator. A retry can therefore switch protocols, and the
+    /// seed's other choices are the same with and without REST.
     pub fn transport(self, call: &Call, attempt: u32) -> Transport {
         let Transport::Unary { deadline_on_wire } = call.way else { return call.way };
         let Some((kind, subject)) = identity(call).filter(|_| self.share > Share::default()) else {
@@ -38,7 +38,8 @@ impl RestShare {
 /// that the tool sends only over gRPC.
 fn identity(call: &Call) -> Option<(u8, u64)> {
     let kind = match &call.request {
-        // The provider numbers its sessions as they start. The end of an order id is from the seed.
+        // The provider's session ids depend on timing. Use the end of the order id instead, which
+        // comes from the seed.
         Request::RecordPayment { order, .. } => {
             return Some((0, u64::from_le_bytes(*order.last_chunk()?)));
         }
