@@ -1,5 +1,5 @@
-//! Reading of audit records, for the entries that a restore wrote. The new cluster's log is purged
-//! through them, so no other export has their commands.
+//! Reading of audit records, to obtain the entries that a restore wrote. The new cluster has
+//! already purged those entries from its log, so no other export has their commands.
 
 use std::collections::BTreeMap;
 
@@ -77,7 +77,8 @@ fn hash(exported: &ExportAuditResponse) -> String {
     blake3::hash(&exported.record).to_hex().to_string()
 }
 
-/// A drill opens its series long before the disaster, so its restore has none to open.
+/// Converts a command that a restore wrote. `OpenSeries` is not handled, because a drill opens its
+/// series long before the disaster, and the restore therefore never has to open one.
 fn logged(stored: storage::Command) -> anyhow::Result<admin::LoggedCommand> {
     let command = match stored.command {
         Some(Stored::RecordRestore(restore)) => Logged::RecordRestore(admin::RecordRestore {

@@ -44,7 +44,8 @@ pub fn save_books<'a>(node: &'a Node, folder: &'a RunFolder) -> BoxFuture<'a, an
     })
 }
 
-/// Each of these has ended by ledger time or has no end, so reading it adds nothing to the log.
+/// The periods to read: yesterday, from today on, and from tomorrow on. Each has either ended by
+/// ledger time or has no end, so reading it adds nothing to the log.
 fn periods(ledger_time_ms: i64) -> [GetBooksRequest; 3] {
     let day = |days_ahead: i64| {
         let in_jakarta_ms = ledger_time_ms + (7 + 24 * days_ahead) * HOUR_MS;
@@ -60,7 +61,7 @@ fn periods(ledger_time_ms: i64) -> [GetBooksRequest; 3] {
     ]
 }
 
-/// The read needs a leader, so it is repeated through an election.
+/// Reads the books. The read needs a leader, so it is retried during an election.
 async fn read(node: &Node, request: GetBooksRequest) -> Result<GetBooksResponse, Status> {
     let address = node.address();
     let mut client = BookServiceClient::new(channel(&address.admin, &address.door));

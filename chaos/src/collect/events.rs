@@ -76,7 +76,8 @@ impl EventTail {
     pub fn finish(mut self, cluster: &Cluster, index: u64) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
             for node in cluster.nodes() {
-                // The reader may be far behind, so it stays with a node for as long as it advances.
+                // The reader may be far behind, so keep reading from one node while that makes
+                // progress.
                 let mut before = None;
                 while self.next.from_index <= index
                     && before.replace(self.next.from_index) < Some(self.next.from_index)
@@ -101,7 +102,8 @@ impl EventTail {
         let opening = admin.watch_ledger(self.next.clone());
         let Ok(Ok(answers)) = timeout(ADMIN_DEADLINE, opening).await else { return Ok(()) };
         let mut answers = answers.into_inner();
-        // Progress marks arrive every few seconds. Without one, the node is paused or partitioned.
+        // A healthy node sends a progress message every few seconds. If none arrives, the node is
+        // paused or partitioned.
         while self.next.from_index <= index
             && let Ok(Ok(Some(answer))) =
                 timeout(limits::WATCH_IDLE_TIMEOUT, answers.message()).await

@@ -46,9 +46,9 @@ fn interval(period: Duration) -> tokio::time::Interval {
     interval
 }
 
-/// Makes a possibly corrupt node return its whole ledger and log. If it cannot read something, it
-/// exits, which ends this call. The digest and the entries that it does return are checked like any
-/// replica's, by V13 and V16.
+/// Makes a possibly corrupt node return its whole ledger and log. If the node cannot read
+/// something, it exits, which ends this call. V13 and V16 check the digest and the entries that it
+/// does return, as they do for any replica.
 ///
 /// # Errors
 /// The history or `log.bin` cannot be written.

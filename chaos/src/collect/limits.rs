@@ -9,18 +9,21 @@ pub const WATCH_IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 pub const DIGEST_INTERVAL: Duration = Duration::from_millis(500);
 /// The history keeps the digest of every n-th log index: enough to compare, and cheap to write.
 pub const DIGEST_STRIDE: u64 = 4;
-/// Time for a replica to send the next part of a scan. It reads its whole ledger before the first.
+/// Time for a replica to send the next part of a scan. It is long because the replica reads its
+/// whole ledger before it sends the first part.
 pub const SCAN_DEADLINE: Duration = Duration::from_secs(120);
 /// Pause before a failed read is repeated. It is shorter than an election.
 pub(crate) const READ_RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Time for one page of a read-back. It outlasts several elections.
 pub(crate) const READ_BACK_DEADLINE: Duration = Duration::from_secs(30);
-/// Records in one such page: the most that the protocol allows.
+/// Records in one page of a read-back: the most that the protocol allows.
 pub(crate) const READ_BACK_PAGE_RECORDS: u32 = 1_000;
-/// Keys that each kind of look-up reads on each node. All kinds take about a thousand calls.
+/// Keys that each kind of look-up reads on each node. Together, the kinds make about a thousand
+/// calls.
 pub(crate) const READ_BACK_KEYS_MAX: usize = 100;
-/// Records of a list up to which a wrong one is named. Their words take a few megabytes.
+/// The length of a list up to which a report can name the wrong record. The descriptions of this
+/// many records take a few megabytes.
 pub(crate) const READ_BACK_NAMED_ROWS_MAX: usize = 20_000;
 
 /// Sampling interval of the nodes' resource use.

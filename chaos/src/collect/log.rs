@@ -4,7 +4,7 @@
 //! end, every node exports all that it still holds. An index then appears more than once in the
 //! file, and the checker requires its entries to be equal.
 //!
-//! A live drill exports only the entries of its own time, and no node purges those.
+//! A live drill exports only the entries that were written while it ran, and no node purges those.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -154,7 +154,8 @@ impl LogTail {
                     match read {
                         Ok(()) if self.next_index > next_index => break,
                         Ok(()) => {}
-                        // The next node may be up, or reach back further.
+                        // Try the next node, which may be up, or may not have purged these entries
+                        // yet.
                         Err(ReadError::Node(error)) => self.last_error = Some(error),
                         Err(ReadError::File(error)) => {
                             return Err(error).context("writing log.bin");
@@ -173,7 +174,8 @@ impl LogTail {
     pub fn finish(mut self, cluster: &Cluster, index: u64) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
             if cluster.live().is_some() {
-                // This log never ends, and the events reach only this far.
+                // A live cluster's log keeps growing, and the events were collected only up to
+                // `index`.
                 self.last_index = index;
             }
             for node in cluster.nodes() {

@@ -84,8 +84,9 @@ pub async fn recorded_status(
         .await
 }
 
-/// Records a status that notes a repair in the node's log. One whose only cause is a restart is not
-/// listed, and can end between two samples.
+/// Records a status sample which says that the node has logged a repair. Sampling alone could miss
+/// a repair whose only cause is a restart, because the status does not list it and it can end
+/// between two samples.
 pub async fn record_logged_repair(node: &Node, recorder: &Recorder) -> Result<(), HistoryClosed> {
     let record = |status: &GetStatusResponse| {
         let mut sample = sample(node.id(), status, recorder.now_ns());
@@ -95,8 +96,9 @@ pub async fn record_logged_repair(node: &Node, recorder: &Recorder) -> Result<()
     in_turn(&node.sampling, node.status_patiently(), record).await.map(drop)
 }
 
-/// The checker takes a node's samples to be in the order in which the node made them. The responses
-/// to overlapping calls can arrive in any order, so one call runs at a time.
+/// Runs one status call at a time for a node. The checker assumes that samples are recorded in the
+/// order in which the node made them, but the responses to overlapping calls can arrive in any
+/// order.
 async fn in_turn<T>(
     turn: &Mutex<()>,
     call: impl Future<Output = Option<T>>,
@@ -173,7 +175,7 @@ async fn sample_digests(
             digest,
         })?;
     }
-    // A restarted node may be behind this index. It is still asked from here.
+    // The index never moves back, even if a restarted node is now behind it.
     Ok(newest.map_or(from_index, |newest| newest + 1))
 }
 

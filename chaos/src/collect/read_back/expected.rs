@@ -1,7 +1,8 @@
 //! Derivation of the rows that each list and look-up must return, in one pass over a scan.
 //!
-//! Each method keeps the keys with the lowest hashes. A key that is kept in the end was kept from
-//! its first record on, so its rows are complete.
+//! For each method, the sample consists of the keys with the lowest hashes. A key that leaves the
+//! sample never returns. So a key in the final sample has been there since its first record, and
+//! its rows are complete.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -27,7 +28,8 @@ pub(super) struct Expected {
     samples: BTreeMap<&'static str, Sample>,
     /// The account of each order whose stamps may be listed. A stamping names only its order.
     accounts: BTreeMap<String, String>,
-    /// The used stamps of those orders by serial, each with its account. Their seals come later.
+    /// The used stamps of the orders in `accounts`, by serial, each with its account. They are held
+    /// here until their seals arrive later in the scan.
     stamps: BTreeMap<(String, u64), (String, UsedStamp)>,
 }
 
@@ -93,7 +95,7 @@ impl Expected {
         }
     }
 
-    /// A scan has its orders before its stampings, and those before its seals.
+    /// Adds one item. This relies on a scan listing orders first, then stampings, and then seals.
     fn add_item(&mut self, item: Item) {
         match item {
             Item::Header(header) => self.totals = header.totals.unwrap_or_default(),
@@ -109,7 +111,7 @@ impl Expected {
                     }
                 }
             }
-            // No index leads to these.
+            // These records have no index to check.
             Item::Series(_) | Item::Policy(_) | Item::Correction(_) | Item::Approval(_) => {}
         }
     }
@@ -119,7 +121,8 @@ impl Expected {
         self.add(Lookup::Orders, &row);
         self.add(Lookup::NewestOrders, &row);
         self.add(Lookup::AccountOrders(order.account_id.clone()), &row);
-        // After a restore, a stamping may have replaced the first serial.
+        // Only unused orders are checked, because after a restore a stamping may have replaced the
+        // first serial.
         if order.serials.is_some() && order.stamped == 0 {
             self.add(Lookup::Holder(order.order_id.clone()), &row);
         }
@@ -172,7 +175,7 @@ impl Expected {
 
     fn add_stamp(&mut self, account: String, stamp: UsedStamp) {
         let row = rows::stamp(&stamp);
-        // An account that has left the sample lacks its later orders.
+        // Skip an account that has left the sample, because its later orders were not kept.
         let Some(all) = self.sample(Lookup::AccountStamps(account.clone())) else { return };
         all.add(row.clone());
         let reference = stamp.document_ref;

@@ -10,7 +10,8 @@ pub(super) enum Lookup {
     Orders,
     Payments,
     UnpaidRefunds,
-    /// The clerk's list, with the refunds that it counts as passed over or withheld.
+    /// The clerk's list of refunds due. Its length includes the refunds that it reports as skipped
+    /// or held.
     RefundsDue,
     NewestOrders,
     NewestPayments,
@@ -21,13 +22,14 @@ pub(super) enum Lookup {
     Balance(String),
     /// The payments for this order that issued nothing. Only they have index entries.
     UnappliedPayments(String),
-    /// This order, and the holder of its first serial.
+    /// This order, and a check that its first serial verifies as belonging to it.
     Holder(String),
     Alias {
         gateway: String,
         alias: String,
     },
-    /// The stamps on this document, each of which must verify with it and with its sealed files.
+    /// The stamps on this document. Each stamp must verify with the document and with each of its
+    /// sealed files.
     Document {
         account: String,
         digest: Vec<u8>,
@@ -82,7 +84,8 @@ impl Lookup {
         }
     }
 
-    /// The console's lists do not serve the ledger of a drill.
+    /// Whether this is one of the console's lists, which cannot read a live drill's separate
+    /// ledger.
     pub(super) const fn needs_real_ledger(&self) -> bool {
         matches!(
             self,

@@ -1,9 +1,10 @@
 //! Read-back of one replica: its lists and indexes must return the records of its scan.
 //!
-//! The checker compares the scan with every acknowledged write, and the books with the log. So what
-//! agrees with those two agrees with the responses. Lists of the whole ledger are read in full.
-//! Look-ups by key take a call each, so each node gets another sample of them. The node itself has
-//! compared every index entry with its records for the header of the scan.
+//! The checker compares the scan with every acknowledged write, and the books with the log. A list
+//! that agrees with the scan and the books therefore also agrees with the responses. Lists of the
+//! whole ledger are read in full. A look-up by key takes one call, so only a sample of the keys is
+//! read, and each node gets a different sample. The node itself has already compared every index
+//! entry with its records, to produce the scan's header.
 
 mod expected;
 mod lookup;

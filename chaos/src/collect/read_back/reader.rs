@@ -64,7 +64,7 @@ impl Reader {
         }
     }
 
-    /// A list needs a leader, so the call is repeated through an election.
+    /// Reads one page. A list needs a leader, so the call is retried during an election.
     async fn page(&self, lookup: &Lookup, token: &str) -> Result<RowPage, Status> {
         loop {
             match self.call(lookup, token.to_owned()).await {
@@ -237,7 +237,8 @@ impl Reader {
         Ok(RowPage::new(found, String::new()))
     }
 
-    /// If the request names a document, it also verifies each stamp on that.
+    /// Lists an account's stamps. If the request names a document, each stamp is also verified with
+    /// that document and with its sealed files.
     async fn stamps(&self, request: v1::ListAccountStampsRequest) -> Result<RowPage, Status> {
         let document = request.document_sha256.clone();
         let mut service = DocumentServiceClient::new(self.client.clone());

@@ -1,4 +1,5 @@
-//! Multisets of records, in the words with which a difference is reported.
+//! Multisets of records. Each record is represented by the text with which a difference is
+//! reported.
 //!
 //! A row leaves out what changes with time alone, such as whether an unpaid order has expired.
 
@@ -13,12 +14,13 @@ use crate::limits;
 /// A record and how often it occurs, or the name of a sum and its value.
 pub(super) type Row = (String, i64);
 
-/// A sum of hashes decides whether two are equal, so a list of any length takes bounded memory.
+/// A multiset of rows. Two multisets are compared by the sums of their rows' hashes, so a list of
+/// any length takes bounded memory.
 #[derive(Debug, Default)]
 pub(super) struct Rows {
     total: i64,
     hash_sum: u64,
-    /// The first rows, with which a difference can be named.
+    /// The first rows, which are kept so that a report can name the row that differs.
     named: BTreeMap<String, i64>,
 }
 
@@ -41,7 +43,8 @@ impl Rows {
         self.named.get(text).copied().unwrap_or_default()
     }
 
-    /// Returns the rest of a sentence whose subject is the call that returned these rows.
+    /// Describes how these rows differ from `expected`, such as "lacks order …". The caller puts
+    /// the look-up's name in front.
     pub(super) fn difference_from(&self, expected: &Self) -> Option<String> {
         if self.hash_sum == expected.hash_sum {
             return None;
@@ -62,7 +65,7 @@ impl Rows {
     }
 }
 
-/// It is the same in every process of one build.
+/// A hash that is the same in every process of one build.
 pub(super) fn hash(value: &impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
