@@ -33,15 +33,16 @@ const SEALER: &str = "sealer";
 #[derive(Clone)]
 pub struct Authority {
     folder: PathBuf,
-    /// Its own certificate.
+    /// The CA's own certificate.
     pem: String,
     has_portals: bool,
 }
 
 impl Authority {
     fn client_folder(&self, role: Role) -> PathBuf {
-        // The shared connections carry the calls of all portals. Only an admin may make those
-        // without taking the orders into a quota of its own.
+        // The shared connections carry the calls of all portals. They use the admin's certificate,
+        // because with a portal's certificate every order would count against that one portal's
+        // quota.
         let role = if self.has_portals && role == Role::Portal { Role::Admin } else { role };
         self.folder.join(format!("{}-{}", role.name(), caller_name(role)))
     }
@@ -52,7 +53,8 @@ impl Authority {
         Ok([portal?, clerk?, second_clerk?, admin?])
     }
 
-    /// An admin of this CA, which trusts the servers of the `trusted` ones. It is never renewed.
+    /// Returns an admin identity that this CA issued. The identity trusts servers whose
+    /// certificates come from the `trusted` CAs, and is never renewed.
     pub fn admin(&self, trusted: &[&Self]) -> anyhow::Result<Identity> {
         Ok(Identity::local_admin(watch::channel(self.configs(trusted)?).1))
     }
@@ -66,14 +68,15 @@ fn bundle(authorities: &[&Authority]) -> String {
     authorities.iter().map(|authority| authority.pem.as_str()).collect()
 }
 
-/// The means to run `stampede cert`.
+/// Everything that is needed to run `stampede cert`.
 struct Issuer {
     program: PathBuf,
     cluster_name: String,
     nodes: u16,
     has_portals: bool,
     has_sealers: bool,
-    /// The run folder, which as their working directory identifies the commands as part of the run.
+    /// The run folder. The commands run in it, so that the clean-up recognises them as part of the
+    /// run.
     run: PathBuf,
     journal: Journal,
 }
@@ -177,7 +180,7 @@ impl Certificates {
         })
     }
 
-    /// The tool as an admin, with its current certificates.
+    /// The identity with which the tool calls as an admin. It always has the current certificates.
     pub(crate) fn identity(&self) -> Identity {
         Identity::local_admin(self.configs.subscribe())
     }
@@ -236,7 +239,7 @@ fn copy_pair(from: &Path, to: &Path) -> anyhow::Result<()> {
         .try_for_each(|name| replace(to, name, &fs::read_to_string(from.join(name))?))
 }
 
-/// Replaces a file by renaming a complete one, which only its owner can read.
+/// Replaces a file atomically, by a rename. Only the owner can read the new file.
 fn replace(folder: &Path, name: &str, text: &str) -> anyhow::Result<()> {
     fs::create_dir_all(folder)?;
     let file = tempfile::NamedTempFile::new_in(folder)?;

@@ -25,7 +25,8 @@ use crate::limits;
 
 /// How often to check whether a killed node still responds.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// Room for a refusal by Kubernetes, which lists every rule that is violated.
+/// The most output that an error quotes. A refusal by Kubernetes is long, because it lists every
+/// violated rule.
 const QUOTED_CHARS_MAX: usize = 2_000;
 
 /// Runs commands, possibly concurrently, and appends their output to one file in the run folder.
@@ -35,13 +36,13 @@ pub(crate) struct Runner {
     pub(crate) journal: Journal,
 }
 
-/// Ends the children of a command that was abandoned, so that its fault cannot take effect after
-/// the undo.
-struct KilledGroup(Option<Pid>);
+/// Kills the process group of an abandoned command. Otherwise a child of the command could inject
+/// the fault after the undo has run.
+struct KillGroupOnDrop(Option<Pid>);
 
-impl Drop for KilledGroup {
+impl Drop for KillGroupOnDrop {
     fn drop(&mut self) {
-        // An error means that they have all exited.
+        // An error means that every process of the group has already exited.
         let _gone = self.0.map(|group| killpg(group, Signal::SIGKILL));
     }
 }
@@ -66,15 +67,17 @@ impl Runner {
             .stdin(Stdio::null())
             .stdout(printed.try_clone()?)
             .stderr(printed)
-            // Out of reach of the Ctrl-C that ends the tool.
+            // A separate process group does not receive the Ctrl-C that ends the tool.
             .process_group(0)
             .kill_on_drop(true)
             .spawn()
             .with_context(|| format!("starting the command `{shown}`"))?;
         let mut unfinished =
-            KilledGroup(child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw));
+            KillGroupOnDrop(child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw));
         let ended = tokio::time::timeout(COMMAND_DEADLINE, child.wait()).await;
-        unfinished.0.take_if(|_| ended.is_ok());
+        if ended.is_ok() {
+            unfinished.0 = None;
+        }
         let limit_s = COMMAND_DEADLINE.as_secs();
         let log = self.output_path.display();
         let see = || format!("see {log}{}", self.last_line_after(start));
@@ -85,8 +88,9 @@ impl Runner {
         Ok(())
     }
 
-    /// Quotes the end of the file, because a drill's pod may not keep it. The line may be that of
-    /// another command of the same fault.
+    /// Quotes the last line of the output file for an error message, because the file may be lost
+    /// with the drill's pod. Commands run concurrently, so the line may come from another command
+    /// of the same fault.
     fn last_line_after(&self, start: usize) -> String {
         let printed = std::fs::read(&self.output_path).unwrap_or_default();
         let printed = String::from_utf8_lossy(printed.get(start..).unwrap_or_default());
@@ -102,25 +106,25 @@ impl Runner {
     pub(crate) async fn run_with_undo(
         &self,
         line: &[String],
-        recall: &UndoCommand,
+        undo: &UndoCommand,
     ) -> anyhow::Result<()> {
-        self.mark_pending(recall)?;
+        self.mark_pending(undo)?;
         self.run(line).await
     }
 
     /// # Errors
     /// As [`Self::run`], or the undo journal cannot be written.
-    pub(crate) async fn undo(&self, recall: &UndoCommand) -> anyhow::Result<()> {
-        self.run(&recall.command).await?;
-        self.mark_undone(recall)
+    pub(crate) async fn undo(&self, undo: &UndoCommand) -> anyhow::Result<()> {
+        self.run(&undo.command).await?;
+        self.mark_undone(undo)
     }
 
-    pub(crate) fn mark_pending(&self, recall: &UndoCommand) -> anyhow::Result<()> {
-        self.journal.will(&Undo::Recall(recall.clone())).context("writing the undo journal")
+    pub(crate) fn mark_pending(&self, undo: &UndoCommand) -> anyhow::Result<()> {
+        self.journal.will(&Undo::Recall(undo.clone())).context("writing the undo journal")
     }
 
-    pub(crate) fn mark_undone(&self, recall: &UndoCommand) -> anyhow::Result<()> {
-        self.journal.done(&Undo::Recall(recall.clone())).context("writing the undo journal")
+    pub(crate) fn mark_undone(&self, undo: &UndoCommand) -> anyhow::Result<()> {
+        self.journal.done(&Undo::Recall(undo.clone())).context("writing the undo journal")
     }
 }
 
@@ -129,11 +133,11 @@ pub struct Commands {
     pub(crate) runner: Runner,
     /// `kill`, and `start` to undo it.
     kill: Option<UndoableCommand>,
-    /// `stop`, and the same `start`.
+    /// `stop`, and `start` to undo it.
     stop: Option<UndoableCommand>,
     /// `pause`, and `resume` to undo it.
     pause: Option<UndoableCommand>,
-    /// It was paused and not resumed.
+    /// The node was paused and has not been resumed.
     is_paused: AtomicBool,
 }
 
@@ -143,30 +147,30 @@ impl Commands {
         Self { runner, kill, stop, pause, is_paused: AtomicBool::new(false) }
     }
 
-    pub(crate) async fn start(&self, life: &ProcessState) -> anyhow::Result<()> {
+    pub(crate) async fn start(&self, state: &ProcessState) -> anyhow::Result<()> {
         let (_, start) = self.kill.as_ref().context("the cluster file has no command for start")?;
         self.runner.undo(start).await?;
-        life.record_start(0)
+        state.record_start(0)
     }
 
-    pub(crate) async fn kill(&self, life: &ProcessState) -> anyhow::Result<bool> {
-        self.terminate(life, "kill", self.kill.as_ref()).await
+    pub(crate) async fn kill(&self, state: &ProcessState) -> anyhow::Result<bool> {
+        self.terminate(state, "kill", self.kill.as_ref()).await
     }
 
     /// The process counts as exited once the node stops responding, or a different process
     /// responds.
     async fn terminate(
         &self,
-        life: &ProcessState,
+        state: &ProcessState,
         name: &str,
         command: Option<&UndoableCommand>,
     ) -> anyhow::Result<bool> {
-        if !life.is_running() {
+        if !state.is_running() {
             return Ok(false);
         }
         let (line, start) =
             command.with_context(|| format!("the cluster file has no command for {name}"))?;
-        life.expect_exit(true);
+        state.expect_exit(true);
         let begun = Instant::now();
         self.runner.run_with_undo(line, start).await?;
         if self.swap_paused(false)
@@ -175,12 +179,12 @@ impl Commands {
             // The exit has ended the pause too.
             self.runner.mark_undone(resume)?;
         }
-        tokio::spawn(wait_for_exit(life.clone(), begun));
+        tokio::spawn(wait_for_exit(state.clone(), begun));
         Ok(true)
     }
 
-    pub(crate) async fn pause(&self, life: &ProcessState) -> anyhow::Result<bool> {
-        if !life.is_running() {
+    pub(crate) async fn pause(&self, state: &ProcessState) -> anyhow::Result<bool> {
+        if !state.is_running() {
             return Ok(false);
         }
         let (pause, resume) =
@@ -216,20 +220,21 @@ impl Node {
     }
 }
 
-/// `begun` is when the command began. A supervisor may have restarted the node since.
-async fn wait_for_exit(life: ProcessState, begun: Instant) {
+/// Waits until the node stops responding or a newer process responds, and records the exit. A
+/// process is newer if it started after `begun`, the start of the command.
+async fn wait_for_exit(state: ProcessState, begun: Instant) {
     let mut missed_polls = 0;
     while missed_polls < limits::MISSED_POLLS_UNTIL_DOWN {
-        let status = fetch_status(life.admin()).await;
-        let is_another = |uptime_ms| u128::from(uptime_ms) < begun.elapsed().as_millis();
+        let status = fetch_status(state.admin()).await;
+        let is_new_process = |uptime_ms| u128::from(uptime_ms) < begun.elapsed().as_millis();
         match status {
-            Some(status) if is_another(status.uptime_ms) => break,
+            Some(status) if is_new_process(status.uptime_ms) => break,
             Some(_) => missed_polls = 0,
             None => missed_polls += 1,
         }
         sleep(POLL_INTERVAL).await;
     }
-    life.record_exit(Exit::UNKNOWN, || ());
+    state.record_exit(Exit::UNKNOWN, || ());
 }
 
 #[cfg(test)]
@@ -248,9 +253,9 @@ mod tests {
         let printed = folder.path().join("commands.log");
         let journal = Journal::create(folder.path()).unwrap();
         let runner = Runner { output_path: printed.clone(), journal };
-        let recall = UndoCommand { what: "the kill of node 1".into(), command: line(&["true"]) };
+        let undo = UndoCommand { what: "the kill of node 1".into(), command: line(&["true"]) };
         let error = runner
-            .run_with_undo(&line(&["sh", "-c", "echo half; exit 3"]), &recall)
+            .run_with_undo(&line(&["sh", "-c", "echo half; exit 3"]), &undo)
             .await
             .unwrap_err();
         assert!(
@@ -260,7 +265,7 @@ mod tests {
         );
         assert_eq!(std::fs::read_to_string(&printed).unwrap(), "half\n");
         assert_eq!(undo::pending(folder.path()).unwrap().len(), 1, "it may have had its effect");
-        runner.undo(&recall).await.unwrap();
+        runner.undo(&undo).await.unwrap();
         assert!(undo::pending(folder.path()).unwrap().is_empty());
     }
 

@@ -104,8 +104,9 @@ pub(crate) fn provider_settings(
     })
 }
 
-/// Renders a node's configuration. `overrides` win key by key. `dial` returns the address at which
-/// this node calls a peer, if that differs from the peer's own. `data` is the data directory.
+/// Renders a node's configuration. Each key in `overrides` replaces the generated key. `dial`
+/// returns the address at which this node calls a peer, if the peer's own address is not to be
+/// used. `data` is the data directory.
 pub(crate) fn node_file(
     member: &Member,
     members: &[Member],
@@ -134,8 +135,8 @@ pub(crate) fn node_file(
         ],
     );
     section("cluster", &[("name", "drill".into())]);
-    // A node listens beyond loopback only with `insecure`. In its own namespace, only its peers can
-    // reach it.
+    // A node listens beyond loopback only with `insecure`. The setting is safe here, because such a
+    // node has its own network namespace, where only its peers can reach it.
     section("security", &[("insecure", (!member.host.is_loopback()).into())]);
     section("serials", &[("key_file", text(&secrets.serial_key)?.into())]);
     section(

@@ -29,7 +29,7 @@ use super::live::drain;
 /// A command line, and the command that undoes it.
 pub(crate) type UndoableCommand = (Vec<String>, UndoCommand);
 
-/// The placeholders of `impair`, which stay until a fault fires.
+/// The placeholders of the `impair` command. They are expanded only when a fault fires.
 pub(crate) const NETEM: &str = "{netem}";
 pub(crate) const SECONDS: &str = "{seconds}";
 
@@ -89,7 +89,7 @@ pub struct ClusterFile {
     /// The text, with absolute paths to the credentials, so that a copy works in any folder.
     pub text: String,
     pub name: String,
-    /// Only a cluster without drill ledgers needs it, and `gateways` too.
+    /// The serial key and `gateways` are needed only for a cluster without drill ledgers.
     pub serial_key: Option<String>,
     pub gateways: Option<GatewaySecrets>,
     /// False if the client addresses pass only gRPC, as behind some proxies.
@@ -182,8 +182,8 @@ impl ClusterFile {
         })
     }
 
-    /// As [`Self::load`], without the secrets. Most of a clean-up needs no credentials either, so
-    /// any that cannot be read are left out.
+    /// As [`Self::load`], but does not read the serial key or the gateways' secrets. Unreadable
+    /// credentials are no error, because most of a clean-up works without them.
     pub fn load_for_clean_up(path: &Path) -> anyhow::Result<Self> {
         let read = || {
             Self::parse_for_clean_up(
@@ -219,15 +219,15 @@ impl ClusterFile {
     /// The undo commands that this file authorises.
     #[must_use]
     pub fn confirmed(&self) -> ConfirmedCommands {
-        let of_nodes = self.nodes.iter().flat_map(|node| node.kill.iter().chain(&node.pause));
-        let all = of_nodes.chain(self.cuts.values()).chain(self.impairments.values());
-        let mut confirmed = all.map(|(_, recall)| recall.command.clone()).collect();
+        let node_commands = self.nodes.iter().flat_map(|node| node.kill.iter().chain(&node.pause));
+        let all = node_commands.chain(self.cuts.values()).chain(self.impairments.values());
+        let mut confirmed = all.map(|(_, undo)| undo.command.clone()).collect();
         self.nodes.iter().for_each(|node| drain::confirm_undo(&node.address, &mut confirmed));
         confirmed
     }
 
-    /// Gives a scenario for three nodes the size of a larger cluster, if each of its faults hits
-    /// one node or all. Any other scenario is returned unchanged.
+    /// Resizes a three-node scenario to fit a larger cluster, provided that each of its faults hits
+    /// either one node or all nodes. Any other scenario is returned unchanged.
     #[must_use]
     pub fn resized(&self, mut scenario: Scenario) -> Scenario {
         let suits_any_size = |kind: FaultKind| {
@@ -267,7 +267,8 @@ impl ClusterFile {
             "the scenario is for {wanted} nodes, but this cluster file has {nodes}"
         );
         let share = scenario.traffic.shares.through_webhook;
-        // A live drill does without webhooks if it must.
+        // A file without a serial key is for a live drill, which skips webhooks if it cannot send
+        // them.
         if share > Share::default() && self.serial_key.is_some() {
             ensure!(
                 self.gateways.is_some(),
@@ -275,16 +276,16 @@ impl ClusterFile {
                  midtrans_keys_file and xendit_tokens_file: add them, or remove serial_key_file \
                  for a live drill"
             );
-            let silent = self
+            let node_without_webhook = self
                 .nodes
                 .iter()
                 .find(|node| node.address.webhook.is_empty())
                 .map(|node| node.address.node);
             ensure!(
-                silent.is_none(),
+                node_without_webhook.is_none(),
                 "traffic.shares.through_webhook is {share}, but node {} has no webhook address in \
                  this cluster file",
-                silent.unwrap_or_default()
+                node_without_webhook.unwrap_or_default()
             );
         }
         ensure!(
@@ -307,10 +308,10 @@ impl ClusterFile {
     }
 
     fn check_supported(&self, kind: FaultKind) -> anyhow::Result<()> {
-        let has = |of: fn(&ExternalNode) -> &Option<UndoableCommand>| {
-            self.nodes.iter().all(|node| of(node).is_some())
+        let has = |command: fn(&ExternalNode) -> &Option<UndoableCommand>| {
+            self.nodes.iter().all(|node| command(node).is_some())
         };
-        let (is_there, commands) = match kind.effect() {
+        let (has_commands, commands) = match kind.effect() {
             FaultEffect::Ends if kind.is_orderly() => (has(|node| &node.stop), "stop"),
             FaultEffect::Ends => (has(|node| &node.kill), "kill and start"),
             FaultEffect::Pauses => (has(|node| &node.pause), "pause and resume"),
@@ -324,7 +325,7 @@ impl ClusterFile {
             _ => bail!("{} is supported only on nodes that the tool starts itself", kind.name()),
         };
         ensure!(
-            is_there,
+            has_commands,
             "this cluster file has no command for {commands}, which {} needs",
             kind.name()
         );
@@ -332,7 +333,7 @@ impl ClusterFile {
     }
 }
 
-/// What the tool presents to the nodes.
+/// The credentials that the tool presents to the nodes.
 #[derive(Default)]
 struct Credentials {
     tls: Option<Arc<ClientConfig>>,
@@ -401,8 +402,8 @@ fn read_tls(folder: &Path) -> anyhow::Result<Arc<ClientConfig>> {
     let file = folder.join("ca.crt");
     let authorities =
         std::fs::read_to_string(&file).with_context(|| format!("reading {}", file.display()))?;
-    let has_own = ["tls.crt", "tls.key"].iter().any(|name| folder.join(name).exists());
-    client_config(&authorities, has_own.then_some(folder))
+    let has_client_certificate = ["tls.crt", "tls.key"].iter().any(|name| folder.join(name).exists());
+    client_config(&authorities, has_client_certificate.then_some(folder))
         .with_context(|| folder.display().to_string())
 }
 
@@ -425,14 +426,15 @@ fn external_node(
 ) -> anyhow::Result<ExternalNode> {
     let id = node.id;
     let values = placeholders("", node);
-    let taken =
+    let command_pair =
         |names: [&str; 2], does: &Option<Template>, undoes: &Option<Template>, what: &str| {
             undoable_command(names, [does, undoes], &values, format!("{what} of node {id}"))
         };
     let address = |name: &str, address: &str| {
         checked_address(address).with_context(|| format!("nodes.{name} of node {id}"))
     };
-    // After a kill and after a stop, the journal has the same step.
+    // A stop is undone by the same `start` command as a kill, so both write the same step to the
+    // undo journal.
     let start = commands.stop.as_ref().and(commands.start.clone());
     Ok(ExternalNode {
         address: NodeAddress {
@@ -447,9 +449,9 @@ fn external_node(
                 .unwrap_or_default(),
             door: credentials.dialer(node)?,
         },
-        kill: taken(["kill", "start"], &commands.kill, &commands.start, "the kill")?,
-        stop: taken(["stop", "start"], &commands.stop, &start, "the kill")?,
-        pause: taken(["pause", "resume"], &commands.pause, &commands.resume, "the pause")?,
+        kill: command_pair(["kill", "start"], &commands.kill, &commands.start, "the kill")?,
+        stop: command_pair(["stop", "start"], &commands.stop, &start, "the kill")?,
+        pause: command_pair(["pause", "resume"], &commands.pause, &commands.resume, "the pause")?,
     })
 }
 
@@ -466,13 +468,13 @@ fn link_commands(
         }
         let values =
             [placeholders("from", from), placeholders("to", to)].into_iter().flatten().collect();
-        let taken = undoable_command(
+        let command_pair = undoable_command(
             names,
             pair,
             &values,
             format!("the {noun} from node {} to node {}", from.id, to.id),
         )?;
-        links.extend(taken.map(|taken| ((from.id, to.id), taken)));
+        links.extend(command_pair.map(|command_pair| ((from.id, to.id), command_pair)));
     }
     Ok(links)
 }
@@ -490,16 +492,16 @@ fn placeholders(side: &str, node: &NodeEntry) -> BTreeMap<String, String> {
 /// Expands a command and its undo command.
 fn undoable_command(
     names: [&str; 2],
-    [one, other]: [&Option<Template>; 2],
+    [inject, undo]: [&Option<Template>; 2],
     values: &BTreeMap<String, String>,
     what: String,
 ) -> anyhow::Result<Option<UndoableCommand>> {
     let [does, undoes] = names;
     ensure!(
-        one.is_some() == other.is_some(),
+        inject.is_some() == undo.is_some(),
         "commands.{does} and commands.{undoes}: give both or neither, because one undoes the other"
     );
-    let (Some(one), Some(other)) = (one, other) else { return Ok(None) };
+    let (Some(inject), Some(undo)) = (inject, undo) else { return Ok(None) };
     let line = |name: &str, template: &Template| {
         ensure!(!template.is_empty(), "commands.{name} is empty");
         let kept = [NETEM, SECONDS].into_iter().filter(|_| name == "impair");
@@ -511,9 +513,9 @@ fn undoable_command(
             template.iter().map(|word| expand(word, &values)).collect::<anyhow::Result<Vec<_>>>();
         words.with_context(|| format!("commands.{name}, for {what}"))
     };
-    let one = line(does, one)?;
-    let command = line(undoes, other)?;
-    Ok(Some((one, UndoCommand { what, command })))
+    let inject = line(does, inject)?;
+    let command = line(undoes, undo)?;
+    Ok(Some((inject, UndoCommand { what, command })))
 }
 
 fn expand(word: &str, values: &BTreeMap<String, String>) -> anyhow::Result<String> {
@@ -542,7 +544,8 @@ fn expand(word: &str, values: &BTreeMap<String, String>) -> anyhow::Result<Strin
     Ok(whole + rest)
 }
 
-/// Checks only the form. A name is resolved at each connect.
+/// Checks only that the address has the form `host:port`. The host is resolved for each new
+/// connection.
 fn checked_address(address: &str) -> anyhow::Result<String> {
     let is_valid = |parsed: Authority| {
         parsed.port_u16().is_some() && !parsed.host().is_empty() && !address.contains('@')
@@ -573,7 +576,7 @@ mod tests {
                            'midtrans.keys'\nxendit_tokens_file = 'xendit.tokens'\n";
 
     /// Loads `text` from a folder that has the files of [`SECRETS`]. The examples' certificates are
-    /// left out, because only the product makes any.
+    /// left out, because only the `stampede` program can create them.
     fn read(text: &str) -> anyhow::Result<ClusterFile> {
         let text = text.replace("tls_dir = \"certs/drill-weekly\"", "");
         let folder = tempfile::tempdir().unwrap();

@@ -88,18 +88,17 @@ pub struct Cluster {
     certificates: Option<Certificates>,
     serial_key: String,
     gateways: GatewaySecrets,
-    /// The cluster's name.
     name: String,
     /// Set if the drill has a ledger of its own.
     live: Option<LiveFacts>,
     /// Whether the scenario uses the nodes' `drill-controls`.
     uses_drill_controls: bool,
-    /// Only in a disaster with a complication.
+    /// The spare nodes, which exist only in a disaster with a complication.
     spare: OnceLock<Spare>,
     sealers: OnceLock<sealers::Sealers>,
     /// Keeps other drills off a local node's ports while it is down.
     ports: Option<ports::Claim>,
-    /// Undoes whatever is left when the last handle to its pipe is dropped.
+    /// The watchdog undoes any remaining faults when the last handle to its pipe is dropped.
     _watchdog: Watchdog,
 }
 
@@ -256,7 +255,7 @@ impl Cluster {
         }
     }
 
-    /// The node that says that it leads in the highest term, and that term.
+    /// The id and the term of the leader. If several nodes claim to lead, the highest term wins.
     pub async fn leader(&self) -> Option<(u16, u64)> {
         let leaders = self
             .statuses()
@@ -322,7 +321,7 @@ impl Cluster {
         self.live
     }
 
-    /// 64 hexadecimal digits.
+    /// The serial key, as 64 hexadecimal digits.
     #[must_use]
     pub fn serial_key(&self) -> &str {
         &self.serial_key
@@ -418,8 +417,8 @@ impl Cluster {
         problems
     }
 
-    /// A process that writes to a frozen disk cannot be killed. A disk that fails to thaw is
-    /// reported as residue.
+    /// Thaws all disks, because a process that writes to a frozen disk cannot be killed. The final
+    /// clean-up reports a disk that fails to thaw.
     fn thaw(&self) {
         for disk in self.nodes.iter().filter_map(Node::disk).filter(|disk| disk.is_mounted()) {
             let _reported_at_the_end = disk.thaw();
@@ -437,14 +436,15 @@ impl Cluster {
     /// Removes the nodes' control groups. The nodes must have exited.
     pub fn release_groups(&self) {
         for group in self.nodes.iter().filter_map(Node::group) {
-            // As with disks.
+            // The group is in the undo journal, so the final clean-up retries and reports a
+            // failure.
             let _in_use = group.release();
         }
     }
 
     /// Releases the nodes' network namespaces. The nodes must have exited.
     pub fn release_network(&self) {
-        // The final clean-up finds and reports any process that is still in one.
+        // The final clean-up finds and reports any process that is still in a namespace.
         let _in_use = self.network.as_ref().map(Network::release);
     }
 
@@ -453,7 +453,8 @@ impl Cluster {
         self.kill_sealers().await;
         self.thaw();
         let kills = self.running().map(|node| async move {
-            // It may have exited just now, which is recorded shortly.
+            // The node may have exited just now. The wait below then ends when that exit is
+            // recorded.
             let _exited = node.kill().await;
             node.wait_down(deadline).await;
         });
@@ -461,7 +462,8 @@ impl Cluster {
     }
 }
 
-/// The scenario's settings for all nodes. With refunds, they call the provider.
+/// The scenario's settings for all nodes. In a scenario with refunds, the settings also point the
+/// nodes at the simulated payment provider.
 fn shared_settings(
     scenario: &Scenario,
     run: &Path,

@@ -40,7 +40,8 @@ impl Links {
         self.inject(&self.cuts, directions, String::clone).await
     }
 
-    /// Impairs links, concurrently, for a fault that `lasts` so long once all commands have ended.
+    /// Impairs links concurrently. `lasts` is the duration of the fault, counted from the end of
+    /// the last command.
     pub async fn impair(
         &self,
         directions: &[Direction],
@@ -57,13 +58,13 @@ impl Links {
 
     async fn inject(
         &self,
-        of: &LinkCommands,
+        link_commands: &LinkCommands,
         directions: &[Direction],
         fill: impl Fn(&String) -> String,
     ) -> anyhow::Result<()> {
         let mut commands = Vec::new();
         for direction in directions {
-            let (line, undo) = of
+            let (line, undo) = link_commands
                 .get(direction)
                 .context("the cluster file has no commands for this fault of a link")?;
             if self.faulty.lock().insert(*direction, undo.clone()).is_none() {

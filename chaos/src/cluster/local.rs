@@ -33,9 +33,9 @@ pub(crate) struct Files {
     pub directory: PathBuf,
     pub config: PathBuf,
     pub data: PathBuf,
-    /// Where it serves its metrics.
+    /// The address at which the node serves its metrics.
     pub metrics: String,
-    /// With TLS, the `--tls-dir` of commands that call it.
+    /// The `--tls-dir` of commands that call the node, if the cluster has TLS.
     pub(crate) admin_tls_dir: Option<PathBuf>,
 }
 
@@ -53,7 +53,7 @@ pub struct LocalProcess {
     pub(crate) files: Files,
     pub(crate) resources: NodeResources,
     pub(crate) journal: Journal,
-    /// The node starts with the program from which an upgrade starts.
+    /// The node's next start uses the old program of an upgrade.
     pub(crate) has_previous_program: AtomicBool,
     pub(crate) previous: Previous,
     pub(crate) ports: Hold,
@@ -76,33 +76,33 @@ impl LocalProcess {
 
     pub(crate) fn start(
         &self,
-        life: &ProcessState,
+        state: &ProcessState,
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<()> {
-        tokio::spawn(self.launch(self.command(), life, environment, arguments)?);
+        tokio::spawn(self.launch(self.command(), state, environment, arguments)?);
         Ok(())
     }
 
     /// Starts a process that is expected to exit, possibly at once.
     pub(crate) fn start_expecting_exit(
         &self,
-        life: &ProcessState,
+        state: &ProcessState,
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<()> {
-        self.launch_expecting_exit(self.command(), life, environment, arguments)
+        self.launch_expecting_exit(self.command(), state, environment, arguments)
     }
 
     pub(crate) fn launch_expecting_exit(
         &self,
         command: Command,
-        life: &ProcessState,
+        state: &ProcessState,
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<()> {
-        let ends = self.launch(command, life, environment, arguments)?;
-        life.expect_exit(true);
+        let ends = self.launch(command, state, environment, arguments)?;
+        state.expect_exit(true);
         tokio::spawn(ends);
         Ok(())
     }
@@ -111,7 +111,7 @@ impl LocalProcess {
     fn launch(
         &self,
         mut command: Command,
-        life: &ProcessState,
+        state: &ProcessState,
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<impl Future<Output = ()> + use<>> {
@@ -141,14 +141,15 @@ impl LocalProcess {
         if let Some(group) = &self.resources.group {
             group.take_in(pid)?;
         }
-        life.record_start(pid)?;
-        // A namespace has its ports to itself.
+        state.record_start(pid)?;
+        // The ports of a node in its own namespace need no hold, because no other program can take
+        // them.
         let config = self.resources.namespace.is_none().then(|| self.files.config.clone());
         let ports = self.ports.clone();
-        let state = life.clone();
-        Ok(wait_for_exit(child, life.clone(), self.journal.clone(), undo, move || {
+        let exit_state = state.clone();
+        Ok(wait_for_exit(child, state.clone(), self.journal.clone(), undo, move || {
             ports.take(config.and_then(|config| listen_addresses(&config)).unwrap_or_default());
-            state.set_fatal_message(output.fatal_message());
+            exit_state.set_fatal_message(output.fatal_message());
         }))
     }
 }
@@ -158,7 +159,8 @@ fn read_settings(config: &Path) -> Option<toml::Table> {
     std::fs::read_to_string(config).ok()?.parse().ok()
 }
 
-/// The arguments that give a node more than the default time to stop, unless the scenario sets it.
+/// The arguments that raise a node's shutdown timeout above the default. There are none if the
+/// scenario sets the timeout itself.
 fn shutdown_arguments(config: &Path, timeout: Duration) -> Vec<String> {
     let settings = read_settings(config).unwrap_or_default();
     let configured = settings.get("node").and_then(|node| node.get("shutdown_timeout"));
@@ -182,7 +184,7 @@ fn listen_addresses(config: &Path) -> Option<Vec<SocketAddr>> {
     )
 }
 
-/// What one process adds to a file of standard error.
+/// The part of a standard error file that one process wrote.
 pub(crate) struct Output {
     path: PathBuf,
     from_byte: u64,
@@ -195,7 +197,7 @@ impl Output {
         Self { from_byte: std::fs::metadata(&path).map_or(0, |file| file.len()), path }
     }
 
-    /// The last error or panic that it printed, as one line.
+    /// The last error or panic that the process printed, as one line.
     pub(crate) fn fatal_message(&self) -> Option<String> {
         let mut file = File::open(&self.path).ok()?;
         let mut tail = Vec::new();
@@ -208,9 +210,9 @@ impl Output {
             line.starts_with("error: ")
                 || ["panicked", "error while loading"].iter().any(|it| line.contains(it))
         };
-        // The second line has the next step, or the panic's text.
-        let message =
-            lines[lines.iter().rposition(is_fatal)?..].iter().take(2).map(|line| line.trim());
+        // The line after an error has advice, and the line after a panic has the panic's message.
+        let last_fatal = lines.iter().rposition(is_fatal)?;
+        let message = lines[last_fatal..].iter().take(2).map(|line| line.trim());
         Some(message.collect::<Vec<_>>().join("; ").replace(char::is_control, " "))
     }
 }
@@ -219,22 +221,22 @@ impl Output {
 ///
 /// # Errors
 /// As [`send_signal`].
-pub(crate) fn terminate(life: &ProcessState, signal: Signal) -> anyhow::Result<()> {
-    let was_expected = life.expect_exit(true);
-    let sent = send_signal(life, signal);
+pub(crate) fn terminate(state: &ProcessState, signal: Signal) -> anyhow::Result<()> {
+    let was_expected = state.expect_exit(true);
+    let sent = send_signal(state, signal);
     if sent.is_err() {
-        life.expect_exit(was_expected);
+        state.expect_exit(was_expected);
     }
     sent
 }
 
 /// # Errors
 /// The process is not running.
-pub(crate) fn send_signal(life: &ProcessState, signal: Signal) -> anyhow::Result<()> {
-    let pid = life.pid().with_context(|| format!("node {} is not running", life.node()))?;
+pub(crate) fn send_signal(state: &ProcessState, signal: Signal) -> anyhow::Result<()> {
+    let pid = state.pid().with_context(|| format!("node {} is not running", state.node()))?;
     let pid = Pid::from_raw(i32::try_from(pid).context("the process id exceeds 31 bits")?);
     nix::sys::signal::kill(pid, signal)
-        .with_context(|| format!("sending {signal} to node {}", life.node()))
+        .with_context(|| format!("sending {signal} to node {}", state.node()))
 }
 
 pub(crate) fn spawn(command: &mut Command, namespace: Option<&Namespace>) -> io::Result<Child> {
@@ -258,7 +260,7 @@ pub(crate) fn append_to(path: &Path) -> anyhow::Result<Stdio> {
 /// Owns the process: when this task is dropped, the process is killed.
 async fn wait_for_exit(
     mut child: Child,
-    life: ProcessState,
+    state: ProcessState,
     journal: Journal,
     undo: Undo,
     on_exit: impl FnOnce(),
@@ -266,7 +268,7 @@ async fn wait_for_exit(
     // `wait` would close standard input, which stops the node.
     let lifeline = child.stdin.take();
     let status = child.wait().await.ok();
-    life.mark_gone();
+    state.mark_gone();
     on_exit();
     drop(lifeline);
     let exit = Exit {
@@ -274,7 +276,7 @@ async fn wait_for_exit(
         signal: status.as_ref().and_then(ExitStatus::signal),
     };
     // If the journal write fails, `heal` only tries to kill a process that is already gone.
-    life.record_exit(exit, || drop(journal.done(&undo)));
+    state.record_exit(exit, || drop(journal.done(&undo)));
 }
 
 /// Removes the data directories and backups of a run's nodes; their configuration and logs stay.

@@ -1,7 +1,7 @@
 //! Wiping and rejoining of a node.
 //!
-//! To the tool it stays the same node, at the same addresses. To the cluster it is a new member,
-//! whose id is stored only in its new data directory.
+//! To the tool, a wiped node stays the same node, at the same addresses. To the cluster it is a new
+//! member, whose id is stored only in its new data directory.
 
 use anyhow::{Context, ensure};
 use stampede_chaos_host::undo;

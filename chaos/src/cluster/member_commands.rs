@@ -120,7 +120,7 @@ impl MemberCommands {
         self.run(&["promote", &learner]).await.map(drop)
     }
 
-    /// Runs `reconcile --apply` on a statement from Midtrans, whatever its exit code.
+    /// Runs `reconcile --apply` on a statement from Midtrans. A non-zero exit code is not an error.
     pub async fn reconcile(
         &self,
         statement: &Path,
@@ -136,7 +136,8 @@ impl MemberCommands {
             .await
     }
 
-    /// Runs a `recover` subcommand against a restored cluster, whatever its exit code.
+    /// Runs a `recover` subcommand against a restored cluster. A non-zero exit code is not an
+    /// error.
     pub async fn recover(&self, arguments: &[&str]) -> anyhow::Result<Output> {
         let shown = format!("stampede recover {}", arguments.join(" "));
         let mut command = Command::new(&self.program);
@@ -175,7 +176,7 @@ pub(crate) fn tls_arguments(tls_dir: Option<&Path>) -> impl Iterator<Item = &OsS
     tls_dir.into_iter().flat_map(|folder| ["--tls-dir".as_ref(), folder.as_os_str()])
 }
 
-/// Runs an operator's command, which errors call `shown`, and returns its output.
+/// Runs an operator's command, and returns its output. `shown` names the command in error messages.
 ///
 /// # Errors
 /// [`NodeUnavailable`] if the command failed. Any other error means that it could not be run.
@@ -196,7 +197,7 @@ pub(crate) async fn run_command(
     .into())
 }
 
-/// As [`run_command`], but whatever its exit code.
+/// As [`run_command`], but a non-zero exit code is not an error.
 pub(crate) async fn run_to_end(
     command: &mut Command,
     shown: &str,
@@ -215,14 +216,14 @@ pub(crate) async fn run_in_namespace(
     deadline: Duration,
 ) -> anyhow::Result<Output> {
     command
-        // The user's own addresses and credentials are those of another cluster.
+        // Any addresses and credentials in the user's environment belong to another cluster.
         .env("STAMPEDE_CONTEXT", "none")
         .env_remove("STAMPEDE_TLS_DIR")
         .env_remove("STAMPEDE_API_KEY_FILE")
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
-        // Out of reach of the Ctrl-C that ends the tool.
+        // A separate process group does not receive the Ctrl-C that ends the tool.
         .process_group(0)
         .kill_on_drop(true);
     let child = local::spawn(command, namespace).with_context(|| format!("starting `{shown}`"))?;
@@ -241,8 +242,9 @@ pub(crate) async fn run_in_namespace(
 }
 
 impl Cluster {
-    /// Waits until a new cluster has raised its level, so that every order counts against its
-    /// quotas. Returns each name with the `Authorization` of its new key.
+    /// Creates an API key for each portal, and returns each name with its `Authorization` header.
+    /// First waits until the cluster has the feature level for quotas, so that every order counts
+    /// against them.
     pub async fn admit_portals(
         &self,
         names: Vec<String>,
@@ -259,7 +261,8 @@ impl Cluster {
         Ok(keys)
     }
 
-    /// Returns its `Authorization`. The key is never in the run's folder.
+    /// Creates a portal's API key, and returns the `Authorization` header. The key is never stored
+    /// in the run folder.
     pub(crate) async fn create_portal_key(
         &self,
         name: &str,
@@ -280,14 +283,15 @@ impl Cluster {
                 .args(tls_arguments(tls_dir.as_deref()))
         })
         .await?;
-        // A node refuses the key until it has applied it.
+        // A node refuses the key until it has applied the log entry that created the key.
         let applied =
             self.wait_until_all(|status, first| status.applied_index == first.applied_index);
         applied.await.context("waiting for every node to know the portal's key")?;
         Ok(format!("Bearer {}", std::fs::read_to_string(file)?.trim()).try_into()?)
     }
 
-    /// `holds` gets each node's status, and that of the first node.
+    /// Waits until `holds` is true of every node. Its arguments are that node's status and the
+    /// first node's status.
     async fn wait_until_all(
         &self,
         holds: impl Fn(&GetStatusResponse, &GetStatusResponse) -> bool,
@@ -306,11 +310,12 @@ impl Cluster {
         Ok(timeout(FORM_DEADLINE, polling).await?)
     }
 
-    pub(crate) fn joined_addresses(&self, of: fn(NodeAddress) -> String) -> String {
-        self.addresses().into_iter().map(of).collect::<Vec<_>>().join(",")
+    pub(crate) fn joined_addresses(&self, select: fn(NodeAddress) -> String) -> String {
+        self.addresses().into_iter().map(select).collect::<Vec<_>>().join(",")
     }
 
-    /// Runs an operator's command. It precedes the traffic, so its failure is the tool's.
+    /// Runs an operator's command during set-up. The traffic has not begun, so a failure blames the
+    /// tool and not the cluster.
     pub(crate) async fn operate(
         &self,
         words: &[&str],
@@ -319,7 +324,7 @@ impl Cluster {
         let LocalProcess { binaries, journal, files, .. } = self.nodes[0].local()?;
         let mut command = Command::new(&binaries.node);
         let shown = format!("stampede {}", words.join(" "));
-        // The user's own credentials are those of another cluster.
+        // Any credentials in the user's environment belong to another cluster.
         command.env_remove("STAMPEDE_TLS_DIR").env_remove("STAMPEDE_API_KEY_FILE");
         add_flags(command.args(words).current_dir(&files.directory));
         let ran = run_command(&mut command, &shown, journal, limits::CERT_COMMAND_DEADLINE).await;
@@ -333,8 +338,8 @@ mod tests {
 
     use super::*;
 
-    /// Commands whose program runs `script`: the shell takes `member` for a script in its working
-    /// directory.
+    /// Returns commands that run `script`. Their program is a shell, which reads the argument
+    /// `member` as the name of a script in its working directory.
     fn commands(script: &str) -> (tempfile::TempDir, MemberCommands) {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("member"), script).unwrap();

@@ -65,7 +65,8 @@ pub struct Node {
     drill: Renewing<DrillClient>,
     control: Control,
     state: ProcessState,
-    /// Held from the request of a status until it is in the history.
+    /// A task holds this lock from when it requests a status until it has recorded that status in
+    /// the history.
     pub sampling: tokio::sync::Mutex<()>,
 }
 
@@ -78,8 +79,8 @@ impl Node {
     ) -> Self {
         let admin = Renewing::new(&address, |address| admin_client(&address.admin, &address.door));
         let drill = Renewing::new(&address, |address| drill_client(&address.admin, &address.door));
-        let life = ProcessState::new(address.node, admin, recorder.into());
-        Self { address, drill, control, state: life, sampling: tokio::sync::Mutex::default() }
+        let state = ProcessState::new(address.node, admin, recorder.into());
+        Self { address, drill, control, state, sampling: tokio::sync::Mutex::default() }
     }
 
     #[must_use]
@@ -87,7 +88,7 @@ impl Node {
         self.address.node
     }
 
-    /// Its data directory.
+    /// The node's data directory.
     ///
     /// # Errors
     /// The node is external.
@@ -118,7 +119,7 @@ impl Node {
         matches!(self.control, Control::Local(_))
     }
 
-    /// Whether the node starts with the program from which an upgrade starts.
+    /// Whether the node's next start uses the old program of an upgrade.
     #[must_use]
     pub fn has_previous_program(&self) -> bool {
         self.local().is_ok_and(|local| local.has_previous_program.load(Ordering::Relaxed))
@@ -312,8 +313,8 @@ impl Node {
     pub async fn resume(&self) -> anyhow::Result<()> {
         match &self.control {
             Control::Local(_) => {
-                // If the node has exited meanwhile, that is reported, and the supervisor restarts
-                // it.
+                // The signal fails if the node has exited meanwhile. The exit is reported
+                // elsewhere, and the supervisor restarts the node.
                 let _exited = local::send_signal(&self.state, Signal::SIGCONT);
                 Ok(())
             }
@@ -451,8 +452,8 @@ impl Node {
         }
     }
 
-    /// Sets the clock right once the node accepts calls. After a start, a node that checks
-    /// credentials refuses them until it has caught up.
+    /// Resets the node's clock to the machine's. The call is retried, because a restarted node that
+    /// checks credentials refuses calls until it has caught up.
     pub(crate) async fn reset_clock(&self) -> Result<(), NodeUnavailable> {
         let deadline = Deadline::after(self.restart_deadline());
         loop {

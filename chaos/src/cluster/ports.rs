@@ -1,9 +1,9 @@
 //! Allocation of ports that stay free while a node restarts.
 //!
-//! They lie below the ephemeral range (32768 and up on Linux, 49152 on macOS), so no outgoing
-//! connection can take the port of a node that is down. Nor can another drill on this machine: the
-//! range is divided into blocks, and the process that listens on a block's first port owns the
-//! whole block until it exits, however it exits. A [`Hold`] keeps all other programs away.
+//! The ports lie below the ephemeral range (32768 and up on Linux, 49152 on macOS), so no outgoing
+//! connection can take the port of a node that is down. Another drill on this machine cannot take
+//! it either: the range is divided into blocks, and the process that listens on a block's first
+//! port owns the whole block until that process exits. A [`Hold`] keeps all other programs away.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -32,7 +32,8 @@ pub(crate) struct Ports {
 /// Reserves a block until it is dropped.
 pub(crate) struct Claim {
     pub(crate) ports: Vec<Ports>,
-    /// The provider serves its refund APIs here, if the scenario has them.
+    /// The listener on the block's first port. In a scenario with refunds, the simulated payment
+    /// provider serves its APIs here.
     pub(crate) first: TcpListener,
 }
 
@@ -42,11 +43,12 @@ pub(crate) struct Claim {
 pub(crate) struct Hold(Arc<Mutex<Vec<TcpSocket>>>);
 
 impl Hold {
-    /// Skips a port that is taken already. The next start then fails, and says so.
+    /// Holds the ports, but skips any that is already taken. The next start of the process then
+    /// fails and reports that port.
     pub(crate) fn take(&self, addresses: impl IntoIterator<Item = SocketAddr>) {
         let hold = |address| {
-            // The connections of the last process linger, so binding needs the option. Without it
-            // afterwards, no other socket can listen there.
+            // Binding needs `SO_REUSEADDR`, because the connections of the last process linger. The
+            // option is cleared afterwards, so that no other socket can listen on the port.
             let socket = TcpSocket::new_v4().ok()?;
             socket
                 .set_reuseaddr(true)
@@ -60,7 +62,8 @@ impl Hold {
 
     pub(crate) fn release(&self) {
         for socket in self.0.lock().drain(..) {
-            // A process that is being started has a copy of each socket until its `exec`.
+            // A child that is being started keeps a copy of each socket until its `exec`. With
+            // `SO_REUSEADDR` set, that copy does not block the port.
             drop(socket.set_reuseaddr(true));
         }
     }
@@ -137,7 +140,7 @@ mod tests {
         TcpListener::bind(address).unwrap();
     }
 
-    /// Above the range, so that no other test takes them.
+    /// These ports lie above the range of the blocks, so that no other test takes them.
     const OWN_BLOCKS: [u16; 2] = [LAST_PORT, LAST_PORT + PER_BLOCK];
 
     #[test]

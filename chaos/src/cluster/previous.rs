@@ -15,7 +15,8 @@ const RELEASES: [&str; 3] = ["version 0.1.", "version 0.2.", "version 0.3."];
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Previous {
-    /// The feature level of the release, or that at which the new program stands in for one.
+    /// The feature level of the earlier release. If the new program stands in for a release, it is
+    /// limited to this level.
     pub(crate) level: u32,
     is_release: bool,
     /// The main program is an earlier release, and the scenario has refunds.
@@ -32,7 +33,7 @@ impl Previous {
     }
 }
 
-/// The feature level of the previous program. Returns `None` unless that is an earlier release.
+/// The feature level of the previous program, or `None` if that program is not an earlier release.
 ///
 /// # Errors
 /// The program does not print its version.
@@ -47,7 +48,7 @@ pub async fn previous_level(binaries: &Binaries) -> anyhow::Result<Option<u32>> 
     Ok(release_level(&version))
 }
 
-/// The feature level of the main program. Returns `None` unless that is an earlier release.
+/// The feature level of the main program, or `None` if that program is not an earlier release.
 pub async fn node_level(binaries: &Binaries) -> Option<u32> {
     release_level(&node_version(binaries).await)
 }
@@ -58,8 +59,8 @@ fn release_level(version: &str) -> Option<u32> {
 }
 
 impl LocalProcess {
-    /// The configuration file of the next start. A release refuses keys that it does not know, so
-    /// it gets a copy without the one that the tool adds.
+    /// The configuration file for the next start. An earlier release refuses unknown keys, so it
+    /// gets a copy without `refunds.status_lag`, which the tool adds.
     pub(crate) fn config_for_program(&self) -> anyhow::Result<PathBuf> {
         let path = &self.files.config;
         let starts_release =

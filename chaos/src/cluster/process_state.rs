@@ -69,7 +69,7 @@ pub(crate) enum Process {
 pub struct ProcessState {
     node: u16,
     admin: Arc<Renewing<AdminApi>>,
-    /// `None` for a spare node, which is no part of the history.
+    /// `None` for a spare node, whose starts and exits are not recorded.
     recorder: Option<Recorder>,
     shared: Arc<Shared>,
 }
@@ -80,7 +80,7 @@ struct Shared {
     exit_expected: AtomicBool,
     /// The last process exited unexpectedly.
     exited_unexpectedly: AtomicBool,
-    /// Each with its description.
+    /// The unexpected exits so far, each with its description.
     unexpected: Mutex<Vec<(UnexpectedExit, String)>>,
     /// What the last process printed as it ended.
     fatal_message: Mutex<Option<String>>,
@@ -177,8 +177,8 @@ impl ProcessState {
         *self.shared.first_response.lock() = at;
     }
 
-    /// Call this before anything slow: a signal to the old process id could now hit another
-    /// process.
+    /// Forgets the process id. Call this right after an exit, because the id may be reused, and a
+    /// signal would then hit another process.
     pub(crate) fn mark_gone(&self) {
         self.shared.process.send_replace(Process::Gone);
     }
@@ -187,7 +187,8 @@ impl ProcessState {
     /// when this returns.
     pub(crate) fn record_exit(&self, exit: Exit, and_then: impl FnOnce()) {
         let Exit { code, signal } = exit;
-        // A closed history ends the run elsewhere.
+        // The error can be ignored here, because another task ends the run when the history is
+        // closed.
         let _closed = self.record(ProcessStep::Exited { code, signal });
         and_then();
         if !self.is_exit_expected() {
@@ -223,14 +224,14 @@ impl ProcessState {
     async fn wait_for_first_response(self, pid: u32) {
         while self.process() == (Process::Up { pid, ready: false }) {
             if fetch_status(self.admin()).await.is_some() {
-                let is_still_this = self.shared.process.send_if_modified(|process| {
-                    let is_still_this = *process == Process::Up { pid, ready: false };
-                    if is_still_this {
+                let is_same_process = self.shared.process.send_if_modified(|process| {
+                    let is_same_process = *process == Process::Up { pid, ready: false };
+                    if is_same_process {
                         *process = Process::Up { pid, ready: true };
                     }
-                    is_still_this
+                    is_same_process
                 });
-                if is_still_this {
+                if is_same_process {
                     self.set_first_response(Some(Instant::now()));
                     let _closed = self.record(ProcessStep::Ready);
                 }

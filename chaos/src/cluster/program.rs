@@ -21,8 +21,8 @@ pub struct Binaries {
     pub planted_bug: Option<u8>,
     /// This tool, for its `watchdog` command.
     pub tool: PathBuf,
-    /// The `stampede` from which an upgrade starts. With `None`, `node` stands in for it, limited
-    /// to a lower feature level, which needs `drill-controls`.
+    /// The `stampede` from which an upgrade starts. With `None`, the program `node` is used instead
+    /// and is limited to a lower feature level. That limit needs `drill-controls`.
     pub previous: Option<PathBuf>,
 }
 
@@ -55,26 +55,26 @@ impl Binaries {
 
     /// A command that runs the node binary.
     pub(crate) fn node_command(&self) -> Command {
-        self.command_of(&self.node)
+        self.command_for(&self.node)
     }
 
     /// A command that runs the program from which an upgrade starts.
     pub(crate) fn previous_command(&self, level: u32) -> Command {
-        let mut command = self.command_of(self.previous.as_ref().unwrap_or(&self.node));
+        let mut command = self.command_for(self.previous.as_ref().unwrap_or(&self.node));
         command.envs(self.previous.is_none().then(|| ("STAMPEDE_LEVEL_CAP", level.to_string())));
         // A node of release 0.1.0 does not start with a variable that it does not know.
-        for of_a_client in [
+        for client_variable in [
             "STAMPEDE_CONTEXT",
             "STAMPEDE_CONTEXTS_FILE",
             "STAMPEDE_TLS_DIR",
             "STAMPEDE_API_KEY_FILE",
         ] {
-            command.env_remove(of_a_client);
+            command.env_remove(client_variable);
         }
         command
     }
 
-    fn command_of(&self, program: &Path) -> Command {
+    fn command_for(&self, program: &Path) -> Command {
         let mut command = Command::new(program);
         // The same setting as in the systemd unit and the container image.
         command.env("MIMALLOC_PURGE_DELAY", "60000");

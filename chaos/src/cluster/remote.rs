@@ -116,7 +116,7 @@ impl Cluster {
             live::drain::check_undo(self).await?;
         }
         if self.live.is_some() {
-            // The survey has checked the cluster.
+            // `live::survey` has already checked the ids and the members.
             return Ok(());
         }
         let statuses = self.statuses().await;
@@ -159,10 +159,10 @@ impl Cluster {
     /// process exit, so it infers this from the uptime.
     pub async fn started_by_others(&self) -> Vec<String> {
         let statuses = self.statuses().await;
-        let another = statuses
+        let restarted = statuses
             .into_iter()
             .filter(|(id, status)| self.node(*id).was_restarted_externally(status.uptime_ms));
-        another
+        restarted
             .map(|(id, _)| format!("node {id} exited and was restarted, but not by this tool"))
             .collect()
     }
@@ -177,7 +177,8 @@ pub(crate) fn ensure_id(id: u16, status: &GetStatusResponse) -> anyhow::Result<(
     Ok(())
 }
 
-/// A member that the tool does not know would never be scanned.
+/// Checks that the cluster file lists exactly the cluster's members. The tool would never scan the
+/// ledger of an unlisted member.
 pub(crate) fn ensure_members(
     status: &GetStatusResponse,
     listed: &BTreeSet<u64>,
@@ -197,8 +198,8 @@ fn ensure_unused(
 ) -> anyhow::Result<()> {
     const WHY: &str = "the checker needs the whole history, so use a cluster with an empty \
                        ledger, or upgrade it for a live drill";
-    if let Some(there) = scenario.traffic.series.iter().find(|one| series.contains(&one.code)) {
-        bail!("series {} of the scenario already exists: {WHY}", there.code);
+    if let Some(existing) = scenario.traffic.series.iter().find(|wanted| series.contains(&wanted.code)) {
+        bail!("series {} of the scenario already exists: {WHY}", existing.code);
     }
     ensure!(series.is_empty(), "the ledger already has series ({}): {WHY}", series.join(", "));
     let totals = status.totals.unwrap_or_default();

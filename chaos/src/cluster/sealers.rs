@@ -1,8 +1,8 @@
 //! The sealers of a local cluster: real `stampede sealer` processes, set up as by an operator.
 //!
 //! Their signing key is in a private temporary folder. The run's folder gets the certificate and
-//! the logs. A signal goes to the sealer alone, so a worker that outlives it is found as a leftover
-//! of the run.
+//! the logs. The tool signals only a sealer and not its workers, so that the clean-up can detect a
+//! worker that outlives its sealer.
 
 use std::ffi::OsString;
 use std::fs::{self, Permissions};
@@ -36,7 +36,7 @@ use crate::limits;
 
 /// How often to ask whether a sealer is ready.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The address in the labels. Nothing calls it.
+/// The URL that is printed on the stamps' labels. Nothing calls it.
 const PUBLIC_URL: &str = "https://stamps.example";
 
 pub(crate) struct Sealers {
@@ -47,14 +47,15 @@ pub(crate) struct Sealers {
 }
 
 pub struct Sealer {
-    /// From 1.
+    /// Sealers are numbered from 1.
     number: u16,
     pub client: Arc<SealerClient>,
     metrics: String,
     binaries: Binaries,
-    /// Those that all sealers share.
+    /// The arguments that all sealers share.
     arguments: Vec<OsString>,
-    /// The working directory, which identifies it and its workers as part of the run.
+    /// The working directory, by which the clean-up recognises the sealer and its workers as part
+    /// of the run.
     directory: PathBuf,
     journal: Journal,
     /// The process is killed when it is dropped.
@@ -80,8 +81,9 @@ impl Cluster {
         let sealers = self.prepare_sealers(count, folder).await?;
         self.sealers.get_or_init(|| sealers);
         self.launch_sealers().await?;
-        // A sealer passes its caller's key on to the nodes, which it cannot do with a certificate.
-        // The buyers may be of any portal, so the key matches all accounts.
+        // The portal needs an API key, because a sealer can forward its caller's key to the nodes
+        // but cannot forward a certificate. The buyers may belong to any portal, so the key matches
+        // all accounts.
         let key = self.certificates().map(|_| self.create_portal_key(CALLER_NAME, Some("")));
         OptionFuture::from(key).await.transpose()
     }
@@ -149,7 +151,7 @@ impl Cluster {
     }
 
     pub(crate) async fn kill_sealers(&self) {
-        // One that survives is in the undo journal, so the final clean-up reports it.
+        // A sealer that survives stays in the undo journal, so the final clean-up reports it.
         drop(join_all(self.sealers().iter().map(Sealer::kill)).await);
     }
 }
@@ -167,7 +169,7 @@ impl Sealer {
                 &self.metrics,
             ])
             .args(&self.arguments)
-            // The user's own credentials are those of another cluster.
+            // Any credentials in the user's environment belong to another cluster.
             .env_remove("STAMPEDE_TLS_DIR")
             .env_remove("STAMPEDE_API_KEY_FILE")
             .current_dir(&self.directory)
@@ -195,7 +197,7 @@ impl Sealer {
     }
 
     /// # Errors
-    /// [`NodeUnavailable`] if it exits, or is not ready in time.
+    /// [`NodeUnavailable`] if the sealer exits, or is not ready in time.
     pub async fn wait_ready(&self) -> anyhow::Result<()> {
         let settled = async {
             while self.is_running() && !self.client.is_ready(&self.metrics).await {
@@ -215,7 +217,7 @@ impl Sealer {
         Ok(())
     }
 
-    /// Sends SIGKILL, and waits for the exit. Returns whether it was running.
+    /// Sends SIGKILL, and waits for the exit. Returns whether the sealer was running.
     pub async fn kill(&self) -> anyhow::Result<bool> {
         Ok(self.end(Signal::SIGKILL, KILL_DEADLINE).await?.is_some())
     }
@@ -232,7 +234,7 @@ impl Sealer {
         exits.chain(unclean).map(|what| format!("sealer {} {what}", self.number)).collect()
     }
 
-    /// Returns the exit status, or `None` if it was not running.
+    /// Sends `signal` and waits. Returns the exit status, or `None` if the sealer was not running.
     async fn end(&self, signal: Signal, deadline: Duration) -> anyhow::Result<Option<ExitStatus>> {
         let Some((mut child, undo)) = self.process.lock().take() else { return Ok(None) };
         let status = if let Some(status) = child.try_wait()? {
@@ -244,7 +246,8 @@ impl Sealer {
                 .and_then(|pid| i32::try_from(pid).ok())
                 .context("the process has no id")?;
             nix::sys::signal::kill(Pid::from_raw(pid), signal)?;
-            // `wait` would close standard input, which is another way to stop it.
+            // `wait` would close standard input, which would stop the sealer even if the signal did
+            // not.
             let _lifeline = child.stdin.take();
             Some(
                 timeout(deadline, child.wait())

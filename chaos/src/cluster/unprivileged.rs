@@ -10,7 +10,7 @@ use super::Node;
 const DROPPED: &str = "-dac_override,-dac_read_search";
 
 impl Node {
-    /// Starts the node so that file modes bind it. Its exit is expected.
+    /// Starts the node so that it is subject to file permissions. Its exit is expected.
     ///
     /// # Errors
     /// As [`Node::start`], or such a process cannot read the node's program or configuration.
@@ -20,7 +20,8 @@ impl Node {
         let usual = local.command();
         let program = usual.as_std().get_program();
 
-        // The node would otherwise be blamed for the modes of the user's folders.
+        // First check that an unprivileged process can read the program and the configuration.
+        // Otherwise the node would be blamed for the permissions of the user's folders.
         let mut probe = unprivileged(OsStr::new("head"));
         probe.args(["-c", "1"]).arg(program).arg(&local.files.config);
         let probed = probe.output().await.context("starting setpriv: install util-linux")?;

@@ -1,7 +1,8 @@
 //! Drains by a drill, and their undo.
 //!
-//! A node treats a drain with a drill id as a drill's: it expires, and is apart from an operator's
-//! (`drill_ledger.proto`). An external node is never drained without one.
+//! A drain that carries a drill id expires by itself, and the node tracks it separately from an
+//! operator's drain (`drill_ledger.proto`). The tool never drains an external node without a drill
+//! id.
 
 use anyhow::{Context, ensure};
 use stampede_chaos_client::NodeAddress;
@@ -18,13 +19,18 @@ impl Node {
     /// undo journal cannot be written.
     pub async fn set_drained(&self, drained: bool) -> anyhow::Result<()> {
         let runner = self.commands().map(|commands| &commands.runner);
-        let undo = undo_of(&self.address());
-        runner.filter(|_| drained).map_or(Ok(()), |runner| runner.mark_pending(&undo))?;
+        let undo = undrain_command(&self.address());
+        if drained && let Some(runner) = runner {
+            runner.mark_pending(&undo)?;
+        }
         let verb = if drained { "drain" } else { "undrain" };
         let unavailable =
             |error| NodeUnavailable(format!("failed to {verb} node {}: {error}", self.id()));
         send(self.admin_api(), drained).await.map_err(unavailable)?;
-        runner.filter(|_| !drained).map_or(Ok(()), |runner| runner.mark_undone(&undo))
+        if !drained && let Some(runner) = runner {
+            runner.mark_undone(&undo)?;
+        }
+        Ok(())
     }
 }
 
@@ -36,8 +42,9 @@ async fn send(mut admin: AdminApi, drained: bool) -> anyhow::Result<()> {
         .map_err(|status| anyhow::anyhow!("{}", status.message()))
 }
 
-/// It names the address, because discovery may only guess a node's id.
-fn undo_of(node: &NodeAddress) -> UndoCommand {
+/// The command identifies the node by its address, because the id may be only a guess that
+/// discovery made.
+fn undrain_command(node: &NodeAddress) -> UndoCommand {
     UndoCommand {
         what: format!("the drain of node {}", node.node),
         command: vec!["undrain".to_owned(), node.admin.clone()],
@@ -46,7 +53,7 @@ fn undo_of(node: &NodeAddress) -> UndoCommand {
 
 /// Lets a clean-up undo a drill's drain of `node`.
 pub(crate) fn confirm_undo(node: &NodeAddress, confirmed: &mut ConfirmedCommands) {
-    let line = undo_of(node).command;
+    let line = undrain_command(node).command;
     let node = in_drill(node, DRILL_IDS.start);
     let undrain = move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -55,7 +62,8 @@ pub(crate) fn confirm_undo(node: &NodeAddress, confirmed: &mut ConfirmedCommands
     confirmed.add_call(line, Box::new(undrain));
 }
 
-/// Checks that every node lets this drill undo a drain, by undoing one that is not there.
+/// Checks that every node lets this drill undo a drain. The check undrains each node before the
+/// drill has drained any, which changes nothing.
 pub(crate) async fn check_undo(cluster: &Cluster) -> anyhow::Result<()> {
     ensure!(
         cluster.live().is_some(),

@@ -1,9 +1,9 @@
 //! Retries of the requests of earlier live drills, whose records have long left the caches.
 //!
-//! A scheduled drill has no earlier run folders, so the cluster itself keeps the list. At its end,
-//! a run reads its first payments and their orders, and registers a fingerprint of the answers that
-//! they got. A later run reads the same records, compares the fingerprint, and sends the requests
-//! again. V27 checks the results.
+//! A scheduled drill cannot read the folders of earlier runs, so the cluster itself keeps a
+//! register of those runs. At its end, a run reads its first payments and their orders, and
+//! registers a fingerprint of the answers that they got. A later run reads the same records,
+//! compares the fingerprint, and sends the requests again. V27 checks the results.
 //!
 //! The register is drill ledger 1. An entry is a payment without an order, whose id holds the run's
 //! first log index, its drill id and the fingerprint.
@@ -97,11 +97,13 @@ fn entry_id(live: LiveFacts, fingerprint: &str) -> String {
 
 /// Returns the drill id and the fingerprint.
 fn parse_entry(payment_id: &str) -> Option<(u64, &str)> {
-    let (drill_id, fingerprint) = payment_id.split_once('-')?.1.split_once('-')?;
+    let (_inverted_index, rest) = payment_id.split_once('-')?;
+    let (drill_id, fingerprint) = rest.split_once('-')?;
     Some((drill_id.parse().ok()?, fingerprint))
 }
 
-/// Later versions compare this with what they compute, so its input must never change.
+/// Later versions of the tool compute this fingerprint again and compare it with the registered
+/// value, so the hashed text must never change.
 fn fingerprint(requests: &[AnsweredRequest]) -> String {
     let text: Vec<String> = requests
         .iter()
@@ -193,7 +195,8 @@ fn recorded_text(
     )
 }
 
-/// A response that is not a replay differs from every first answer.
+/// Describes the response to a retry. A response that was not replayed gets a prefix, so that it
+/// can never equal the first answer.
 fn response_text(
     receipt: Option<Receipt>,
     text: impl FnOnce(Option<Position>) -> String,
@@ -259,7 +262,8 @@ impl Ledger {
         }
     }
 
-    /// The first payments by id, each after its order. No later command changes their answers.
+    /// The requests of the payments with the lowest ids, each preceded by the request of its order.
+    /// No later command changes their answers.
     async fn first_requests(&self) -> anyhow::Result<Vec<AnsweredRequest>> {
         let mut requests = Vec::new();
         for payment in self.first_payments(limits::EARLIER_PAYMENTS_MAX).await? {

@@ -16,20 +16,22 @@ use crate::{ClusterFile, admin_client, limits};
 
 pub struct Health {
     statuses: Vec<GetStatusResponse>,
-    /// Why each other node gave no status.
+    /// The error of each node that gave no status.
     unreachable: Vec<String>,
     has_serial_key: bool,
-    /// Why some node's webhook port cannot be used, if so.
+    /// The reason why a node's webhook port cannot be used, or `None` if all of these ports work.
     pub webhook_problem: Option<String>,
 }
 
 impl Health {
-    /// Asks every node, with reads only. A live cluster gets a little time to end an election.
+    /// Asks every node for its status, and writes nothing. An unhealthy live cluster is asked again
+    /// for a short time, because it may be in an election.
     ///
     /// # Errors
     /// Another drill is running, or no node gives its status.
     pub async fn of(file: &ClusterFile) -> anyhow::Result<Self> {
-        // First, because that drill's faults would be reported as ill health.
+        // Check the lease first. Otherwise the faults of another drill would be reported as health
+        // problems.
         lease::ensure_free(file).await?;
         let end = Instant::now() + limits::HEALTH_WAIT;
         loop {
@@ -71,8 +73,8 @@ impl Health {
         Ok(health)
     }
 
-    /// Finds out whether a run can use REST. Returns the reason if it must go without, because the
-    /// file says so or a node predates REST.
+    /// Finds out whether a run can use REST. Returns the reason if it cannot: either the cluster
+    /// file turns REST off, or a node predates REST.
     ///
     /// # Errors
     /// A node should serve REST, but does not.
@@ -105,8 +107,9 @@ impl Health {
         obstacle(&self.statuses, DRILL_IDS.start).filter(|_| !self.has_serial_key)
     }
 
-    /// Whether the file has the cluster's serial key, and the run either finds nothing sold or
-    /// needs an empty real ledger. Such a cluster has no customers to protect.
+    /// Whether the cluster has no customers to protect. The file must have the cluster's serial
+    /// key. In addition, either the real ledger is empty, or the cluster has no drill ledgers, in
+    /// which case the run refuses a used ledger.
     #[must_use]
     pub fn is_test_cluster(&self) -> bool {
         let is_unused =
@@ -127,7 +130,7 @@ impl Health {
     /// Everything that keeps the cluster from being healthy.
     #[must_use]
     pub fn problems(&self) -> Vec<String> {
-        let of_nodes = self.statuses.iter().flat_map(|status| {
+        let node_problems = self.statuses.iter().flat_map(|status| {
             let flags = [
                 (
                     !matches!(status.role(), NodeRole::Leader | NodeRole::Follower),
@@ -159,7 +162,7 @@ impl Health {
             .filter(|member| !member.heard || member.lag_entries > limits::HEALTHY_LAG_ENTRIES_MAX);
         let behind = behind
             .map(|member| format!("node {} is not keeping up with the leader", member.node_id));
-        self.unreachable.iter().cloned().chain(of_nodes).chain(behind).collect()
+        self.unreachable.iter().cloned().chain(node_problems).chain(behind).collect()
     }
 }
 
@@ -174,8 +177,9 @@ pub(crate) async fn reported_ids(file: &ClusterFile) -> Vec<Option<u16>> {
     join_all(file.nodes.iter().map(|node| ask(in_drill(&node.address, DRILL_IDS.start)))).await
 }
 
-/// A node listens there only if it has a gateway's secret. A proxy such as Docker's accepts the
-/// connection anyway, so this waits for an HTTP response, of any status.
+/// Returns the reason why the node's webhook port cannot be used. A node listens on that port only
+/// if it has a gateway's secret. A proxy such as Docker's accepts the connection even if the node
+/// does not listen, so the probe waits for an HTTP response, of any status.
 async fn webhook_problem(node: &NodeAddress) -> Option<String> {
     if node.webhook.is_empty() {
         return Some(format!("node {} has no webhook address", node.node));

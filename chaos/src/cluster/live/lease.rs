@@ -53,7 +53,8 @@ struct Renewer {
 }
 
 impl Lease {
-    /// A cluster without drill ledgers gets an empty lease. It can be drilled only once anyway.
+    /// Acquires the lease. On a cluster without drill ledgers, the returned lease locks nothing:
+    /// such a cluster can be drilled only once anyway.
     ///
     /// # Errors
     /// [`LeaseHeld`], or the cluster does not serve the calls.
@@ -159,8 +160,9 @@ impl Orders {
         command::Command::CancelOrder(CancelOrderRequest { order_id: self.order(number).order_id })
     }
 
-    /// A renewal that gets no result is repeated at the next node, without end: while the cluster
-    /// takes no writes, no other drill can acquire the lease either.
+    /// Renews the lease until another drill takes it. A renewal without a result is retried at the
+    /// next node, with no time limit: while the cluster takes no writes, no other drill can acquire
+    /// the lease either.
     async fn renew_until_lost(&mut self) {
         let mut pause = limits::LEASE_RENEW_INTERVAL;
         loop {
@@ -180,14 +182,13 @@ impl Orders {
         }
     }
 
-    /// Also cancels the next order, which an abandoned renewal may have placed.
+    /// Cancels the current order, and also the next order, which an abandoned renewal may have
+    /// placed.
     async fn cancel(&mut self) {
         for _ in 0..self.clients.len() {
-            if self
-                .submit([self.placed, self.placed + 1].map(|number| self.cancellation(number)))
-                .await
-                .is_some()
-            {
+            let numbers = [self.placed, self.placed + 1];
+            let cancellations = numbers.map(|number| self.cancellation(number));
+            if self.submit(cancellations).await.is_some() {
                 return;
             }
         }
@@ -225,8 +226,8 @@ async fn in_time<T>(
         .unwrap_or_else(|_| Err(Status::deadline_exceeded("no response")))
 }
 
-/// Refuses a drill early, with reads only. Only [`Lease::acquire`] settles a race, so a lease that
-/// cannot be read counts as free here.
+/// Fails early if another drill holds the lease, and writes nothing. A lease that cannot be read
+/// counts as free, which is safe because [`Lease::acquire`] makes the final decision.
 pub(crate) async fn ensure_free(file: &ClusterFile) -> Result<(), LeaseHeld> {
     holder(file).await.ok().flatten().map_or(Ok(()), Err)
 }
@@ -240,7 +241,9 @@ pub async fn holder(file: &ClusterFile) -> anyhow::Result<Option<LeaseHeld>> {
     let answers = lease_ledger(file)
         .into_iter()
         .map(|node| ask_for_holder(admin_client(&node.admin, &node.door)).boxed());
-    Ok(select_ok(answers).await.map_err(|status| anyhow!("{}", status.message()))?.0)
+    let (first_answer, _pending) =
+        select_ok(answers).await.map_err(|status| anyhow!("{}", status.message()))?;
+    Ok(first_answer)
 }
 
 async fn ask_for_holder(mut admin: AdminApi) -> Result<Option<LeaseHeld>, Status> {

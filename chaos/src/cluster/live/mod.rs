@@ -29,7 +29,8 @@ use super::remote::{ensure_id, ensure_members};
 use super::{ClusterFile, admin_client};
 use crate::limits;
 
-/// The key of every drill ledger's printed codes. It is published, and makes no valid stamp.
+/// The serial key of every drill ledger. The key is public, and no code that is made with it is a
+/// valid stamp.
 const PUBLIC_SERIAL_KEY: [u8; 32] = *b"stampede test stamps, not valid.";
 /// Lower ids are reserved, and higher ones would lose digits in many JSON parsers.
 const DRILL_IDS: Range<u64> = 1 << 32..1 << 53;
@@ -47,8 +48,8 @@ pub(crate) fn public_serial_key() -> String {
     blake3::Hash::from_bytes(PUBLIC_SERIAL_KEY).to_hex().to_string()
 }
 
-/// Picks a new drill ledger, with reads only. Returns `None` if the cluster cannot have one and the
-/// file has the serial key for a drill of the real ledger.
+/// Picks a new drill ledger, and writes nothing. Returns `None` if the drill is to use the real
+/// ledger instead: the cluster cannot have a drill ledger, and the file has the serial key.
 ///
 /// # Errors
 /// A node does not respond or denies the call, the nodes are not those of the file, or neither kind
@@ -115,7 +116,7 @@ async fn first_status(node: &NodeAddress) -> anyhow::Result<GetStatusResponse> {
     Ok(status)
 }
 
-/// The reason why the cluster cannot have a drill ledger, with the next step.
+/// The reason why the cluster cannot have a drill ledger, and what the operator can do about it.
 fn obstacle(statuses: &[GetStatusResponse], drill_id: u64) -> Option<String> {
     if let Some(old) = statuses.iter().find(|status| status.drill_id != drill_id) {
         return Some(format!(
@@ -141,7 +142,7 @@ fn obstacle(statuses: &[GetStatusResponse], drill_id: u64) -> Option<String> {
 /// Sends an idempotent call through each client in turn, until it succeeds or is refused.
 ///
 /// # Errors
-/// Neither happens within [`limits::READY_DEADLINE`], or TLS fails.
+/// The call neither succeeds nor is refused within [`limits::READY_DEADLINE`], or TLS fails.
 async fn until_answered<C: Clone, T, F: Future<Output = Result<Response<T>, Status>>>(
     clients: &[C],
     call: impl Fn(C) -> F,

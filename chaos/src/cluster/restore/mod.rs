@@ -31,14 +31,15 @@ const ARCHIVE: &str = "audit";
 /// A folder beside those of the nodes, which stands for a volume with a backup target.
 #[derive(Debug, Clone, Copy)]
 pub enum Storage {
-    /// The old cluster's, where its nodes look for it.
+    /// The old cluster's volume, at the path that its nodes are configured with.
     Old,
-    /// The same folder, while they cannot reach it.
+    /// The old cluster's volume, after it was moved out of the nodes' reach.
     CutOff,
-    /// Whatever they wrote in its place meanwhile.
+    /// Whatever the old nodes wrote at the configured path while the volume was cut off.
     MountPoint,
+    /// The new cluster's volume.
     New,
-    /// That of a cluster which is restored on the spare nodes.
+    /// The volume of a cluster that is restored on the spare nodes.
     Spare,
 }
 
@@ -53,7 +54,7 @@ impl Storage {
         })
     }
 
-    /// Creates the folder of its target, and returns the setting that names it.
+    /// Creates the backup target on this volume, and returns the `backup.target` setting.
     fn create(self, nodes: &Path) -> anyhow::Result<Table> {
         let target = self.within(nodes).join(TARGET);
         std::fs::create_dir_all(&target)
@@ -71,10 +72,11 @@ pub enum RestoreSource {
     Survivors(Vec<PathBuf>),
 }
 
-/// What the operator tells a restore besides its source.
+/// The options that the operator passes to a restore, apart from the source.
 #[derive(Default)]
 pub struct RestoreTerms {
-    /// Without serial leases, a series that has no floor is sealed.
+    /// The floor of each series. Without serial leases, the restore retires a series that has no
+    /// floor.
     pub floors: BTreeMap<String, u64>,
     pub hold: bool,
     /// The cluster id of an earlier restore that was never started.
@@ -92,7 +94,8 @@ impl RestoreTerms {
 /// The output of a restore.
 pub struct Restored {
     pub announced: Announcement,
-    /// By series. An earlier release names none.
+    /// The basis of each series' gap. The map is empty for an earlier release, which does not print
+    /// bases.
     pub bases: BTreeMap<String, GapBasis>,
 }
 
@@ -146,8 +149,8 @@ fn text(path: &Path) -> anyhow::Result<&str> {
     path.to_str().with_context(|| format!("{} is not valid UTF-8", path.display()))
 }
 
-/// The last log index that a target's archive reaches from `index` without a gap, going by the
-/// names of its segments: `audit/FIRST-LAST-HASH`.
+/// The last log index that a target's archive reaches from `index` without a gap. Only the names of
+/// the segments are read: `audit/FIRST-LAST-HASH`.
 pub fn archived_through(target: &Path, index: u64) -> std::io::Result<u64> {
     let files = match std::fs::read_dir(target.join(ARCHIVE)) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(index),
@@ -156,9 +159,13 @@ pub fn archived_through(target: &Path, index: u64) -> std::io::Result<u64> {
     let mut segments: Vec<_> =
         files.iter().filter_map(|file| segment_span(file.file_name().to_str()?)).collect();
     segments.sort_unstable();
-    Ok(segments
-        .into_iter()
-        .fold(index, |end, (first, last)| if first <= end + 1 { end.max(last) } else { end }))
+    let mut end = index;
+    for (first, last) in segments {
+        if first <= end + 1 {
+            end = end.max(last);
+        }
+    }
+    Ok(end)
 }
 
 /// Returns `None` for an unfinished upload, which has a suffix after its hash.
@@ -190,7 +197,8 @@ impl Node {
         Ok(unreachable.join(TARGET))
     }
 
-    /// Undoes [`Self::cut_off_backups`] as a mount would, and returns the target's path.
+    /// Undoes [`Self::cut_off_backups`], and returns the target's path. As with a mount, anything
+    /// that the nodes wrote at that path meanwhile is hidden.
     pub fn reconnect_backups(&self) -> anyhow::Result<PathBuf> {
         let reachable = self.storage(Storage::Old)?;
         if reachable.exists() {
@@ -244,12 +252,12 @@ impl Node {
         if output.status.code() == Some(RecoveryStep::REFUSED) {
             return Ok(None);
         }
-        let said = String::from_utf8_lossy(&output.stderr);
+        let stderr = String::from_utf8_lossy(&output.stderr);
         ensure!(
             output.status.success(),
             "`{shown}` failed with {}: {}",
             output.status,
-            said.trim()
+            stderr.trim()
         );
         Restored::parse(&output.stdout).map(Some)
     }
@@ -298,7 +306,7 @@ impl Node {
             .await
     }
 
-    /// Also returns the command as errors show it.
+    /// Returns a command of the node's program, and the text that names it in error messages.
     fn command(&self, arguments: &[&str]) -> anyhow::Result<(Command, String)> {
         let local = self.local()?;
         let mut command = local.binaries.node_command();

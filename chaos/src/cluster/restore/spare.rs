@@ -1,8 +1,8 @@
 //! Spare nodes, on which a third cluster runs beside the old and the new one of a disaster.
 //!
-//! The log records each member's peer address, so a spare node takes over that of an old node, and
-//! the new cluster gets other ones. All other ports of a spare node are new, so the load never
-//! reaches it, and it is no part of the history.
+//! The log records each member's peer address. A spare node therefore takes over the peer address
+//! of an old node, and the new cluster gets different peer addresses. All other ports of a spare
+//! node are new, so the load never reaches it. The history does not record spare nodes.
 
 use std::net::Ipv4Addr;
 use std::sync::atomic::AtomicBool;
@@ -24,8 +24,8 @@ pub struct Spare {
 }
 
 impl Cluster {
-    /// Writes the configuration of the spare nodes, and changes the peer addresses with which the
-    /// other nodes start next. None of them may restart before the disaster.
+    /// Writes the configuration of the spare nodes, and gives the regular nodes new peer addresses
+    /// for their next start. After this call, no regular node may restart before the disaster.
     pub fn prepare_spare(&self) -> anyhow::Result<&Spare> {
         let own =
             &self.ports.as_ref().context("spare nodes need a cluster that the tool started")?.ports;
@@ -34,7 +34,7 @@ impl Cluster {
         let spare = members(&claim.ports, own);
         let mut nodes = Vec::new();
         for (at, node) in self.nodes.iter().enumerate() {
-            nodes.push(spare_of(node, &spare[at], &spare)?);
+            nodes.push(create_spare_node(node, &spare[at], &spare)?);
             node.reconfigure(&config::addresses(&moved[at], &moved, &|_| None))?;
         }
         Ok(self.spare.get_or_init(|| Spare { nodes, _ports: claim }))
@@ -45,14 +45,14 @@ impl Cluster {
     }
 }
 
-/// Members with the peer ports of `peers`, and otherwise those of `ports`.
+/// Returns members that take their peer port from `peers`, and all other ports from `ports`.
 fn members(ports: &[Ports], peers: &[Ports]) -> Vec<Member> {
     let ports = ports.iter().zip(peers).map(|(ports, peers)| Ports { peer: peers.peer, ..*ports });
     ports.zip(1..).map(|(ports, id)| Member { id, host: Ipv4Addr::LOCALHOST, ports }).collect()
 }
 
 /// A node with the program and the settings of `node`, in a folder of its own.
-fn spare_of(node: &Node, member: &Member, members: &[Member]) -> anyhow::Result<Node> {
+fn create_spare_node(node: &Node, member: &Member, members: &[Member]) -> anyhow::Result<Node> {
     let local = node.local()?;
     let directory = node.nodes_folder()?.join(format!("spare-{}", member.id));
     std::fs::create_dir(&directory).with_context(|| format!("creating {}", directory.display()))?;
@@ -100,7 +100,7 @@ impl Spare {
         self.nodes.iter().find(|spare| spare.id() == node.id()).expect("every node has a spare one")
     }
 
-    /// Gives its spare node a copy of the data of a running node, like a snapshot of its volume.
+    /// Copies the data of a running node to its spare node, as a volume snapshot would.
     pub async fn copy_disk(&self, node: &Node) -> anyhow::Result<()> {
         let from = node.data()?;
         let to = self.counterpart(node).data()?;

@@ -17,14 +17,16 @@ use super::{File, Leftover, NodeEntry, literal, output_of, pick, sidecar};
 
 const PROJECT: &str = "com.docker.compose.project";
 const SERVICE: &str = "com.docker.compose.service";
-/// The service of `cluster-config/compose.yml` that issues the drill's certificate, and where.
-const CERTIFICATE: (&str, &str) = ("drill-certificate", "/certs/drill-compose");
+/// The service of `cluster-config/compose.yml` that issues the drill's certificate.
+const CERTIFICATE_SERVICE: &str = "drill-certificate";
+/// The folder of the drill's certificate in the container of [`CERTIFICATE_SERVICE`].
+const CERTIFICATE_FOLDER: &str = "/certs/drill-compose";
 const IP_PROGRAMS: [&str; 4] = ["/usr/sbin/ip", "/usr/bin/ip", "/sbin/ip", "/bin/ip"];
 /// The folders that `ip` and its libraries may be in.
 const SYSTEM_FOLDERS: [&str; 5] = ["/usr", "/bin", "/sbin", "/lib", "/lib64"];
 
-/// The scripts get the sender, the receiver, the route's metric, and then the command that runs
-/// `ip`.
+/// The common start of `CUT` and `HEAL`. Their arguments are the sender, the receiver, the route's
+/// metric, and then the command that runs `ip`.
 const PRELUDE: &str = r#"from=$1 to=$2 metric=$3; shift 3
 runs=$(docker inspect -f '{{.State.Running}}' "$from"); [ "$runs" = true ] || exit 0
 "#;
@@ -32,17 +34,19 @@ const CUT: &str = r#"addresses=$(docker inspect -f '{{range .NetworkSettings.Net
 for address in $addresses; do "$@" route replace blackhole "$address" metric "$metric"; done"#;
 const HEAL: &str = r#""$@" route flush type blackhole metric "$metric""#;
 const RESUME: &str = r#"paused=$(docker inspect -f '{{.State.Paused}}' "$1"); [ "$paused" = false ] || docker unpause "$1""#;
-/// Starts the name of each sidecar's container, which continues with its sender and receiver.
+/// The prefix of a sidecar's container name. The sender and the receiver follow it.
 const SIDECAR: &str = "stampede-drill-from-";
-/// These two get the sidecar's name. `IMPAIR` then gets the receiver, the line that says that the
-/// sidecar is ready, and the command that runs it. That command stays in the background, so that
-/// the sidecar's messages reach the run's log.
+/// The first argument of `IMPAIR` and of `RESTORE` is the sidecar's name. `IMPAIR` also takes the
+/// receiver, the line that the sidecar prints when it is ready, and the arguments of `docker run`.
+/// Docker's client keeps running in the background, so that the sidecar's messages reach the run's
+/// log.
 const IMPAIR: &str = r#"name=$1 to=$2 ready=$3; shift 3
 addresses=$(docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}' "$to")
 { docker run --name="$name" "$@" "$to" "${addresses%% *}" & } | grep -qx "$ready""#;
 const RESTORE: &str = r#"found=$(docker ps --all --quiet --filter "name=^/?$1$"); [ -z "$found" ] || docker rm --force --volumes "$found""#;
 
-/// Also returns a copy of the project's drill certificate, if it has one and `copies_credentials`.
+/// Returns the cluster file of the project. With `copies_credentials`, also returns a folder with a
+/// copy of the project's drill certificate, if there is such a certificate.
 pub(super) fn discover(
     project: Option<&str>,
     copies_credentials: bool,
@@ -72,7 +76,8 @@ pub(super) fn discover(
     add_sidecar_commands(&mut file, tool);
     file.leftovers = sidecars(&nodes)?;
     let is_issuer = |other: &&Value| {
-        label(other, PROJECT) == label(nodes[0], PROJECT) && label(other, SERVICE) == CERTIFICATE.0
+        label(other, PROJECT) == label(nodes[0], PROJECT)
+            && label(other, SERVICE) == CERTIFICATE_SERVICE
     };
     let issuer = all.iter().find(is_issuer).filter(|_| copies_credentials);
     Ok((file, issuer.map(copy_certificate).transpose()?))
@@ -93,7 +98,7 @@ fn node_id(container: &Value) -> Option<&str> {
         .find_map(|pair| pair.as_str()?.strip_prefix("STAMPEDE_NODE__ID="))
 }
 
-/// A container of `docker compose run` has a node's environment, but is no node.
+/// A container of `docker compose run` has a node's environment, but is not a node.
 fn is_node(container: &Value) -> bool {
     node_id(container).is_some() && label(container, "com.docker.compose.oneoff") != "True"
 }
@@ -207,7 +212,7 @@ fn copy_certificate(issuer: &Value) -> anyhow::Result<TempDir> {
     use std::os::unix::fs::PermissionsExt as _;
     let folder =
         tempfile::Builder::new().permissions(std::fs::Permissions::from_mode(0o700)).tempdir()?;
-    let from = format!("{}:{}/.", name(issuer), CERTIFICATE.1);
+    let from = format!("{}:{}/.", name(issuer), CERTIFICATE_FOLDER);
     let to = folder.path().display().to_string();
     output_of(&["docker", "cp", &from, &to], "")
         .context("copying the drill's certificate; pass --credentials instead")?;

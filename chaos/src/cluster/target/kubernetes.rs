@@ -23,7 +23,8 @@ pub(super) fn discover(
     tool: &Path,
     is_for_run: bool,
 ) -> anyhow::Result<File> {
-    // Pinned, so that no fault or clean-up follows a change of context. A pod has no context.
+    // Every command names the current context, so that a later switch of context cannot send a
+    // fault or a clean-up to another cluster. Inside a pod, kubectl has no context.
     let context = output_of(&["kubectl", "config", "current-context"], "")
         .ok()
         .map(|name| format!("--context={}", name.trim()));
@@ -77,8 +78,9 @@ pub(super) fn discover(
             command(&[&tool, sidecar::COMMAND, "remove", "{from.pod}", "{to.pod}", "--"]),
         );
     }
-    // Policies only ever allow traffic. Beside another one, ours might cut nothing, and would open
-    // ports that the other keeps closed.
+    // Links can be cut only if the namespace has no NetworkPolicy but the drill's. Policies only
+    // ever allow traffic. Another policy might therefore allow what the drill cuts, and the drill's
+    // policy would open ports that the other keeps closed.
     let policies = list(&scope, &["networkpolicies"])?;
     let policies: Vec<&str> =
         policies.iter().map(|policy| text(&policy["metadata"]["name"])).collect();
@@ -134,13 +136,13 @@ fn nodes(set: &Value) -> anyhow::Result<Vec<NodeEntry>> {
     let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
     let node = |ordinal: u64| {
         let pod = format!("{name}-{ordinal}");
-        let address = |of: &str| {
-            port(of)
+        let address = |port_name: &str| {
+            port(port_name)
                 .map(|port| format!("{pod}.{}.{namespace}.svc:{port}", text(&spec["serviceName"])))
         };
-        let required = |of: &str| {
-            address(of)
-                .with_context(|| format!("the StatefulSet {name} has no container port named {of}"))
+        let required = |port_name: &str| {
+            address(port_name)
+                .with_context(|| format!("the StatefulSet {name} has no container port named {port_name}"))
         };
         Ok(NodeEntry {
             id: u16::try_from(ordinal + 1)?,

@@ -53,11 +53,12 @@ pub struct Discovered {
     /// The text of its cluster file.
     pub text: String,
     pub leftovers: Vec<Leftover>,
-    /// Holds a copy of the credentials, which the text names, until it is dropped.
+    /// The temporary copy of the credentials to which `text` refers. It is deleted on drop.
     _copied: Option<TempDir>,
 }
 
-/// A fault that the platform still shows. A drill's pod can die together with its undo journal.
+/// An earlier drill's fault that is still active on the platform. Such faults are looked up there,
+/// because the undo journal can be lost with the drill's pod.
 #[derive(Debug)]
 pub struct Leftover {
     pub what: String,
@@ -87,18 +88,19 @@ impl Target {
         flags.filter_map(|(flag, value)| Some(format!(" --{flag} {}", value.as_ref()?))).collect()
     }
 
-    /// Returns `None` without `--target`. `tool` is this program, which some commands run.
-    /// `is_for_run` lets it take the platform's own credentials if none are named, and call the
-    /// nodes.
+    /// Discovers the cluster, or returns `None` without `--target`. `tool` is this program, which
+    /// some commands run. With `is_for_run`, discovery may call the nodes, and uses the platform's
+    /// own credentials if the flags name none.
     ///
     /// # Errors
-    /// The platform's program is missing or fails, or it has no such cluster, or several. For a
-    /// run, also if another drill's fault is active.
+    /// The platform's program is missing or fails, or the flags do not select exactly one cluster.
+    /// With `is_for_run`, an active fault of a running drill is an error too.
     pub fn discover(&self, tool: &Path, is_for_run: bool) -> anyhow::Result<Option<Discovered>> {
         self.find(tool, is_for_run, is_for_run)
     }
 
-    /// As [`Self::discover`]. It takes the platform's credentials if it can, and calls no node.
+    /// As [`Self::discover`], but calls no node, and continues without the platform's credentials
+    /// if they cannot be copied.
     pub fn discover_for_clean_up(&self, tool: &Path) -> anyhow::Result<Option<Discovered>> {
         self.find(tool, true, false).or_else(|_| self.find(tool, false, false))
     }
@@ -144,7 +146,8 @@ impl Target {
             file.nodes.iter_mut().for_each(|node| node.tls_name = None);
         }
         if calls_nodes && !file.leftovers.is_empty() {
-            // The faults of a running drill are no leftovers.
+            // The faults may belong to a drill that is still running, and must then not be treated
+            // as leftovers.
             block_on(lease::ensure_free(&file.parsed()?))??;
         }
         if calls_nodes && self.platform == Some(Platform::Kubernetes) {
@@ -193,11 +196,11 @@ impl File {
     }
 }
 
-/// A node that replaced another has its pod's name, but a new id. The commands name only pods, so
-/// they stay the same.
+/// Replaces the guessed ids with those that the nodes report. A replacement node keeps the old
+/// pod's name, but has a new id. The commands need no change, because they name only pods.
 fn take_reported_ids(file: &mut File) -> anyhow::Result<()> {
     let reported = block_on(reported_ids(&file.parsed()?))?;
-    // A node that does not respond keeps a free id, under which the health check reports it.
+    // A node that does not respond gets an unused id, under which the health check reports it.
     let mut free = (1..).filter(|id| !reported.contains(&Some(*id)));
     for (node, id) in file.nodes.iter_mut().zip(&reported) {
         node.id = id.or_else(|| free.next()).context("no id is free")?;
@@ -214,7 +217,8 @@ fn literal(text: &str) -> String {
     text.replace('{', "{{").replace('}', "}}")
 }
 
-/// Picks the wanted one of the groups, or the only one. `what` is also the name of its flag.
+/// Returns the group named `wanted`, or the only group if no name is given. `what` is the flag that
+/// selects a group.
 fn pick<T>(
     mut groups: BTreeMap<String, T>,
     wanted: Option<&str>,

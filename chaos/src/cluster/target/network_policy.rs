@@ -1,7 +1,8 @@
 //! The command that cuts and heals a link between two pods, with a NetworkPolicy.
 //!
-//! Policies add up to what any of them allows, so each receiver has one, which lists every sender
-//! that is cut off. Several links change at once, so a write that loses a race is tried again.
+//! Kubernetes allows traffic that any policy allows. Each receiver therefore has a single policy,
+//! which lists every sender that is cut off. Several links change at once, so a write that loses a
+//! race is tried again.
 
 use serde_json::{Value, json};
 
@@ -9,11 +10,11 @@ use super::output_of;
 
 /// The tool's hidden subcommand.
 pub const COMMAND: &str = "kubernetes-link";
-/// Starts the name of each policy.
+/// The prefix of each policy's name.
 pub(super) const PREFIX: &str = "stampede-drill-";
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 const SENDERS: &str = "/spec/ingress/0/from/0/podSelector/matchExpressions/0/values";
-/// More than the writes that can race: two for each other node.
+/// The limit exceeds the number of writes that can race, which is two for each other node.
 const ATTEMPTS_MAX: usize = 16;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -36,7 +37,7 @@ pub struct Link {
 
 impl Link {
     /// # Errors
-    /// kubectl fails for another reason than a race, or keeps losing it.
+    /// kubectl loses the race in every attempt, or fails for another reason.
     pub fn change(&self) -> anyhow::Result<()> {
         let is_race = |error: &anyhow::Error| {
             ["(Conflict)", "(AlreadyExists)", "(NotFound)"]

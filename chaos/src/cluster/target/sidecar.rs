@@ -1,7 +1,7 @@
 //! The hidden command that runs a link sidecar, and adds one to a pod as an ephemeral container.
 //!
-//! Kubernetes can neither stop nor remove such a container. A second one therefore tells the
-//! sidecar to exit, and both stay in the pod's description until the pod is replaced.
+//! Kubernetes can neither stop nor remove such a container. A second ephemeral container therefore
+//! tells the sidecar to exit. Both stay in the pod's description until the pod is replaced.
 
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant, SystemTime};
@@ -72,9 +72,9 @@ impl LinkSidecar {
     pub fn execute(&self) -> anyhow::Result<()> {
         match self {
             Self::Run { terms, peer, address, until } => {
-                let seconds = until
-                    .map_or(u64::MAX, |until| until.saturating_sub(unix_seconds()))
-                    .min(terms.seconds.into());
+                let seconds_left =
+                    until.map_or(u64::MAX, |until| until.saturating_sub(unix_seconds()));
+                let seconds = seconds_left.min(terms.seconds.into());
                 ensure!(seconds > 0, "it started after its fault had ended");
                 block_on(sidecar::run(peer, *address, terms.netem, Duration::from_secs(seconds)))?
             }
@@ -99,7 +99,7 @@ impl PodLink {
             json!({"image": image, "args": args, "securityContext": sidecar_rights()}),
             "",
         )?;
-        until(&format!("the sidecar {name} of {} did not start", self.from), || {
+        poll_until(&format!("the sidecar {name} of {} did not start", self.from), || {
             let state = state(&self.pod(&self.from)?, &name);
             if state != State::Waiting {
                 let log = self.kubectl(&["logs", &self.from, "--container", &name], "")?;
@@ -117,7 +117,7 @@ impl PodLink {
 
     fn remove(&self) -> anyhow::Result<()> {
         let mut is_asked = false;
-        until(&format!("the sidecar of {} for {} did not exit", self.from, self.to), || {
+        poll_until(&format!("the sidecar of {} for {} did not exit", self.from, self.to), || {
             let pod = self.pod(&self.from)?;
             let Some((_, container)) = active(&pod).find(|(peer, _)| *peer == self.to) else {
                 return Ok(Some(()));
@@ -142,7 +142,7 @@ impl PodLink {
     /// Adds an ephemeral container to the sender's pod, and returns its name. Several links change
     /// at once, so a write that loses a race is tried again.
     fn start(&self, mut container: Value, query: &str) -> anyhow::Result<String> {
-        until(&format!("the pod {} kept changing", self.from), || {
+        poll_until(&format!("the pod {} kept changing", self.from), || {
             let mut pod = self.pod(&self.from)?;
             let namespace = pod["metadata"]["namespace"]
                 .as_str()
@@ -180,7 +180,8 @@ impl PodLink {
     }
 }
 
-/// Only root keeps added capabilities.
+/// The sidecar runs as root, because only root keeps the capabilities that are added to a
+/// container.
 fn sidecar_rights() -> Value {
     json!({
         "runAsUser": 0, "runAsNonRoot": false, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
@@ -211,7 +212,7 @@ fn unix_seconds() -> u64 {
     SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
 
-fn until<T>(
+fn poll_until<T>(
     failure: &str,
     mut poll: impl FnMut() -> anyhow::Result<Option<T>>,
 ) -> anyhow::Result<T> {
@@ -245,6 +246,7 @@ fn state(pod: &Value, container: &str) -> State {
 fn active(pod: &Value) -> impl Iterator<Item = (&str, &Value)> {
     pod["spec"]["ephemeralContainers"].as_array().into_iter().flatten().filter_map(
         move |container| {
+            // The positions are those of the arguments that `PodLink::add` passes.
             let args = &container["args"];
             let name = container["name"].as_str()?;
             let is_too_late = args[7]
