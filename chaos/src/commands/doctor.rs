@@ -128,8 +128,8 @@ impl Host {
 pub(crate) fn back_ends_of(scenario: &Scenario) -> Vec<(&'static str, &'static str)> {
     BackEnd::ALL
         .into_iter()
-        .filter(|one| one.is_used_by(scenario))
-        .map(|one| (one.name(), one.description()))
+        .filter(|back_end| back_end.is_used_by(scenario))
+        .map(|back_end| (back_end.name(), back_end.description()))
         .collect()
 }
 
@@ -164,9 +164,9 @@ fn probe_controls(node: &Path) -> anyhow::Result<()> {
 
 fn probe_sealers(node: &Path) -> anyhow::Result<()> {
     let help = Command::new(node).args(["sealer", "--help"]).stdin(Stdio::null()).output();
-    let has_it = help.with_context(|| node.display().to_string())?.status.success();
+    let has_sealer = help.with_context(|| node.display().to_string())?.status.success();
     ensure!(
-        has_it,
+        has_sealer,
         "{} has no command `sealer`. Pass a newer one with --node-binary",
         node.display()
     );
@@ -203,8 +203,8 @@ pub fn examine_and_print(node: &Path) -> anyhow::Result<Exit> {
             BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(&scenario)).collect();
         let can_run = used.iter().all(|back_end| !missing.contains(back_end));
         let names: Vec<_> = used.iter().map(|back_end| back_end.name()).collect();
-        let verdict = if can_run { "can run" } else { "CANNOT RUN HERE" };
-        say!("  {name:<26} {:<26} {verdict}", names.join(" "));
+        let availability = if can_run { "can run" } else { "CANNOT RUN HERE" };
+        say!("  {name:<26} {:<26} {availability}", names.join(" "));
     }
     Ok(if missing.is_empty() { Exit::Held } else { Exit::Inconclusive })
 }

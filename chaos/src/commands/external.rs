@@ -60,8 +60,8 @@ impl DrilledCluster {
                 }
             }
         }
-        let of_runs = heal_and_print(folder, &self.file.confirmed())?;
-        Ok(if is_any_left { Exit::Residue } else { of_runs })
+        let runs_exit = heal_and_print(folder, &self.file.confirmed())?;
+        Ok(if is_any_left { Exit::Residue } else { runs_exit })
     }
 
     /// Lists the running drill and the faults that the platform shows, and changes nothing.
@@ -85,8 +85,9 @@ impl DrilledCluster {
         })
     }
 
-    /// Returns whether a drill is known to hold the lease. The faults to undo may be what keeps the
-    /// cluster from answering, so no answer is only noted.
+    /// Prints who holds the lease, and returns whether a drill is known to hold it. An unreadable
+    /// lease is only noted, because the very faults that must be undone may keep the cluster from
+    /// answering.
     fn report_lease(&self) -> anyhow::Result<bool> {
         let holder = block_on(lease::holder(&self.file))?;
         match &holder {

@@ -19,14 +19,14 @@ use stampede_chaos_util::say;
 /// The folder is not there, or cannot be read.
 pub fn heal_and_print(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Exit> {
     let mut is_clean = true;
-    let mut at_work = 0;
+    let mut active_runs = 0;
     for run in runs(folder)? {
         let name = run.display();
         let healed = match heal_if_idle(&run, confirmed) {
             Ok(Some(healed)) => healed,
             Ok(None) => {
                 say!("at work  {name}");
-                at_work += 1;
+                active_runs += 1;
                 continue;
             }
             Err(error) => Healed { left: vec![format!("{error:#}")], ..Healed::default() },
@@ -35,7 +35,7 @@ pub fn heal_and_print(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::R
         healed.left.iter().for_each(|left| say!("LEFT     {name}: {left}"));
         is_clean &= healed.left.is_empty();
     }
-    let (exit, said) = match (is_clean, at_work) {
+    let (exit, summary) = match (is_clean, active_runs) {
         (false, _) => (Exit::Residue, "something is left behind: see above"),
         (true, 0) => (Exit::Held, "nothing is left behind"),
         (true, _) => (
@@ -43,7 +43,7 @@ pub fn heal_and_print(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::R
             "runs in progress were skipped; they may still leave something behind",
         ),
     };
-    say!("{said}");
+    say!("{summary}");
     Ok(exit)
 }
 

@@ -8,28 +8,33 @@ pub const JOBS_MAX: u16 = 32;
 /// An explored scenario gets faults until its fault phase is this long. Many short runs try more
 /// combinations than a few long ones, and shrink faster.
 pub(crate) const EXPLORED_FAULTS_MS: u64 = 14_000;
-/// The same before a disaster, which needs most of the run.
+/// As [`EXPLORED_FAULTS_MS`], for a scenario with a disaster, which needs most of the run.
 pub(crate) const FAULTS_BEFORE_DISASTER_MS: u64 = 5_000;
-/// Traffic from a disaster until the heal: the lag, the restore and the operator's steps.
+/// Duration of the traffic from a disaster until the heal. It covers the lag, the restore and the
+/// operator's steps.
 pub(crate) const AFTER_DISASTER_MS: u64 = 16_000;
-/// Longest duration of an explored fault for which `parts.toml` gives none. It spans an election.
+/// Longest duration of an explored fault that has no sample in `parts.toml`. It is long enough for
+/// an election.
 pub(crate) const EXPLORED_FAULT_MS_MAX: u64 = 1_500;
 /// Time between two explored faults, for a restart and an election.
 pub(crate) const RECOVERY_MS: u64 = 2_500;
-/// The same if a node must be repaired or replaced, or the fault takes time to set up.
+/// Time between two explored faults if a node must be repaired or replaced, or if the first fault
+/// takes time to set up.
 pub(crate) const REPAIR_MS: u64 = 5_000;
-/// The slowdown from which an explored scenario is adapted: other programs take half of the CPU.
+/// The slowdown at which a machine counts as busy, and an explored scenario is adapted. At this
+/// value, other programs take half of the CPU.
 pub(crate) const BUSY_SLOWDOWN_MIN: f64 = 2.0;
-/// Raft's timeouts on such a machine. An election still fits into [`RECOVERY_MS`].
+/// Raft's timeouts on a busy machine. An election still fits into [`RECOVERY_MS`].
 pub(crate) const BUSY_RAFT_TIMEOUTS: [(&str, &str); 3] =
     [("heartbeat", "100ms"), ("election_timeout_min", "400ms"), ("election_timeout_max", "800ms")];
-/// The orders on such a machine: the lowest rate that a seed may choose.
+/// The order rate on a busy machine. It is the lowest rate that a seed may choose.
 pub(crate) const BUSY_ORDER_RATE: &str = "60/s";
 /// Time for shrinking one failure of an exploration, which is enough for about twenty runs.
 pub(crate) const SHRINK_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 /// After this many failures of the tool in a row, the cause is the machine and not the seed.
 pub(crate) const TOOL_FAILURES_MAX: usize = 3;
-/// Runs that did not hold, after which an exploration stops. Each keeps its nodes' data.
+/// An exploration stops when this many runs have not held, because each such run keeps its nodes'
+/// data on disk.
 pub(crate) const KEPT_RUNS_MAX: usize = 50;
 /// Width of the lists in a summary, which fits a terminal.
 pub(crate) const SUMMARY_COLUMNS: usize = 80;

@@ -11,7 +11,8 @@ use stampede_chaos_cluster::{Binaries, node_level};
 use stampede_chaos_scenario::Scenario;
 use stampede_chaos_util::say;
 
-/// The node names the file in its message about a key, so this name points at the scenario's table.
+/// The name of the temporary file. The node quotes the file's name when it refuses a key, so the
+/// message points the user at the scenario's table.
 const FILE: &str = "[cluster.config]";
 /// The node's exit code for an invalid configuration.
 const INVALID_CONFIGURATION: i32 = 9;
@@ -55,7 +56,7 @@ pub fn problems(scenario: &Scenario, node: &Path) -> anyhow::Result<Vec<String>>
         return Ok(Vec::new());
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
-    // The other lines ask for keys that a run adds.
+    // The other lines report missing keys, which the tool adds when it runs the scenario.
     let refusals = stderr.lines().filter(|line| line.contains(FILE));
     Ok(refusals.map(|line| line.trim_start_matches("error: ").to_owned()).collect())
 }

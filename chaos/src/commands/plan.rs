@@ -60,12 +60,12 @@ pub fn plan_on_live_cluster(
 }
 
 fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
-    scenario.refunds.map_or(Ok(()), |it| {
-        writeln!(text, "           the nodes pay at least {} refunds", it.at_least)
-    })?;
-    scenario.documents.map_or(Ok(()), |it| {
-        writeln!(text, "           further buyers, {}, send PDFs to sealers", it.buyers)
-    })?;
+    if let Some(refunds) = scenario.refunds {
+        writeln!(text, "           the nodes pay at least {} refunds", refunds.at_least)?;
+    }
+    if let Some(documents) = scenario.documents {
+        writeln!(text, "           further buyers, {}, send PDFs to sealers", documents.buyers)?;
+    }
     if let Some(portals) = scenario.portals {
         let flood = portals
             .flood
@@ -247,8 +247,9 @@ fn write_disaster(
     )
 }
 
-/// Overlapping faults are counted together, as `guards.quorum_margin` does. `at` labels the origin
-/// of their times.
+/// Writes a line for each fault of an overlapping group. The unaffected nodes are counted for the
+/// whole group, as `guards.quorum_margin` counts them. `at` precedes each time: "at" for a time in
+/// the fault phase, "+" for a delay after a condition.
 fn write_faults(
     text: &mut String,
     scenario: &Scenario,

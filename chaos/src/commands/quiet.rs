@@ -8,7 +8,7 @@ use stampede_chaos_run::Options;
 use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_scenario::Scenario;
 
-/// `command` repeats the run.
+/// The options for one drill. `command` is the command line that repeats the run.
 pub(crate) fn options(
     scenario: Scenario,
     text: String,
@@ -30,7 +30,7 @@ pub(crate) fn generated_options(
     command: String,
 ) -> anyhow::Result<Options> {
     let text = to_toml(scenario)?;
-    // The run uses what its file says, so that the file repeats it.
+    // The scenario is parsed back from its text, so that the saved file repeats exactly this run.
     let scenario = Scenario::parse(&text).context("parsing the generated scenario")?;
     let out = Some(folder.to_owned());
     Ok(Options { out, ..options(scenario, text, seed, binaries, command) })

@@ -52,7 +52,7 @@ struct Planned<'a> {
 }
 
 struct Loaded {
-    /// The name or file that repeats it.
+    /// The scenario's name or file, as `stampede-chaos run` takes it.
     source: String,
     scenario: Scenario,
     text: String,
@@ -134,7 +134,8 @@ pub fn run_failing_on(
     Ok(worst(not_held.iter().map(|one| one.exit)))
 }
 
-/// A bulk load takes minutes and many gigabytes.
+/// A scenario with a bulk load runs only if it is named, because it takes minutes and many
+/// gigabytes.
 fn runs_by_default(scenario: &Scenario) -> bool {
     scenario.traffic.bulk.is_none()
 }

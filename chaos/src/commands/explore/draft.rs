@@ -1,4 +1,4 @@
-//! A scenario under construction, which takes only the changes that leave it able to run.
+//! A scenario under construction. A change is accepted only if the scenario can still run.
 //!
 //! Validation already knows which settings exclude each other, so no rule is repeated here.
 
@@ -15,7 +15,7 @@ const DRAFT_STREAM: u64 = u64::MAX / 3;
 
 pub(super) struct Draft<'a> {
     pub(super) scenario: Scenario,
-    /// The names of the features that it has.
+    /// The names of the features that were added to the scenario.
     pub(super) features: Vec<&'static str>,
     pub(super) rng: ChaCha8Rng,
     host: &'a Host,

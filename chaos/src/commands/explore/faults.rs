@@ -28,8 +28,8 @@ fn unordered_kinds() -> impl Iterator<Item = FaultKind> {
     })
 }
 
-/// Adds the faults, and fits the fault phase and any disaster to them. `samples` give the
-/// parameters of each effect.
+/// Adds the faults, then sets the length of the fault phase and the time of any disaster to match.
+/// A fault takes its parameters from the fault in `samples` that has the same effect.
 pub(super) fn choose(draft: &mut Draft<'_>, samples: &[FaultAt]) {
     let until_ms = if draft.scenario.disaster.is_some() {
         limits::FAULTS_BEFORE_DISASTER_MS
@@ -56,8 +56,8 @@ pub(super) fn choose(draft: &mut Draft<'_>, samples: &[FaultAt]) {
     }
 }
 
-/// The kinds to try, in order. Those that need one of the draft's rarer choices come early, or they
-/// would hardly ever run.
+/// The fault kinds to try, in order. A kind that needs a rare feature of the draft, such as another
+/// network back end, comes early. Otherwise it would hardly ever run.
 fn candidates(draft: &mut Draft<'_>) -> Vec<FaultKind> {
     let mut others: Vec<FaultKind> = unordered_kinds().collect();
     others.shuffle(&mut draft.rng);
@@ -72,7 +72,7 @@ fn candidates(draft: &mut Draft<'_>) -> Vec<FaultKind> {
             kinds.push(kind);
         }
     }
-    // One kind stands for a dozen crash points.
+    // Crashes get an extra chance, because each of these kinds covers a dozen crash points.
     if draft.chance(25) {
         kinds.push(draft.pick(&[FaultKind::CrashLeader, FaultKind::CrashFollower]));
     }
@@ -100,14 +100,15 @@ fn draw_fault(draft: &mut Draft<'_>, samples: &[FaultAt], kind: FaultKind, at_ms
     }
 }
 
-/// Leaves out the points that only a node which receives a snapshot reaches.
+/// Draws a crash point, but none that a node reaches only when it receives a snapshot.
 fn draw_crash_point(draft: &mut Draft<'_>) -> CrashPoint {
     let mut points = CrashPoint::ALL.map(CrashPoint::named).to_vec();
     points.retain(|point| point.is_of_snapshots() || !point.name().starts_with("snapshot."));
     draft.pick(&points)
 }
 
-/// At times, kills a process during a fault that leaves all processes and their data alone.
+/// Sometimes adds a kill during the fault `host`, provided that `host` itself ends no process and
+/// damages no data.
 fn offer_overlap(draft: &mut Draft<'_>, host: &FaultAt) {
     let can_host = matches!(
         host.kind.effect(),
@@ -121,7 +122,8 @@ fn offer_overlap(draft: &mut Draft<'_>, host: &FaultAt) {
     }
 }
 
-/// Excludes what is valid in a scenario, but cannot be expected to hold.
+/// Returns false for a fault that is valid in this scenario, but with which the drill cannot be
+/// expected to pass.
 fn suits(scenario: &Scenario, kind: FaultKind) -> bool {
     // A node that hangs for seconds may record a wrong entry again after its correction.
     let repeats_wrong_entry = kind.effect() == FaultEffect::StallsDisks
@@ -136,7 +138,7 @@ fn add_settings(scenario: &mut Scenario, fault: &FaultAt) {
     if outside_promise([kind], false).is_some() {
         configure(scenario, "repair", "distrust_restarts", true);
     }
-    // These find nothing to damage, or no write to fail, unless the node writes new files.
+    // These faults find nothing to damage, or no write to fail, unless the node writes new files.
     let needs_snapshots =
         matches!(
             kind.effect(),
@@ -148,7 +150,8 @@ fn add_settings(scenario: &mut Scenario, fault: &FaultAt) {
     }
 }
 
-/// Makes the nodes take frequent snapshots, and keep so little log that a restart may need one.
+/// Makes the nodes take frequent snapshots. They also keep so little log that a restarted node may
+/// need a snapshot to catch up.
 pub(super) fn snapshot_every(scenario: &mut Scenario, entries: i64) {
     configure(scenario, "raft", "snapshot_after_entries", entries);
     // The check of a restore reads the lost history from the old cluster's log.

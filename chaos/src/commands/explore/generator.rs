@@ -11,8 +11,8 @@ use super::faults;
 use crate::doctor::Host;
 
 const PARTS: &str = include_str!("../../../scenarios/explore/parts.toml");
-/// The built-in scenarios whose disasters are drawn. The plain restore allows every feature, so it
-/// has twice the weight.
+/// The built-in scenarios from which a disaster is drawn. The plain restore is listed twice,
+/// because it can be combined with every feature.
 const DISASTERS: [&str; 6] = [
     "restore-from-backup",
     "restore-from-backup",
@@ -73,7 +73,8 @@ impl Generator {
             scenario.phases.faults = model.phases.faults;
             scenario.traffic.think_time_max = model.traffic.think_time_max;
             scenario.traffic.payment_window = model.traffic.payment_window;
-            // A late payer would outlast the run by the long payment window.
+            // A late payer waits until the payment window has passed, and this window is longer
+            // than the run.
             scenario.traffic.shares.pay_late = Share::default();
             if let Some(backup) = model.cluster.config.get("backup") {
                 scenario.cluster.config.insert("backup".to_owned(), backup.clone());
@@ -81,7 +82,8 @@ impl Generator {
         });
     }
 
-    /// The steps of an upgrade have a fixed order, so it brings its whole schedule.
+    /// An upgrade takes the whole fault schedule of `rolling-upgrade`, because its steps have a
+    /// fixed order.
     fn choose_upgrade(&self, draft: &mut Draft<'_>) {
         if draft.scenario.disaster.is_some() {
             return;
@@ -90,7 +92,8 @@ impl Generator {
             scenario.cluster.nodes = self.upgrade.cluster.nodes;
             scenario.phases = self.upgrade.phases;
             scenario.faults.clone_from(&self.upgrade.faults);
-            // With these, it starts at the last release's level, which serial leases need.
+            // With `[calls]`, the upgrade starts from the last release's feature level, which
+            // serial leases need.
             scenario.calls = self.parts.calls;
         });
     }
@@ -110,7 +113,7 @@ impl Generator {
         }
         draft.offer("portals", 60, |scenario| scenario.portals = portals);
 
-        // A disaster brings its own backups.
+        // A scenario with a disaster already has its backup settings.
         if draft.scenario.disaster.is_none() {
             let has_leases = draft.chance(50);
             draft.offer("backups", 40, |scenario| {
@@ -126,13 +129,14 @@ fn provoke_refunds(scenario: &mut Scenario) {
     configure(scenario, "refunds", "request_timeout", "1s");
     configure(scenario, "refunds", "retry_interval", "1s");
     configure(scenario, "refunds", "per_second", 1_000);
-    // Two such refunds fit into a payment, so the provider would pay both.
+    // Two refunds of half the price fit into one payment, so the provider would pay a duplicate
+    // instead of refusing it.
     scenario.traffic.policy =
         Some(Policy { void_refund_percent: 50, void_window: Span::from_millis(600_000) });
     let shares = &mut scenario.traffic.shares;
     shares.void = Share::from_percent(35);
     shares.wrong_amount = Share::from_percent(5);
-    // The clerk would leave few refunds to the nodes.
+    // If the clerk settled refunds too, few would be left for the nodes to pay.
     shares.settle_refund = Share::default();
 }
 
@@ -166,7 +170,7 @@ fn choose_traffic(draft: &mut Draft<'_>) {
     draft.scenario.traffic.shares.repeated_order = Share::from_percent(draft.pick(&[0, 4, 30]));
     draft.scenario.clients.deadline_on_wire = Share::from_percent(draft.pick(&[0, 50]));
 
-    // The checks of a restore need steady sales while the history is being lost.
+    // The checks of a restore need steady sales in the part of the history that is lost.
     let mut rate = "150/s";
     if draft.scenario.disaster.is_none() {
         rate = draft.pick(&["60/s", "100/s", "150/s"]);
@@ -223,7 +227,8 @@ mod tests {
         }
     }
 
-    /// A draft drops an invalid change in silence, so a new rule could end a feature's coverage.
+    /// A draft silently drops an invalid change. Without this test, a new validation rule could
+    /// keep a feature from ever being explored.
     #[test]
     fn seeds_reach_every_fault_and_feature_and_combine_them() {
         let generator = generator();

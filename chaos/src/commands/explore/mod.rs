@@ -39,7 +39,8 @@ use generator::Generator;
 pub use summary::Summary;
 use summary::{Run, Stop};
 
-/// No bound on recovery time or latency fits every combination of faults.
+/// Only safety violations fail a run, because no bound on recovery time or latency fits every
+/// combination of faults.
 const GATE: FailOn = FailOn::Safety;
 
 pub struct Options {
@@ -104,7 +105,8 @@ struct Explorer<'a> {
     interrupt: &'a Interrupt,
     revision: &'a str,
     summary: Summary,
-    /// The violations of each run that was shrunk. A frequent bug must not use up the time.
+    /// The violations of each run that was shrunk. The same set is not shrunk again, so that a
+    /// frequent bug does not use up the time.
     shrunk: BTreeSet<BTreeSet<String>>,
 }
 
@@ -153,7 +155,9 @@ impl Explorer<'_> {
         self.follow_up(&folder, &result)
     }
 
-    /// Removes a run that held, and shrinks a violation. No drill may run among leftovers.
+    /// Removes the folder of a run that held, or shrinks a run that violated an invariant. If the
+    /// run left something behind, the exploration stops, because leftovers would invalidate later
+    /// runs.
     fn follow_up(&mut self, folder: &Path, result: &RunResult) -> anyhow::Result<()> {
         if result.has_leftovers() {
             let reason =
@@ -184,7 +188,8 @@ impl Explorer<'_> {
         Ok(result)
     }
 
-    /// Only a run that held counts, because any other may have left its paths unchecked.
+    /// Adds a run to the coverage, and removes its folder. Call this only for a run that held: any
+    /// other run may have reached paths without checking them.
     fn count_and_remove(&mut self, folder: &Path, verdict: &Verdict) -> anyhow::Result<()> {
         let paths = rare_paths::count(&RunFolder::open(folder)?, verdict)
             .with_context(|| format!("counting the rare paths of {}", folder.display()))?;
@@ -228,7 +233,8 @@ impl Explorer<'_> {
         self.summary.stopped = Some(Stop { exit, reason });
     }
 
-    /// An error ends the exploration, but must not lose what it has found.
+    /// Ends the exploration on an error. The error goes into the summary, so that the results so
+    /// far are not lost.
     fn stop_on_error(&mut self, outcome: anyhow::Result<()>) {
         if let Err(error) = outcome {
             say_aside!("error: {error:#}");
@@ -237,7 +243,8 @@ impl Explorer<'_> {
     }
 }
 
-/// Picks a first seed that differs between nights, and between explorers that start together.
+/// Picks a first seed from the time and the process id, so that even explorers that start together
+/// get different seeds.
 fn new_seed() -> u64 {
     let now = wall_clock().duration_since(UNIX_EPOCH).unwrap_or_default();
     let hash = blake3::hash(format!("{} {}", now.as_nanos(), std::process::id()).as_bytes());
@@ -251,7 +258,7 @@ fn new_folder(options: &Options, seed: u64) -> PathBuf {
     options.out.join(usual.file_name().unwrap_or_default())
 }
 
-/// Unlike `with_extension`, it keeps what follows the dot in the time.
+/// Appends `suffix` to the path. `with_extension` would cut the name at the dot in its timestamp.
 fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);

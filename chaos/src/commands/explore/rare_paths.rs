@@ -93,7 +93,7 @@ fn count_in_history(
                     flushed_index = status.snapshot_index;
                 }
             }
-            // Another node may lead from here on.
+            // The leader may change now, and the next leader may have flushed less.
             Record::Process(_) | Record::Fault(_) => flushed_index = 0,
             Record::Invoke(call) => {
                 flushed_at_call.insert(call.op.0, flushed_index);
@@ -123,7 +123,8 @@ struct LogLine {
 
 fn count_in_log(log: impl BufRead, counts: &mut Counts) -> io::Result<()> {
     for line in log.split(b'\n') {
-        // A library's line has no event, and a kill can cut a line short.
+        // Some lines do not parse: a line that a library logged has no event, and a kill can cut a
+        // line short.
         let Ok(line) = serde_json::from_slice::<LogLine>(&line?) else { continue };
         if let Some((name, _)) = LOGGED.into_iter().find(|(_, event)| line.event == *event) {
             *counts.entry(name).or_default() += 1;

@@ -119,7 +119,7 @@ impl Summary {
         self.runs.iter().filter(|run| run.exit != Exit::Held)
     }
 
-    /// The reason why the runs so far allow no further one.
+    /// The reason to start no further run, if too many runs have failed.
     pub(super) fn reason_to_stop(&self) -> Option<Stop> {
         let exit = self.runs.last()?.exit;
         let tool_failures =

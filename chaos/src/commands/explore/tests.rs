@@ -53,7 +53,7 @@ fn with_explorer(shrinks: bool, test: impl FnOnce(&mut Explorer<'_>, &Path)) {
     test(&mut explorer, &out.path().join("run"));
 }
 
-/// Without its scenario, a shrink fails before it starts a drill.
+/// The folder has no scenario, so a shrink fails before it starts a drill.
 fn tries_to_shrink(explorer: &mut Explorer<'_>, folder: &Path, result: &RunResult) -> bool {
     fs::remove_file(folder.join("scenario.toml")).unwrap();
     let Err(error) = explorer.follow_up(folder, result) else { return false };

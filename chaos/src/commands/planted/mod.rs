@@ -49,7 +49,8 @@ const LOSES_WRITES: &[&str] = &[Durability.id(), UniqueSerials.id(), DiskFaults.
 /// The invariants that a forgotten request violates.
 const REPEATS: &[&str] = &[Idempotence.id(), Linearizability.id()];
 
-/// The first bugs that a drill can find. The length is part of a released type.
+/// The first part of the list of bugs that a drill can find. The array's length is part of the
+/// released API, so new bugs go into `FURTHER_BUGS`.
 pub const PLANTED_BUGS: [PlantedBug; 45] = [
     PlantedBug {
         number: 1,
@@ -407,8 +408,8 @@ pub struct Options {
     pub table: Option<PathBuf>,
 }
 
-/// Prints a line for each; `Held` only if every bug was found and every clean run held,
-/// `Interrupted` on Ctrl-C.
+/// Prints a line for each bug and for each run of the bug-free build. Returns `Held` only if every
+/// bug was found and every bug-free run held, and `Interrupted` on Ctrl-C.
 ///
 /// # Errors
 /// A build is missing, or the tool itself failed.

@@ -36,7 +36,8 @@ impl Row {
         self.seconds.sort_unstable();
     }
 
-    /// The median time to find the bug; the lower one for an even count.
+    /// The median time to find the bug. For an even count, it is the lower of the two middle
+    /// values.
     fn median_s(&self) -> Option<u64> {
         self.seconds.get(self.seconds.len().saturating_sub(1) / 2).copied()
     }

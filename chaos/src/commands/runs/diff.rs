@@ -14,7 +14,7 @@ use super::{Format, PastRun};
 
 /// Hexadecimal digits of a scenario's fingerprint.
 const FINGERPRINT_DIGITS: usize = 12;
-/// A released label, which the JSON keeps. The table says what it measures.
+/// The JSON output keeps this released label. The table shows a more precise label (`table_label`).
 const LEADER_KILL_PAUSE: &str = "longest pause of writes, ms";
 
 /// Two runs side by side.
@@ -42,15 +42,15 @@ pub fn compare(a: &PastRun, b: &PastRun) -> Comparison {
         [a, b].into_iter().filter_map(|run| run.verdict.as_ref()).flat_map(Verdict::findings);
     let titles: BTreeMap<String, String> =
         findings.map(|finding| (finding.id, finding.name)).collect();
-    let of_a = facts(a, &titles);
-    let of_b = facts(b, &titles);
+    let facts_a = facts(a, &titles);
+    let facts_b = facts(b, &titles);
     let find = |facts: &[Fact], what: &str| {
         facts.iter().find(|fact| fact.what == what).map(|fact| fact.value.clone())
     };
-    let only_b = of_b.iter().filter(|fact| find(&of_a, &fact.what).is_none());
+    let only_b = facts_b.iter().filter(|fact| find(&facts_a, &fact.what).is_none());
     let mut comparison = Comparison { differences: Vec::new(), same: 0 };
-    for fact in of_a.iter().chain(only_b) {
-        let [a, b] = [&of_a, &of_b].map(|facts| find(facts, &fact.what).unwrap_or_default());
+    for fact in facts_a.iter().chain(only_b) {
+        let [a, b] = [&facts_a, &facts_b].map(|facts| find(facts, &fact.what).unwrap_or_default());
         if a == b {
             comparison.same += 1;
             continue;

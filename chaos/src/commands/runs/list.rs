@@ -63,7 +63,7 @@ fn slowest_restart_ms(run: &PastRun) -> Option<f64> {
     run.verdict.as_ref()?.stats.as_ref()?.slowest_restart_ms()
 }
 
-/// A run's value, and its ratio to that of the last earlier run of its scenario that has one.
+/// Formats a run's value, with its ratio to the latest earlier value for the same scenario.
 fn trend(
     run: &PastRun,
     runs: &[PastRun],
@@ -84,7 +84,7 @@ fn trend(
 }
 
 fn row(run: &PastRun, runs: &[PastRun]) -> Vec<String> {
-    let cell = |of: &dyn Fn(&Verdict) -> String| run.verdict.as_ref().map_or("-".into(), of);
+    let cell = |text: &dyn Fn(&Verdict) -> String| run.verdict.as_ref().map_or("-".into(), text);
     vec![
         wall_time(run.facts.started_at_ms),
         run.facts.scenario.clone(),

@@ -74,7 +74,7 @@ impl PastRun {
         Ok(Self { folder, facts, verdict })
     }
 
-    /// The last part of its path.
+    /// The name of the run's folder.
     #[must_use]
     pub fn name(&self) -> String {
         let root = self.folder.root();

@@ -64,11 +64,11 @@ pub struct FailedRun {
     seed: u64,
     scenario: Scenario,
     plan: Plan,
-    /// Ids of the checks that it violated.
+    /// Ids of the checks that the run violated.
     violated: Vec<String>,
     /// The verdicts that make a trial fail.
     fail_on: FailOn,
-    /// The version of its node program. `None` if an older tool did not record it.
+    /// The version of the run's node program. `None` if an older tool did not record it.
     build: Option<String>,
 }
 
@@ -127,8 +127,8 @@ fn is_failed(finding: &Finding, fail_on: FailOn) -> bool {
     }
 }
 
-/// Fixes the rate that a sized run had, so that every trial has the same load and halving it has an
-/// effect.
+/// If the run derived its order rate from the measured capacity, makes that rate a fixed part of
+/// the scenario. Every trial then has the same load, and halving the rate has an effect.
 fn at_the_runs_rate(mut scenario: Scenario, sizing: Option<Sizing>) -> Scenario {
     if let (Some(_), Some(sizing)) = (scenario.traffic.capacity_share, sizing) {
         scenario = scenario.where_served(sizing.capacity_per_s);
@@ -137,8 +137,9 @@ fn at_the_runs_rate(mut scenario: Scenario, sizing: Option<Sizing>) -> Scenario 
     scenario
 }
 
-/// Prints each candidate, then prints and saves the smallest scenario. Returns `Held` if there is
-/// one, and `Inconclusive` if the failure did not recur or this machine cannot run the scenario.
+/// Prints each candidate, then prints and saves the smallest scenario. Returns `Held` if it found a
+/// failing scenario, and `Inconclusive` if the failure did not recur or this machine cannot run the
+/// scenario.
 ///
 /// # Errors
 /// The tool or its environment failed.
@@ -206,7 +207,7 @@ pub(crate) fn shrink_printing(
 }
 
 /// The violations that a smaller run must reproduce. Noise alone can violate a timing check, so
-/// those count only if nothing else was violated.
+/// timing checks count only if nothing else was violated.
 fn violations_to_reproduce(violated: &[String]) -> BTreeSet<String> {
     const TIMING_CHECKS: [&str; 6] = [
         Invariant::UnknownsResolve.id(),

@@ -57,7 +57,8 @@ impl Pieces {
             .filter_map(|piece| if let Piece::At(at) = piece { Some(at) } else { None })
             .collect();
         let mut required: BTreeMap<FaultKind, u32> = BTreeMap::new();
-        // A bulk load may end the phase before a fault is due.
+        // With a bulk load no fault is required, because the load may end the phase before a fault
+        // is due.
         for one in at.iter().filter(|_| scenario.traffic.bulk.is_none()) {
             *required.entry(one.kind).or_default() += 1;
         }

@@ -12,9 +12,9 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Trial {
     Fails,
-    /// It was not seen to fail.
+    /// The candidate was not seen to fail.
     Holds,
-    /// It was not tested, because the budget ran out or the search was stopped.
+    /// The candidate was not tested, because the budget ran out or the search was stopped.
     Untried,
 }
 
@@ -79,7 +79,8 @@ pub fn smallest(count: usize, mut fails: impl FnMut(&[usize]) -> Trial) -> Found
     Found::Smallest { kept, is_minimal: true }
 }
 
-/// Each part, then the complement of each part, with the granularity to use next if it fails.
+/// The sublists to try: each part, then the complement of each part. Each comes with the number of
+/// parts into which the search splits it next, if it fails.
 fn candidates(kept: &[usize], parts: usize) -> Vec<(Vec<usize>, usize)> {
     let cut = |part: usize| kept.len() * part / parts;
     let ranges = || (0..parts).map(|part| cut(part)..cut(part + 1));
@@ -90,7 +91,7 @@ fn candidates(kept: &[usize], parts: usize) -> Vec<(Vec<usize>, usize)> {
     if parts == 2 { alone.collect() } else { alone.chain(without).collect() }
 }
 
-/// Fails if one of `repeats` runs does.
+/// Calls `run` up to `repeats` times. The trial fails as soon as one run fails.
 pub fn repeated(repeats: u32, mut run: impl FnMut() -> Trial) -> Trial {
     for _ in 0..repeats {
         match run() {

@@ -38,9 +38,9 @@ pub(super) struct Trials<'a> {
 pub(super) struct Tally {
     pub(super) candidates: u32,
     pub(super) runs: u32,
-    /// Runs that could be checked. `failure` is the error of the last run that the tool could not
-    /// finish.
+    /// Runs that could be checked.
     pub(super) checked: u32,
+    /// The error of the last run that the tool could not finish.
     pub(super) failure: Option<anyhow::Error>,
     /// Runs without a conclusive result for the original violations. The search treats them as
     /// passed.
@@ -53,7 +53,7 @@ pub(super) struct Tally {
 
 pub(super) struct Smallest {
     pub(super) scenario: Scenario,
-    /// Number of its runs, of which the last failed.
+    /// Number of times that the scenario was run. The last run failed.
     pub(super) runs: u32,
     /// Checks that the last run violated.
     pub(super) violated: Vec<String>,
@@ -109,7 +109,7 @@ impl Trials<'_> {
         let violated = || result.violated.join(" ");
         self.tally.checked += u32::from(result.verdict.is_some());
         let findings = result.verdict.as_ref().map(Verdict::findings).unwrap_or_default();
-        let ruled = match result.exit {
+        let (trial, summary) = match result.exit {
             Exit::Violated
                 if result.violated.iter().any(|id| self.is_recurrence(id, &findings)) =>
             {
@@ -129,13 +129,13 @@ impl Trials<'_> {
         if result.has_leftovers() {
             self.tally.stopped = Some(Stopped::Residue);
         }
-        self.tally.unchecked += u32::from(
-            matches!(ruled.0, Trial::Holds) && !are_conclusive(&self.to_reproduce, &findings),
-        );
-        ruled
+        let is_unchecked = trial == Trial::Holds && !are_conclusive(&self.to_reproduce, &findings);
+        self.tally.unchecked += u32::from(is_unchecked);
+        (trial, summary)
     }
 
-    /// A check that only missed its objective does not repeat a violation of safety.
+    /// Whether the violated check `id` reproduces the original failure. When only safety counts, a
+    /// check that merely missed its objective does not.
     fn is_recurrence(&self, id: &str, findings: &[Finding]) -> bool {
         let finding = findings.iter().find(|finding| finding.id == id);
         self.to_reproduce.contains(id)
@@ -150,7 +150,8 @@ impl Trials<'_> {
         let options = quiet::generated_options(scenario, &out, seed, self.binaries, command)?;
         let (folder, result) =
             drill_watching(None, self.fail_on, &options, self.interrupt, self.revision)?;
-        // The nodes' data from dozens of runs would fill the disk. Leftovers may still use it.
+        // The nodes' data from dozens of runs would fill the disk. It stays if the run left
+        // something behind, because a leftover process or mount may still use it.
         if !result.has_leftovers() {
             remove_data(&folder)?;
         }
