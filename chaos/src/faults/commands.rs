@@ -66,7 +66,8 @@ impl Injection<'_> {
             .links()
             .context("the cluster file has no commands.impair and commands.restore")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
-        // Either kind impairs only the links of its one target.
+        // A slow or lossy fault impairs only the links of its single target, which are the links
+        // that `SlowLeader` selects.
         let directions = partitions::directions(
             FaultKind::SlowLeader,
             self.fault.choice,

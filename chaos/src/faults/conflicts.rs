@@ -1,6 +1,7 @@
 //! Schedule conflicts: times in a scenario that no run can keep, however fast the nodes recover.
 //!
-//! They are not part of a scenario's validation, because a released file with one must still run.
+//! Conflicts are not part of a scenario's validation, because a file that an earlier release
+//! accepted must still run.
 
 use stampede_chaos_scenario::{Scenario, Span};
 
@@ -9,7 +10,7 @@ use crate::plan::{PlannedFault, plan};
 /// Timed faults that fire together: one fault, and those `beside` it.
 pub struct Group<'a> {
     pub faults: &'a [PlannedFault],
-    /// The least time for which it waits until the earlier faults are undone.
+    /// The least time that the group must wait for the earlier faults to be undone.
     pub delay_ms: u64,
 }
 
@@ -32,7 +33,8 @@ pub fn groups(timed: &[PlannedFault]) -> Vec<Group<'_>> {
     groups
 }
 
-/// Describes the first conflict of each kind, with its correction. Later ones often follow from it.
+/// Describes the first conflict of each kind, and how to correct it. Later conflicts are left out,
+/// because they often follow from the first.
 #[must_use]
 pub fn find(scenario: &Scenario, seed: u64) -> Vec<String> {
     let conflicts =
@@ -41,7 +43,7 @@ pub fn find(scenario: &Scenario, seed: u64) -> Vec<String> {
 }
 
 fn fixed_overlap(scenario: &Scenario, seed: u64) -> Option<String> {
-    // The author states no time for a random fault, so one that waits contradicts nothing.
+    // The scenario states no time for a random fault, so a delay of such a fault is not a conflict.
     let mut fixed = scenario.clone();
     fixed.faults.random.clear();
     let faults = plan(&fixed, seed).faults;

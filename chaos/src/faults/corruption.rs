@@ -1,7 +1,8 @@
 //! Disk corruption: bit flips and torn writes.
 //!
-//! A node must detect a bit flip, and repair itself or exit with the code for corruption. Half a
-//! record at the end of its log was never acknowledged, and the node must not exit.
+//! A node must detect a bit flip, and either repair itself or exit with the code for corruption. A
+//! torn write is different: the partial record at the end of the log was never acknowledged, so the
+//! node must not exit.
 
 use std::path::PathBuf;
 
@@ -120,7 +121,8 @@ impl Injection<'_> {
         }
         let repair = Deadline::after(limits::REPAIRED_WITHIN);
         let reaction = Deadline::after(limits::CORRUPTION_EXIT_TIMEOUT);
-        // A node without stores gives no status, so only a status shows that it goes on as before.
+        // A node gives no status while its stores are closed. So only a status can show that the
+        // node runs on without a repair.
         while !repair.has_passed() {
             if let Some(exit) = node.wait_down(limits::REPAIR_POLL_INTERVAL).await {
                 return Ok(Reaction::Exit(exit));

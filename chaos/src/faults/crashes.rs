@@ -21,8 +21,8 @@ use crate::limits;
 /// The signal with which a process aborts at a crash point.
 const SIGABRT: i32 = 6;
 
-/// The part of a leadership transfer in which the leader is killed: the successor is asked, and
-/// starts an election.
+/// The leader is killed within this time after it begins a leadership transfer. In this window it
+/// contacts the successor, which starts an election.
 const HANDOVER_WINDOW_US: u32 = 1_500;
 /// How often to check whether the transfer has begun.
 const HANDOVER_POLL_INTERVAL: Duration = Duration::from_micros(100);
@@ -35,8 +35,8 @@ const INSTALL_CRASH_POINTS: [CrashPoint; 3] = [
 ];
 
 impl Injection<'_> {
-    /// Takes effect when the process aborts at the crash point. A process that does not reach it in
-    /// time is killed, which does not count.
+    /// Takes effect when the process aborts at the crash point. A process that does not reach the
+    /// point in time is killed, and the fault then has not taken effect.
     pub(crate) async fn crash(
         &self,
         targets: &[Target],
@@ -48,7 +48,8 @@ impl Injection<'_> {
         for target in targets {
             let node = self.cluster.node(target.node);
             node.will_end();
-            // A busy node may reach the point before its response has left.
+            // A busy node may abort at the crash point before it has answered the call that armed
+            // the point.
             if node.arm(Some(point)).await.is_err() && !has_aborted_at(node, point).await? {
                 node.will_go_on();
                 if !node.is_running() {
@@ -122,8 +123,8 @@ impl Injection<'_> {
         .await
     }
 
-    /// Kills the leader during a leadership transfer. Takes effect if it had logged the start of
-    /// the transfer, and not yet reported it complete.
+    /// Kills the leader during a leadership transfer. Takes effect if the leader had logged the
+    /// start of the transfer, but had not yet reported its completion.
     pub(crate) async fn kill_in_handover(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let mut admin = node.admin_api();
@@ -131,7 +132,8 @@ impl Injection<'_> {
             tokio::spawn(
                 async move { admin.transfer_leader(TransferLeaderRequest::default()).await },
             );
-        // The runtime's timers have millisecond resolution, and a transfer takes only a few.
+        // This wait blocks the thread, because the runtime's timers are too coarse: their
+        // resolution is a millisecond, and a transfer takes only a few milliseconds.
         let has_begun = block_in_place(|| {
             self.wait_mid_handover(node, target.term, || handing_over.is_finished())
         })?;
@@ -196,7 +198,8 @@ impl Injection<'_> {
                     self.fault.number, target.node
                 ))
             );
-            if is_starting && !std::mem::replace(&mut took_effect, true) {
+            if is_starting && !took_effect {
+                took_effect = true;
                 self.record_stage(FaultStage::Effective, target)?;
             }
         }
@@ -206,7 +209,7 @@ impl Injection<'_> {
     }
 }
 
-/// `cluster-config/monitoring/log.md` has the event.
+/// The event is documented in `cluster-config/monitoring/log.md`.
 fn logged_handover_begun(log_tail: &str, term: u64) -> bool {
     let mut lines =
         log_tail.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
@@ -214,11 +217,12 @@ fn logged_handover_begun(log_tail: &str, term: u64) -> bool {
 }
 
 /// Distinguishes a crash point from other aborts: the process logs the point just before it exits.
-/// An earlier process's message precedes this one's start-up lines.
+/// Only the last lines are searched. The same message from an earlier process is not among them,
+/// because the start-up lines of the current process follow it.
 fn logged_crash_point(log_tail: &str, point: CrashPoint) -> bool {
     const LINES: usize = 3;
-    let said = format!("crash point {}", point.name());
-    log_tail.lines().rev().take(LINES).any(|line| line == said)
+    let message = format!("crash point {}", point.name());
+    log_tail.lines().rev().take(LINES).any(|line| line == message)
 }
 
 async fn has_aborted_at(node: &Node, point: CrashPoint) -> anyhow::Result<bool> {
@@ -248,7 +252,7 @@ async fn wait_for_abort(node: &Node, point: CrashPoint, within: Duration) -> any
             None => {}
         }
     }
-    // It may have reached the point just now.
+    // The process may have aborted just now, which `kill` tolerates.
     kill(node).await?;
     Ok(false)
 }

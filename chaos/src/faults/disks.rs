@@ -25,22 +25,26 @@ fn reacted_to_low_disk(kind: FaultKind, status: &GetStatusResponse) -> bool {
 }
 
 impl Injection<'_> {
-    pub(crate) fn disk_of(&self, target: Target) -> anyhow::Result<(&Node, &Disk)> {
+    pub(crate) fn node_and_disk(&self, target: Target) -> anyhow::Result<(&Node, &Disk)> {
         let node = self.cluster.node(target.node);
         Ok((node, node.disk().context("this fault needs a disk that the tool created")?))
+    }
+
+    fn disk(&self, target: Target) -> anyhow::Result<&Disk> {
+        self.node_and_disk(target).map(|(_, disk)| disk)
     }
 
     /// Cuts the power of all targets at once, as in one rack. Each process is killed first, so that
     /// it cannot acknowledge a write that its disk loses ([`Disk::cut_power`]).
     pub(crate) async fn cut_power(&self, targets: &[Target]) -> anyhow::Result<bool> {
         for target in targets {
-            let (node, _) = self.disk_of(*target)?;
+            let (node, _) = self.node_and_disk(*target)?;
             node.will_end();
             self.record_stage(FaultStage::Injected, *target)?;
             let _exited = node.kill().await?;
         }
         for target in targets {
-            let (node, disk) = self.disk_of(*target)?;
+            let (node, disk) = self.node_and_disk(*target)?;
             node.wait_down(KILL_DEADLINE)
                 .await
                 .with_context(|| format!("node {} survived SIGKILL", target.node))?;
@@ -54,13 +58,13 @@ impl Injection<'_> {
     /// Takes effect as soon as the kernel reports the file system frozen.
     pub(crate) async fn stall_disks(&self, targets: &[Target]) -> anyhow::Result<bool> {
         for target in targets {
-            self.disk_of(*target)?.1.freeze(self.fault.lasts())?;
+            self.disk(*target)?.freeze(self.fault.lasts())?;
             self.record_stage(FaultStage::Injected, *target)?;
             self.record_stage(FaultStage::Effective, *target)?;
         }
         sleep(self.fault.lasts()).await;
         for target in targets {
-            self.disk_of(*target)?.1.thaw()?;
+            self.disk(*target)?.thaw()?;
         }
         for target in targets {
             self.wait_healed(*target).await?;
@@ -68,14 +72,15 @@ impl Injection<'_> {
         Ok(true)
     }
 
-    /// Nearly every write waits for the end of a stall.
+    /// Freezes the disk again and again, with short breaks, so that nearly every write must wait
+    /// for a thaw.
     pub(crate) async fn slow_disk(&self, target: Target) -> anyhow::Result<bool> {
         let delay =
             self.fault.parameters.delay.context("the plan has no delay for this fault")?.get();
-        let (_, disk) = self.disk_of(target)?;
+        let disk = self.disk(target)?;
         let end = Instant::now() + self.fault.lasts();
         self.record_stage(FaultStage::Injected, target)?;
-        // A freeze that fails ends the run.
+        // The fault can count as effective in advance, because a failed freeze ends the run.
         self.record_stage(FaultStage::Effective, target)?;
         while Instant::now() < end {
             block_in_place(|| disk.freeze(delay))?;
@@ -94,7 +99,7 @@ impl Injection<'_> {
         problems: &mut Vec<String>,
     ) -> anyhow::Result<bool> {
         for target in targets {
-            let (node, disk) = self.disk_of(*target)?;
+            let (node, disk) = self.node_and_disk(*target)?;
             node.will_end();
             disk.fail()?;
             self.record_stage(FaultStage::Injected, *target)?;
@@ -116,13 +121,13 @@ impl Injection<'_> {
     }
 
     /// Takes effect when the node has used up its preallocated space and exited by itself. A node
-    /// that survives half of the time is asked for a snapshot, which needs more space.
+    /// that still runs halfway through the fault is asked for a snapshot, which needs more space.
     pub(crate) async fn fill_disk(
         &self,
         target: Target,
         problems: &mut Vec<String>,
     ) -> anyhow::Result<bool> {
-        let (node, disk) = self.disk_of(target)?;
+        let (node, disk) = self.node_and_disk(target)?;
         node.will_end();
         disk.fill()?;
         self.record_stage(FaultStage::Injected, target)?;
@@ -155,7 +160,7 @@ impl Injection<'_> {
         problems: &mut Vec<String>,
     ) -> anyhow::Result<bool> {
         for target in targets {
-            self.disk_of(*target)?.1.leave(limits::LOW_DISK_BYTES)?;
+            self.disk(*target)?.leave(limits::LOW_DISK_BYTES)?;
             self.record_stage(FaultStage::Injected, *target)?;
         }
         let kind = self.fault.kind;
@@ -180,7 +185,7 @@ impl Injection<'_> {
         }
         sleep(self.fault.lasts()).await;
         for target in targets {
-            self.disk_of(*target)?.1.make_room()?;
+            self.disk(*target)?.make_room()?;
         }
         for target in targets {
             self.wait_healed(*target).await?;
@@ -200,11 +205,11 @@ impl Injection<'_> {
     /// survived.
     async fn remount_and_restart(&self, targets: &[Target]) -> anyhow::Result<()> {
         for target in targets {
-            self.disk_of(*target)?.1.unmount()?;
+            self.disk(*target)?.unmount()?;
         }
         sleep(self.fault.lasts()).await;
         for target in targets {
-            let (node, disk) = self.disk_of(*target)?;
+            let (node, disk) = self.node_and_disk(*target)?;
             disk.mount()?;
             node.start().await?;
         }

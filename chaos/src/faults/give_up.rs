@@ -1,7 +1,8 @@
 //! Loss of the leader's machine in a power cut that also tears other logs.
 //!
-//! The rest must wait for that member until an operator gives it up. The torn writes were never
-//! acknowledged, so the checker excuses no loss. The lost node then joins as a new member.
+//! The other nodes must wait for the lost member until an operator gives it up. The torn writes
+//! were never acknowledged, so the checker accepts no loss of data. The lost node then joins as a
+//! new member.
 
 use anyhow::Context;
 use stampede_chaos_cluster::Node;
@@ -59,7 +60,8 @@ impl Injection<'_> {
         }
 
         let learner = self.join_as_learner(node, member).await?;
-        // If the learner stays behind, the command's refusal says so.
+        // The result can be ignored: if the learner still lags, `member promote` refuses and says
+        // why.
         poll_until(CAUGHT_UP_WITHIN, || self.has_no_lagging_node()).await;
         commands.promote(learner).await?;
         self.wait_for_vote(node).await?;
@@ -74,7 +76,8 @@ impl Injection<'_> {
         applied.iter().all(|index| newest - index <= limits::PROMOTE_LAG_ENTRIES_MAX)
     }
 
-    /// Whether the node comes to report that it waits for `member` alone.
+    /// Polls until the node reports that it waits for `member` and for no other member. Returns
+    /// false on a timeout.
     async fn waits_for(&self, node: &Node, member: u64) -> anyhow::Result<bool> {
         let end = Deadline::after(limits::MISTAKE_NOTICED_WITHIN);
         while !end.has_passed() {

@@ -75,22 +75,22 @@ pub struct InjectionReport {
     pub refused: Option<String>,
 }
 
-/// Injects the plan's faults, and calls `on_effect` for each that takes effect. Returns when the
-/// last one is undone, or a guard refuses one. No fault fires after `end`, but one that is active
-/// then runs its course.
+/// Injects the plan's faults, and calls `on_effect` for each fault that takes effect. Returns when
+/// the last fault is undone, or when a guard refuses a fault. No fault fires after `end`, but a
+/// fault that is already active runs to completion.
 ///
 /// # Errors
 /// [`NodeUnavailable`] if a node does not come back. Any other error means that the tool itself
 /// failed, a process survived SIGKILL, or the history can no longer be written.
 pub async fn inject_until(
     end: impl Future<Output = ()>,
-    surroundings: InjectionContext<'_>,
+    context: InjectionContext<'_>,
     (plan, needs_snapshot_install): (&Plan, bool),
     guards: &Guards,
     phase_start: Instant,
     on_effect: impl Fn(FaultKind),
 ) -> anyhow::Result<InjectionReport> {
-    let InjectionContext { cluster, provider, recorder, log } = surroundings;
+    let InjectionContext { cluster, provider, recorder, log } = context;
     let kills = plan
         .faults
         .iter()
@@ -108,18 +108,18 @@ pub async fn inject_until(
             next = schedule.next(cluster) => next,
         };
         let Some(aimed) = next else { break };
-        for one in &aimed {
-            injection(one.fault).record_planned(&one.targets)?;
+        for targeted in &aimed {
+            injection(targeted.fault).record_planned(&targeted.targets)?;
         }
         injected.refused = margin::refusal(cluster, guards, &aimed).await;
         if injected.refused.is_some() {
             return Ok(injected);
         }
-        let injections = aimed.iter().filter(|one| !one.targets.is_empty()).map(|one| async {
+        let injections = aimed.iter().filter(|targeted| !targeted.targets.is_empty()).map(|targeted| async {
             let mut problems = Vec::new();
-            sleep(one.fires_after).await;
-            if injection(one.fault).execute(&one.targets, &mut problems).await? {
-                on_effect(one.fault.kind);
+            sleep(targeted.fires_after).await;
+            if injection(targeted.fault).execute(&targeted.targets, &mut problems).await? {
+                on_effect(targeted.fault.kind);
             }
             anyhow::Ok(problems)
         });
@@ -139,8 +139,8 @@ struct Injection<'a> {
     recorder: &'a Recorder,
     log: &'a LogFile,
     fault: &'a PlannedFault,
-    /// The number of the kill that lasts until its node needs a snapshot. A slow machine would not
-    /// write enough entries in the planned time.
+    /// The number of the kill fault that keeps its node down until the node needs a snapshot. A
+    /// fixed duration would not do, because a slow machine writes too few entries in it.
     lasts_until_purged: Option<u32>,
 }
 
@@ -288,7 +288,7 @@ impl Injection<'_> {
             let last_index =
                 self.cluster.statuses().await.iter().map(|(_, status)| status.last_log_index).max();
             lasts.await;
-            // V20 reports a failure.
+            // If the logs are not purged in time, V20 reports the missing snapshot install.
             self.wait_purged(last_index.unwrap_or_default()).await;
         } else {
             lasts.await;
@@ -302,8 +302,8 @@ impl Injection<'_> {
         Ok(took_effect)
     }
 
-    /// The pause lasts from the signal, and for at least the `STATUS_DEADLINE` that it
-    /// takes to see that the node does not respond.
+    /// The duration of the pause counts from the signal. The pause lasts at least
+    /// `STATUS_DEADLINE`, because the tool needs that long to see that the node does not respond.
     async fn pause(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let mut took_effect = false;
@@ -320,14 +320,15 @@ impl Injection<'_> {
                 }
                 anyhow::Ok(is_silent)
             };
-            took_effect = join(effect, sleep(self.fault.lasts())).await.0?;
+            let (is_silent, ()) = join(effect, sleep(self.fault.lasts())).await;
+            took_effect = is_silent?;
         }
         node.resume().await?;
         self.wait_healed(target).await?;
         Ok(took_effect)
     }
 
-    /// Takes effect when `hit` has happened to traffic on one of the links.
+    /// Takes effect when the network has applied the effect `hit` to traffic on one of the links.
     async fn change_network(
         &self,
         targets: &[Target],
@@ -349,7 +350,7 @@ impl Injection<'_> {
             self.record_stage(FaultStage::Injected, *target)?;
         }
         let lasts = self.fault.lasts();
-        // If the back end fails to report, the heal will notice.
+        // An error of the back end can be ignored here, because healing the links will report it.
         let has_hit = |direction: &Direction| network.has_hit(*direction, hit).unwrap_or_default();
         let took_effect = poll_until(lasts, || async { directions.iter().any(has_hit) }).await;
         if took_effect {
@@ -377,19 +378,19 @@ impl Injection<'_> {
 
     /// Takes effect when a notification is due and not sent.
     async fn withhold_notifications(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let note = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
+        let record = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         let begun = Instant::now();
         let lasts = self.fault.lasts();
         let trouble =
             self.provider.trouble(self.fault.parameters.delay.map_or(Duration::MAX, Span::get));
-        note(FaultStage::Injected)?;
+        record(FaultStage::Injected)?;
         let took_effect = poll_until(lasts, || async { trouble.keeps_one_back() }).await;
         if took_effect {
-            note(FaultStage::Effective)?;
+            record(FaultStage::Effective)?;
         }
         sleep_until(begun + lasts).await;
         drop(trouble);
-        note(FaultStage::Healed)?;
+        record(FaultStage::Healed)?;
         Ok(took_effect)
     }
 
@@ -457,7 +458,7 @@ async fn wait_for_exit(node: &Node, kind: FaultKind) -> anyhow::Result<Terminati
         });
         return Ok(Termination { by_fault: true, problem });
     }
-    // It may have exited just now.
+    // The process may have exited just now, which `kill` tolerates.
     kill(node).await?;
     let waited_s = STOP_DEADLINE.as_secs();
     let problem =

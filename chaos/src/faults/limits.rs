@@ -25,13 +25,14 @@ pub(crate) const REPAIRED_WITHIN: Duration = Duration::from_secs(60);
 pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Time for followers to write what a paused leader has sent. It is below an election timeout.
 pub(crate) const APPENDS_DRAIN_WITHIN: Duration = Duration::from_millis(50);
-/// Span of the writes that a lost tail or an old copy lacks. Many are acknowledged in that time.
+/// A lost tail or an old copy of a disk lacks the writes of this period. The node acknowledges many
+/// writes in that time.
 pub const BACKUP_AGE: Duration = Duration::from_millis(500);
 /// A strobing clock alternates between wrong and right at this interval.
 pub const STROBE_INTERVAL: Duration = Duration::from_millis(200);
-/// Idle connections that exhaust a node's descriptors: the number opened in each round while it has
-/// any left, and the total.
+/// Idle connections that the tool opens in each round, as long as the node has descriptors left.
 pub const IDLE_CONNECTIONS_PER_ROUND: usize = 16;
+/// Idle connections that the tool opens in total to exhaust a node's descriptors.
 pub const IDLE_CONNECTIONS_MAX: usize = 1_024;
 /// A flapping link alternates between cut and connected at this interval.
 pub const FLAP_INTERVAL: Duration = Duration::from_millis(250);
@@ -66,8 +67,8 @@ pub const VOTE_KNOWN_WITHIN: Duration = Duration::from_secs(5);
 
 /// Time for a restarted node to exit or to say what it waits for. It may replay its log first.
 pub(crate) const MISTAKE_NOTICED_WITHIN: Duration = Duration::from_secs(15);
-/// Processes that a node gets after a mistake is corrected. The one that met the mistake may still
-/// exit, but the next has no reason to.
+/// How many processes a node may need to rejoin after a mistake is corrected. The process that ran
+/// into the mistake may still exit, but the next process must not.
 pub(crate) const STARTS_AFTER_MISTAKE_MAX: usize = 2;
 /// Time for a snapshot to reach its first write on a full disk.
 pub(crate) const FULL_DISK_SNAPSHOT_WAIT: Duration = Duration::from_millis(500);

@@ -66,7 +66,7 @@ impl Injection<'_> {
         node.start().await?;
         node.will_end();
         let refused = self.wait_for_refusal(node, old).await?;
-        // It may already have exited.
+        // The node may already have exited.
         let _exited = node.kill().await?;
         node.wait_down(KILL_DEADLINE)
             .await

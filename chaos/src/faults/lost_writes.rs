@@ -38,9 +38,9 @@ enum Earlier {
 struct Damaged {
     target: Target,
     intact: DataCopy,
-    /// It has rejoined once it has applied this entry.
+    /// The first entry that the node lost. The node has rejoined once it has applied this entry.
     lost_index: u64,
-    /// The repairs that it had logged before.
+    /// The number of repairs that the node had logged before the damage.
     repairs_logged: usize,
 }
 
@@ -79,8 +79,9 @@ impl Injection<'_> {
     pub(crate) async fn lose_writes_in_outage(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let (target, lagging, holders) = outage_roles(targets, self.fault.choice)?;
         let node = self.cluster.node(target.node);
-        // With the leader paused, the followers' logs become equal. So no node that is restarted
-        // knows of the loss, and none is refused a vote merely for its shorter log.
+        // While the leader is paused, the followers' logs become equal. The damaged node is later
+        // set back to this same point. None of the nodes that restart first then knows of the lost
+        // entries, and none is refused a vote merely because its log is shorter.
         let paused = || holders.iter().map(|holder| self.cluster.node(holder.node));
         try_join_all(paused().map(Node::pause)).await?;
         sleep(limits::APPENDS_DRAIN_WITHIN).await;
@@ -124,16 +125,17 @@ impl Injection<'_> {
         Ok(true)
     }
 
-    /// Without the reboot, the node would know that it never acknowledged the torn write.
+    /// Tears the last write of the node's log, and simulates a reboot. Without the reboot, the node
+    /// would know that it never acknowledged the torn write.
     pub(crate) fn tear_in_power_cut(&self, target: Target) -> anyhow::Result<()> {
         let node = self.cluster.node(target.node);
-        tear_page(&log_of(node)?, self.fault.choice.wrapping_add(target.node.into()))?;
+        tear_page(&log_directory(node)?, self.fault.choice.wrapping_add(target.node.into()))?;
         simulate_reboot(node.data()?)
     }
 
     async fn current_state(&self, node: &Node) -> anyhow::Result<Earlier> {
         if !self.fault.kind.reverts_disk() {
-            return JournalEnd::read(&log_of(node)?).map(Earlier::Log);
+            return JournalEnd::read(&log_directory(node)?).map(Earlier::Log);
         }
         node.pause().await?;
         let copy = DataCopy::from_node(node).await;
@@ -141,23 +143,24 @@ impl Injection<'_> {
         copy.map(Earlier::Disk)
     }
 
-    /// Lets the node acknowledge entries that no node has yet. Returns the first, or `None` if the
-    /// log does not advance.
+    /// Waits until the node has applied entries that no node has now. Returns the index of the
+    /// first such entry, or `None` if the log does not advance.
     async fn wait_for_later_entries(&self, node: &Node) -> Option<u64> {
         let mut first = 0;
         for running in self.cluster.nodes().iter().filter(|node| node.is_running()) {
             first = first.max(running.status_patiently().await?.last_log_index + 1);
         }
-        let has_it =
+        let has_applied_first =
             || async { node.status().await.is_some_and(|status| status.applied_index >= first) };
-        if !poll_until(limits::TARGET_WAIT_MAX, has_it).await {
+        if !poll_until(limits::TARGET_WAIT_MAX, has_applied_first).await {
             return None;
         }
         sleep(limits::BACKUP_AGE).await;
         Some(first)
     }
 
-    /// Damages a node that is down. Returns `None` if the later entries have left its log's tail.
+    /// Sets a node that is down back to `earlier`. Returns `None`, and changes nothing, if the
+    /// log's tail is to be lost but the node has started a newer write-ahead log file since.
     async fn set_back(
         &self,
         target: Target,
@@ -166,7 +169,7 @@ impl Injection<'_> {
     ) -> anyhow::Result<Option<Damaged>> {
         let node = self.cluster.node(target.node);
         if let Earlier::Log(end) = &earlier
-            && !end.is_in_newest(&log_of(node)?)?
+            && !end.is_in_newest(&log_directory(node)?)?
         {
             return Ok(None);
         }
@@ -180,9 +183,10 @@ impl Injection<'_> {
         Ok(Some(damaged))
     }
 
-    /// Keeps the outage going, and records whom the damaged node waits for at its end.
+    /// Keeps the outage going for the fault's duration. Then records the damaged node's status,
+    /// which names the members that it waits for.
     async fn hold(&self, node: &Node) -> anyhow::Result<()> {
-        // It may exit instead.
+        // The damaged node may exit instead of responding.
         let _responds = node.wait_ready(READY_DEADLINE).await;
         sleep(self.fault.lasts()).await;
         let end = Deadline::after(limits::TARGET_WAIT_MAX);
@@ -283,7 +287,7 @@ fn outage_roles(
     Ok((damaged, others, holders))
 }
 
-fn log_of(node: &Node) -> anyhow::Result<PathBuf> {
+fn log_directory(node: &Node) -> anyhow::Result<PathBuf> {
     Ok(node.data()?.join("log"))
 }
 

@@ -16,8 +16,8 @@ use super::POLL_INTERVAL;
 use super::schedule::TargetedFault;
 use crate::limits;
 
-/// Returns the reason if the faults may not fire. A degraded cluster gets as long to recover as a
-/// fault waits for its targets.
+/// Returns the reason if the faults may not fire. A degraded cluster first gets `TARGET_WAIT_MAX`
+/// to recover.
 pub(crate) async fn refusal(
     cluster: &Cluster,
     guards: &Guards,
@@ -45,8 +45,8 @@ pub(crate) async fn refusal(
     }
 }
 
-/// The voters that are neither draining nor in repair, and are in contact with a leader, or as
-/// leader with a majority.
+/// The voters that are neither draining nor in repair. A follower must also be in contact with a
+/// leader, and a leader with a majority.
 fn healthy_nodes(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
     let takes_part = |status: &GetStatusResponse| {
         let role = wire::node_role(status.role);
@@ -57,7 +57,7 @@ fn healthy_nodes(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
 }
 
 /// How many healthy nodes remain with all the faults active. In an external cluster, a node with
-/// impaired links does not count, because they may be too bad for it to take part.
+/// impaired links does not count, because the impairment may keep it from taking part.
 fn remaining_count(
     healthy: &BTreeSet<u16>,
     aimed: &[TargetedFault<'_>],

@@ -1,10 +1,11 @@
 //! Operator mistakes: nodes are restarted with a mistake in place, which is then corrected.
 //!
-//! From then on the tool does only what a supervisor does: it restarts a node that has exited. A
-//! node is healed once it is a voter in contact with a leader, and V19 reports one that never is.
+//! After the correction, the tool does only what a supervisor does: it restarts a node that has
+//! exited. A node is healed once it is a voter in contact with a leader. V19 reports a node that
+//! never gets there.
 //!
-//! Every mistake is made inside the node's own disk image. So if the tool dies, the unmount in the
-//! undo journal leaves none of it on the machine.
+//! Every mistake is made inside the node's own disk image. If the tool dies, the undo journal
+//! unmounts the image, so no mistake stays on the machine.
 
 use anyhow::{Context, bail};
 use futures_util::future::{join_all, try_join_all};
@@ -26,7 +27,7 @@ use crate::limits;
 const REPAIR_WAITING: &str = "repair_waiting";
 
 /// A mistake that is in place on one node, with the means to confirm and to correct it.
-enum Made<'a> {
+enum ActiveMistake<'a> {
     DeniedFolder(DeniedFolder),
     MissingFolder { folder: HiddenFolder, waits_logged: usize },
     LateMount(HiddenFolder),
@@ -35,8 +36,9 @@ enum Made<'a> {
     ReadOnly(&'a Disk),
 }
 
-impl Made<'_> {
-    /// Waits for proof that the node has met the mistake. V19 checks the code of an exit.
+impl ActiveMistake<'_> {
+    /// Waits for proof that the node has run into the mistake. Any exit counts, because V19 checks
+    /// the exit code.
     async fn takes_effect(&self, node: &Node) -> anyhow::Result<bool> {
         let end = Deadline::after(limits::MISTAKE_NOTICED_WITHIN);
         while !end.has_passed() {
@@ -50,7 +52,7 @@ impl Made<'_> {
                     role == Some(NodeRole::Uninitialized)
                 }
                 Self::NoSpace(disk) => {
-                    // A starting node frees some space.
+                    // Fill the disk again, because a starting node frees some space.
                     exhaust_space(node, disk).await?;
                     false
                 }
@@ -75,7 +77,7 @@ impl Made<'_> {
 }
 
 impl Injection<'_> {
-    /// Takes effect when every target has met the mistake.
+    /// Takes effect when every target has run into the mistake.
     pub(crate) async fn make_mistake(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let mistake = self.fault.kind.mistake().context("this fault is no operator mistake")?;
         try_join_all(targets.iter().map(|target| self.begin_mistake(mistake, *target))).await?;
@@ -85,8 +87,8 @@ impl Injection<'_> {
             hit.push((*target, self.start_with(mistake, *target).await?));
         }
         let mut took_effect = true;
-        for (target, made) in &hit {
-            took_effect &= made.takes_effect(self.cluster.node(target.node)).await?;
+        for (target, active) in &hit {
+            took_effect &= active.takes_effect(self.cluster.node(target.node)).await?;
         }
         if took_effect {
             for target in targets {
@@ -95,8 +97,8 @@ impl Injection<'_> {
         }
         sleep(self.fault.lasts()).await;
         let mut corrections = Vec::new();
-        for (target, made) in &hit {
-            corrections.push(self.correct_mistake(*target, made));
+        for (target, active) in &hit {
+            corrections.push(self.correct_mistake(*target, active));
         }
         // One node's failure must not hide that the others came back.
         for corrected in join_all(corrections).await {
@@ -107,7 +109,7 @@ impl Injection<'_> {
 
     /// The steps that need a running node.
     async fn begin_mistake(&self, mistake: Mistake, target: Target) -> anyhow::Result<()> {
-        let (node, disk) = self.disk_of(target)?;
+        let (node, disk) = self.node_and_disk(target)?;
         if mistake == Mistake::LostSnapshots {
             let _fault_may_miss = node.trigger_snapshot().await;
         }
@@ -119,29 +121,29 @@ impl Injection<'_> {
         Ok(())
     }
 
-    async fn start_with(&self, mistake: Mistake, target: Target) -> anyhow::Result<Made<'_>> {
-        let (node, disk) = self.disk_of(target)?;
+    async fn start_with(&self, mistake: Mistake, target: Target) -> anyhow::Result<ActiveMistake<'_>> {
+        let (node, disk) = self.node_and_disk(target)?;
         let data = node.data()?;
         let choice = self.fault.choice.wrapping_add(target.node.into());
         let store = data.join(if choice.is_multiple_of(2) { "ledger" } else { "log" });
         let aside = disk.at().join("aside");
-        let made = match mistake {
-            Mistake::DeniedFolder => Made::DeniedFolder(DeniedFolder::deny(&store)?),
-            Mistake::MissingFolder => Made::MissingFolder {
+        let active = match mistake {
+            Mistake::DeniedFolder => ActiveMistake::DeniedFolder(DeniedFolder::deny(&store)?),
+            Mistake::MissingFolder => ActiveMistake::MissingFolder {
                 folder: HiddenFolder::hide(&store, aside)?,
                 waits_logged: node.times_logged(REPAIR_WAITING)?,
             },
-            Mistake::LateMount => Made::LateMount(HiddenFolder::hide(data, aside)?),
-            Mistake::LostSnapshots => Made::LostSnapshots {
+            Mistake::LateMount => ActiveMistake::LateMount(HiddenFolder::hide(data, aside)?),
+            Mistake::LostSnapshots => ActiveMistake::LostSnapshots {
                 had_any: destroy_snapshots(data, choice).context("destroying the snapshots")?,
             },
             Mistake::NoSpace => {
                 disk.fill()?;
-                Made::NoSpace(disk)
+                ActiveMistake::NoSpace(disk)
             }
             Mistake::ReadOnly => {
                 disk.set_read_only(true)?;
-                Made::ReadOnly(disk)
+                ActiveMistake::ReadOnly(disk)
             }
         };
         if mistake == Mistake::DeniedFolder {
@@ -149,19 +151,20 @@ impl Injection<'_> {
         } else {
             node.start_expecting_exit()?;
         }
-        Ok(made)
+        Ok(active)
     }
 
-    async fn correct_mistake(&self, target: Target, made: &Made<'_>) -> anyhow::Result<()> {
+    async fn correct_mistake(&self, target: Target, active: &ActiveMistake<'_>) -> anyhow::Result<()> {
         let node = self.cluster.node(target.node);
-        // An old store must not appear in the middle of a rebuild, or take the place of a new one.
+        // If the node may rebuild its store, wait for the rebuild first. The old store must not
+        // reappear in the middle of a rebuild, or replace the rebuilt store.
         let is_rebuilt = self.fault.kind.allows_rebuild() && self.rejoins(node).await?;
         if !is_rebuilt {
-            made.correct()?;
+            active.correct()?;
             self.supervise(node).await?;
         }
         node.will_go_on();
-        if let Made::MissingFolder { folder, .. } | Made::LateMount(folder) = made {
+        if let ActiveMistake::MissingFolder { folder, .. } | ActiveMistake::LateMount(folder) = active {
             folder.remove_leftover()?;
         }
         self.wait_healed(target).await
@@ -187,7 +190,7 @@ impl Injection<'_> {
         )))
     }
 
-    /// Returns false if the node exits first, or takes too long.
+    /// Waits for the node to rejoin. Returns false if it exits first, or takes too long.
     async fn rejoins(&self, node: &Node) -> anyhow::Result<bool> {
         let end = Deadline::after(limits::REPAIRED_WITHIN);
         while node.is_running() && !end.has_passed() {
@@ -207,7 +210,8 @@ fn has_rejoined(status: &GetStatusResponse) -> bool {
         && !RepairSample::from_status(status).is_in_progress()
 }
 
-/// The log has preallocated space, so it takes a snapshot to make a write fail.
+/// Fills the disk, and triggers a snapshot so that a write fails. Log writes alone would not fail,
+/// because the log has preallocated space.
 async fn exhaust_space(node: &Node, disk: &Disk) -> anyhow::Result<()> {
     disk.fill()?;
     let _may_exit = timeout(limits::FULL_DISK_SNAPSHOT_WAIT, node.trigger_snapshot()).await;

@@ -29,7 +29,8 @@ pub(crate) fn directions(
             half(from).zip(half(to)).is_some_and(|(one, other)| one != other)
         }
         FaultKind::LossyLinks | FaultKind::CorruptLinks => true,
-        // A node must reach this far to both sides to form a majority that includes itself.
+        // Each node keeps just enough neighbours on both sides to form a majority with them. Links
+        // to more distant nodes are cut.
         FaultKind::MajoritiesRing => distance(*from, *to, all) > (all.len() / 2).div_ceil(2),
         _ => targets.contains(from) != targets.contains(to),
     };

@@ -42,8 +42,8 @@ pub struct PlannedFault {
     pub parameters: Parameters,
     /// Selects among the possible targets, files or moments, modulo their number.
     pub choice: u32,
-    /// The fault during which this one fires. Its targets are chosen when that one fires. With
-    /// `None`, it waits until all earlier faults are undone.
+    /// The number of the fault during which this fault fires. The targets of both are chosen when
+    /// the earlier fault fires. With `None`, this fault waits until all earlier faults are undone.
     #[serde(default)]
     pub beside: Option<u32>,
 }
@@ -79,17 +79,20 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     let slot_ms = phase_ms / u64::try_from(alone.len()).unwrap_or(u64::MAX).max(1);
     let mut drawn: Vec<DrawnFault> = Vec::new();
     for (slot, faults) in (0_u64..).zip(alone) {
-        // In the first half of its slot, so that even the last has time to heal within the phase.
+        // A fault fires in the first half of its slot, so that even the last fault has time to heal
+        // within the phase.
         let at_ms = slot * slot_ms + rng.random_range(0..=slot_ms / 2);
         drawn.push(DrawnFault::draw(faults, at_ms, &mut rng));
     }
     let mut hosts: Vec<PlannedFault> = drawn.iter().map(|one| one.fault).collect();
     for faults in beside {
-        // Validation guarantees a host for each.
+        // A host is the fault during which a `beside` fault fires. Validation guarantees that there
+        // are enough suitable hosts.
         let suits = |host: &usize| faults.kind.can_be_beside(hosts[*host].kind);
         let suitable: Vec<usize> = (0..hosts.len()).filter(suits).collect();
         let host = hosts.swap_remove(suitable[rng.random_range(0..suitable.len())]);
-        // After the host has taken effect, well before it ends, and before the next slot.
+        // The fault fires after its host has taken effect, well before the host ends, and before
+        // the next slot.
         let lasts_ms = host.lasts_ms.min(slot_ms / 2);
         let at_ms = host.at_ms + rng.random_range(lasts_ms / 4..=lasts_ms / 2);
         drawn.push(DrawnFault::draw(faults, at_ms, &mut rng));
@@ -143,31 +146,31 @@ impl DrawnFault {
     }
 }
 
-/// Numbers the faults in time order. A `beside` fault overlaps with the preceding one if that is
-/// still active, and if it is compatible with all active faults.
+/// Numbers the faults in time order. A `beside` fault joins the preceding group of faults if the
+/// group's first fault is still active, and if it is compatible with every fault of the group.
 fn number_in_time_order(
     mut drawn: Vec<DrawnFault>,
     numbers: &mut impl Iterator<Item = u32>,
 ) -> Vec<PlannedFault> {
     drawn.sort_by_key(|one| one.fault.at_ms);
     let mut faults: Vec<PlannedFault> = Vec::new();
-    let mut first_on = 0;
+    let mut group_start = 0;
     for (DrawnFault { mut fault, may_be_beside }, number) in drawn.into_iter().zip(numbers) {
         fault.number = number;
         if fault.choice == ROUND_ROBIN {
             fault.choice = number;
         }
-        let on = &faults[first_on..];
+        let group = &faults[group_start..];
         let suits = |other: &PlannedFault| fault.kind.can_be_beside(other.kind);
-        match on.first() {
+        match group.first() {
             Some(host)
                 if may_be_beside
                     && fault.at_ms < host.at_ms + host.lasts_ms
-                    && on.iter().all(suits) =>
+                    && group.iter().all(suits) =>
             {
                 fault.beside = Some(host.number);
             }
-            _ => first_on = faults.len(),
+            _ => group_start = faults.len(),
         }
         faults.push(fault);
     }

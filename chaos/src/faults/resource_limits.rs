@@ -24,7 +24,7 @@ const RECLAIM_INTERVAL: Duration = Duration::from_millis(50);
 const SIGKILL: i32 = 9;
 
 impl Injection<'_> {
-    fn group_of(&self, target: Target) -> anyhow::Result<(&Node, &ControlGroup)> {
+    fn node_and_group(&self, target: Target) -> anyhow::Result<(&Node, &ControlGroup)> {
         let node = self.cluster.node(target.node);
         Ok((node, node.group().context("this fault needs a control group that the tool created")?))
     }
@@ -37,7 +37,7 @@ impl Injection<'_> {
         let end = Instant::now() + self.fault.lasts();
         let mut took_effect = false;
         for target in targets {
-            let (_, group) = self.group_of(*target)?;
+            let (_, group) = self.node_and_group(*target)?;
             let before = group.times_throttled()?;
             group.limit_cpu(Some(share))?;
             self.record_stage(FaultStage::Injected, *target)?;
@@ -52,7 +52,8 @@ impl Injection<'_> {
         }
         sleep_until(end).await;
         for target in targets {
-            self.group_of(*target)?.1.limit_cpu(None)?;
+            let (_, group) = self.node_and_group(*target)?;
+            group.limit_cpu(None)?;
         }
         for target in targets {
             self.wait_healed(*target).await?;
@@ -60,39 +61,39 @@ impl Injection<'_> {
         Ok(took_effect)
     }
 
-    /// Takes effect when the node has reached the limit. It survives on what the kernel reclaims,
-    /// or is killed.
+    /// Takes effect when the node has reached the limit. The kernel then either reclaims enough
+    /// memory or kills the node.
     pub(crate) async fn limit_memory(
         &self,
         targets: &[Target],
         problems: &mut Vec<String>,
     ) -> anyhow::Result<bool> {
-        let Some(Limit::Memory(most)) = self.fault.parameters.limit else {
+        let Some(Limit::Memory(limit)) = self.fault.parameters.limit else {
             bail!("the plan has no memory limit")
         };
         let end = Instant::now() + self.fault.lasts();
         let mut took_effect = false;
         for target in targets {
-            let (node, group) = self.group_of(*target)?;
-            let met = || anyhow::Ok(group.times_short_of_memory()? + group.killed_for_memory()?);
-            let before = met()?;
+            let (node, group) = self.node_and_group(*target)?;
+            let limit_hits = || anyhow::Ok(group.times_short_of_memory()? + group.killed_for_memory()?);
+            let before = limit_hits()?;
             node.will_end();
-            group.limit_memory(Some(most.bytes()))?;
+            group.limit_memory(Some(limit.bytes()))?;
             self.record_stage(FaultStage::Injected, *target)?;
-            let mut has_met = false;
+            let mut has_hit_limit = false;
             while Instant::now() < end {
-                if !has_met && met()? > before {
+                if !has_hit_limit && limit_hits()? > before {
                     self.record_stage(FaultStage::Effective, *target)?;
-                    has_met = true;
+                    has_hit_limit = true;
                 }
                 sleep(RECLAIM_INTERVAL).await;
                 // Memory that was in use at the last attempt may be reclaimable by now.
-                block_in_place(|| group.limit_memory(Some(most.bytes())))?;
+                block_in_place(|| group.limit_memory(Some(limit.bytes())))?;
             }
-            took_effect |= has_met;
+            took_effect |= has_hit_limit;
         }
         for target in targets {
-            let (node, group) = self.group_of(*target)?;
+            let (node, group) = self.node_and_group(*target)?;
             group.limit_memory(None)?;
             let is_expected = |exit: Exit| exit.signal == Some(SIGKILL);
             self.restart_if_exited(node, *target, is_expected, "by the kernel's SIGKILL", problems)
@@ -101,8 +102,8 @@ impl Injection<'_> {
         Ok(took_effect)
     }
 
-    /// Takes effect when the node has no descriptor left. Idle connections use up the spare ones,
-    /// and any that it closes meanwhile.
+    /// Takes effect when the node has no descriptor left. The tool opens idle connections to use up
+    /// the spare descriptors, and any that the node frees meanwhile.
     pub(crate) async fn limit_descriptors(
         &self,
         targets: &[Target],
@@ -113,7 +114,7 @@ impl Injection<'_> {
         };
         let end = Instant::now() + self.fault.lasts();
         let mut took_effect = false;
-        let mut callers = Vec::new();
+        let mut idle_connections = Vec::new();
         for target in targets {
             let node = self.cluster.node(target.node);
             node.will_end();
@@ -126,10 +127,10 @@ impl Injection<'_> {
                     self.record_stage(FaultStage::Effective, *target)?;
                     is_short = true;
                 }
-                if callers.len() < limits::IDLE_CONNECTIONS_MAX
+                if idle_connections.len() < limits::IDLE_CONNECTIONS_MAX
                     && !node.is_short_of_descriptors(limit)
                 {
-                    callers.extend(open_idle_connections(node).await);
+                    idle_connections.extend(open_idle_connections(node).await);
                 }
                 sleep(POLL_INTERVAL).await;
             }
@@ -138,7 +139,7 @@ impl Injection<'_> {
         for target in targets {
             self.cluster.node(target.node).lift_descriptors()?;
         }
-        drop(callers);
+        drop(idle_connections);
         for target in targets {
             let node = self.cluster.node(target.node);
             let is_expected = |exit: Exit| exit.code == Some(STORAGE_IO);

@@ -1,4 +1,4 @@
-//! Rotation of the CA and of every certificate under load, in an operator's order.
+//! Rotation of the CA and of every certificate under load, in the order that an operator follows.
 //!
 //! Each step starts only when new connections show that every node has taken the previous one.
 
@@ -22,7 +22,7 @@ use crate::limits;
 struct StepMissed(String);
 
 impl Injection<'_> {
-    /// Takes effect when the old CA is of no use on any node, and no node has restarted.
+    /// Takes effect when every node refuses the old CA's certificates, and no node has restarted.
     pub(crate) async fn rotate_certificates(
         &self,
         targets: &[Target],
@@ -99,7 +99,8 @@ impl Injection<'_> {
             })
             .await?;
         }
-        // The connections stay idle meanwhile, and not even their first call may be served.
+        // The old connections stay idle during this wait. Afterwards, a node must refuse even the
+        // first call on them.
         sleep(limits::DISTRUSTED_WITHIN).await;
         for (node, straggler) in nodes.iter().zip(stragglers) {
             if timeout(limits::ROTATION_STEP_DEADLINE, is_served(straggler)).await != Ok(false) {
@@ -120,7 +121,8 @@ impl Injection<'_> {
     }
 }
 
-/// Polls `is_taken`. A probe that times out proves nothing.
+/// Polls `is_taken` until the node has taken `step`. A probe that times out proves nothing, so it
+/// counts as false.
 async fn wait_until<F: Future<Output = bool>>(
     node: &Node,
     step: &str,
@@ -156,7 +158,7 @@ async fn is_trusted_on_every_port(node: &Node, identity: &Identity) -> bool {
     try_join_all(ports.map(|address| connector.open(address))).await.is_ok()
 }
 
-/// Whether the two ports that take client certificates refuse that of `identity`.
+/// Whether the client port and the admin port both refuse the certificate of `identity`.
 async fn is_refused_on_every_port(node: &Node, identity: &Identity) -> bool {
     let NodeAddress { client, admin, .. } = node.address();
     let connector = Connector(dialer(node, identity));

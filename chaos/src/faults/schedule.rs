@@ -122,7 +122,7 @@ struct Conditional<'a> {
     fired: usize,
     required: usize,
     closes: Instant,
-    /// The time that a busy machine had lost before the fault phase.
+    /// The value of `slowdown::time_lost` when the fault phase began.
     lost_at_start: Duration,
     apart: Duration,
 }
@@ -143,10 +143,11 @@ impl<'a> Conditional<'a> {
     fn is_open(&self, now: Instant) -> bool {
         let mut closes = self.closes;
         if self.fired < self.required {
-            // A busy machine must not cost the run a round that it requires.
+            // Extend the window by the time lost to other programs, so that a required round can
+            // still fire on a busy machine.
             closes += slowdown::time_lost().saturating_sub(self.lost_at_start);
         }
-        // At its last moment it may still fire.
+        // The window includes its last instant.
         self.fired < self.rounds.len() && now <= closes
     }
 }

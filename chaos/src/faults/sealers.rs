@@ -12,31 +12,29 @@ impl Injection<'_> {
     /// Takes effect when the kill has broken a request's connection. The seed chooses the sealer,
     /// and how far the request has come.
     pub(crate) async fn kill_sealer(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let note = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
+        let record = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         let sealers = self.cluster.sealers();
         let choice = self.fault.choice;
-        let sealer = &sealers[(choice as usize / 100)
-            .checked_rem(sealers.len())
-            .context("the run has no sealers")?];
-        if timeout(limits::TARGET_WAIT_MAX, sealer.client.wait_mid_request(choice % 100))
-            .await
-            .is_err()
-        {
+        let index =
+            (choice as usize / 100).checked_rem(sealers.len()).context("the run has no sealers")?;
+        let sealer = &sealers[index];
+        let mid_request = sealer.client.wait_mid_request(choice % 100);
+        if timeout(limits::TARGET_WAIT_MAX, mid_request).await.is_err() {
             return Ok(false);
         }
         let broken = sealer.client.broken();
-        note(FaultStage::Injected)?;
+        record(FaultStage::Injected)?;
         let was_running = sealer.kill().await?;
         let has_broken_one = || async { sealer.client.broken() > broken };
         let took_effect =
             was_running && poll_until(limits::BROKEN_UPLOAD_WAIT, has_broken_one).await;
         if took_effect {
-            note(FaultStage::Effective)?;
+            record(FaultStage::Effective)?;
         }
         sleep(self.fault.lasts()).await;
         sealer.start()?;
         sealer.wait_ready().await?;
-        note(FaultStage::Healed)?;
+        record(FaultStage::Healed)?;
         Ok(took_effect)
     }
 }

@@ -52,8 +52,9 @@ pub(crate) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
     }
 }
 
-/// Like [`choose`], but a change of program goes to a node that has the other one, the leader last.
-/// In an external cluster only the leader's links are lossy, so that a majority keeps sound ones.
+/// Like [`choose`], with two exceptions. An upgrade or a rollback targets a node that does not run
+/// the wanted program yet, and takes the leader last. In an external cluster, only the leader's
+/// links become lossy, so that a majority keeps healthy links.
 fn choose_in(
     cluster: &Cluster,
     fault: &PlannedFault,

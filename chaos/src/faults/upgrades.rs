@@ -11,7 +11,8 @@ use stampede_chaos_util::slowdown::timeout;
 use super::{Injection, Target};
 
 impl Injection<'_> {
-    /// Takes effect when the node has stopped, if it then starts with another program.
+    /// Restarts the node with the other program. Has no effect if the node already runs the wanted
+    /// program.
     pub(crate) async fn change_program(
         &self,
         target: Target,
