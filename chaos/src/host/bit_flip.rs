@@ -76,8 +76,8 @@ impl BitFlips {
         &self.file
     }
 
-    /// A repair through this handle reaches a snapshot's hard link even if the database has deleted
-    /// its own.
+    /// Opens the file to corrupt. Keep the handle for the repair: the database may delete the file
+    /// meanwhile, while a snapshot still has a hard link to it.
     pub fn open(&self) -> io::Result<File> {
         File::options().read(true).write(true).open(&self.file)
     }
@@ -110,14 +110,14 @@ pub fn tear(database: &Path, choice: u32) -> anyhow::Result<()> {
 /// Returns the bytes to append; none if the journal is already torn.
 fn torn_end(journal: &[u8], choice: u32) -> Vec<u8> {
     let block = &journal[journal.len() / BLOCK_BYTES * BLOCK_BYTES..];
-    let mut whole = 0;
-    while let Some(head) = block.get(whole..whole + HEADER_BYTES) {
-        whole += HEADER_BYTES + usize::from(u16::from_le_bytes([head[4], head[5]]));
+    let mut records_end = 0;
+    while let Some(header) = block.get(records_end..records_end + HEADER_BYTES) {
+        records_end += HEADER_BYTES + usize::from(u16::from_le_bytes([header[4], header[5]]));
     }
-    if whole != block.len() {
+    if records_end != block.len() {
         return Vec::new();
     }
-    let left = BLOCK_BYTES - whole;
+    let left = BLOCK_BYTES - records_end;
     // If no header fits, pad the block.
     let (filler, bytes) = if left < HEADER_BYTES { (left, BLOCK_BYTES) } else { (0, left) };
     let [low, high, ..] = (bytes - HEADER_BYTES).to_le_bytes();

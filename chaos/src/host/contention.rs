@@ -1,8 +1,9 @@
 //! Measurement of the CPU time that other programs take from a drill, which sets the [`slowdown`].
 //!
-//! The time of the tool and its descendants is left out, so a node that spins or hangs on a quiet
-//! machine gains no time. Waits for the disk are left out too: the nodes' own writes cause them,
-//! and the kernel does not say whose they are.
+//! The CPU time of the tool and its descendants does not count as contention. A node that spins or
+//! hangs on a quiet machine therefore does not earn longer timeouts. Waits for the disk do not
+//! count either: the nodes' own writes cause such waits, and the kernel does not say which process
+//! caused them.
 
 use std::fmt;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
@@ -25,7 +26,8 @@ pub struct Meter {
 }
 
 impl Meter {
-    /// Returns after the first measurement, because a node gets its timeout as it starts.
+    /// Starts measuring. Returns only after the first measurement, because each node's shutdown
+    /// timeout is derived from the slowdown when the node starts.
     ///
     /// # Errors
     /// `/proc` cannot be read, or the thread cannot be started.
@@ -106,7 +108,7 @@ impl Sampler {
 /// The machine's CPU counters. Ticks are summed over all cores.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Sample {
-    /// All time but that which was stolen.
+    /// All CPU time except `stolen_ticks`.
     available_ticks: u64,
     /// The time that the hypervisor gave to other guests.
     stolen_ticks: u64,
@@ -120,7 +122,8 @@ struct Sample {
 }
 
 impl Sample {
-    /// Returns `None` if a child was reaped meanwhile, because its time may have been missed.
+    /// Returns `None` if the tool reaped a child during the sampling, because the sample may then
+    /// lack that child's time.
     fn take() -> anyhow::Result<Option<Self>> {
         let read_tool = || Stat::from_file("/proc/self/stat").context("reading /proc/self/stat");
         let before = read_tool()?;
@@ -159,11 +162,13 @@ impl Sample {
         let stolen = self.stolen_ticks.saturating_sub(before.stolen_ticks);
         let busy = self.busy_ticks.saturating_sub(before.busy_ticks);
         let own = self.own_ticks.saturating_sub(before.own_ticks);
-        let left_by_others = available.saturating_sub(busy.saturating_sub(own)).max(1);
+        let taken_by_others = busy.saturating_sub(own);
+        let left_by_others = available.saturating_sub(taken_by_others).max(1);
 
         let by_share = available as f64 / left_by_others as f64;
-        // Other programs also use the time that an idle drill does not want. A thread that wakes
-        // only has to share its core with those that are queued there.
+        // `by_share` overstates the slowdown of an idle drill, because other programs also use the
+        // time that the drill does not need. The run queue gives an upper bound: a thread that
+        // wakes shares its core only with the threads that are queued there.
         let by_queue = 1.0 + self.runnable as f64 / self.cores.max(1) as f64;
         let by_hypervisor = (available + stolen) as f64 / available as f64;
         let factor = by_share.min(by_queue) * by_hypervisor;

@@ -9,7 +9,7 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 
 const MANIFEST: &str = "stampede-manifest";
 
-/// A folder without any permission.
+/// A folder whose permissions were all removed.
 pub struct DeniedFolder {
     path: PathBuf,
     permissions: Permissions,
@@ -41,8 +41,8 @@ impl HiddenFolder {
         Ok(Self { path: path.to_owned(), aside })
     }
 
-    /// Like a mount, this displaces any folder at the path in one step, and files that are open in
-    /// that folder stay usable.
+    /// Moves the folder back. As with a mount, any other folder at the path is displaced in one
+    /// step, and its open files stay usable.
     pub fn put_back(&self) -> anyhow::Result<()> {
         let flags =
             if self.path.try_exists()? { RenameFlags::EXCHANGE } else { RenameFlags::empty() };
@@ -79,11 +79,11 @@ pub fn destroy_snapshots(data: &Path, choice: u32) -> std::io::Result<bool> {
     Ok(!snapshots.is_empty())
 }
 
-/// Replaces the mark of a stopped node with a copy. As after a reboot, the node then cannot tell
-/// whether the file has all that was written to it (`docs/concepts/disk-faults.md`).
+/// Replaces the file with a stopped node's log mark by a copy. As after a reboot, the node then
+/// cannot tell whether the file has all that was written to it (`docs/concepts/disk-faults.md`).
 pub fn simulate_reboot(data: &Path) -> anyhow::Result<()> {
     let mark = data.join("MARK");
-    // The earliest releases write none.
+    // The earliest releases have no log mark.
     if !mark.try_exists()? {
         return Ok(());
     }

@@ -66,10 +66,10 @@ impl Disk {
             .context("creating the disk image")?;
         std::fs::create_dir(&disk.at).context("creating the mount point")?;
         // Disable lazy initialisation, so that no kernel thread writes during a measured run.
-        let whole = "lazy_itable_init=0,lazy_journal_init=0";
+        let eager_init = "lazy_itable_init=0,lazy_journal_init=0";
         command(
             "mkfs.ext4",
-            &[&"-q", &"-F", &"-m", &"0", &"-N", &"16384", &"-E", &whole, &disk.image],
+            &[&"-q", &"-F", &"-m", &"0", &"-N", &"16384", &"-E", &eager_init, &disk.image],
         )?;
         disk.mount()?;
         Ok(disk)

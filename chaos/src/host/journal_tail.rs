@@ -48,12 +48,14 @@ impl JournalEnd {
         Ok(Self { file, offset })
     }
 
-    /// False once the database has moved on to another file. Later writes are then in no one tail.
+    /// Whether the file is still the database's newest write-ahead log. If it is not, cutting its
+    /// tail would not remove all later writes.
     pub fn is_in_newest(&self, database: &Path) -> anyhow::Result<bool> {
         Ok(newest(database)? == self.file)
     }
 
-    /// Destroys every batch that was written since. `choice` decides how.
+    /// Destroys every batch that was written after this end was read. `choice` decides whether the
+    /// tail is zeroed, cut in the middle of a batch, or removed.
     pub fn lose_later_writes(&self, choice: u32) -> anyhow::Result<()> {
         let journal = fs::read(&self.file)?;
         let ends = batch_ends(&journal);
@@ -66,7 +68,8 @@ impl JournalEnd {
         );
         let from = kept.checked_sub(1).map_or(0, |last| ends[last]);
         let mut rng = ChaCha8Rng::seed_from_u64(choice.into());
-        // The low bits of the choice select the target.
+        // The kind of damage is drawn instead of taken from `choice` directly, because the
+        // remainder of `choice` already selects the target node.
         let tail = match rng.random_range(0..3) {
             0 => vec![0; journal.len() - from],
             1 => journal[from..rng.random_range(fragment_start(from) + 1..ends[kept])].to_vec(),
@@ -76,8 +79,9 @@ impl JournalEnd {
     }
 }
 
-/// Appends a batch that was never synced, and of which one page did not reach the disk. `choice`
-/// decides its size and that page. Earlier batches are unchanged, also those in the same page.
+/// Appends a batch as a power cut leaves it: one of its pages did not reach the disk. `choice`
+/// decides the size of the batch and which page is lost. Earlier batches are unchanged, even if
+/// they share that page.
 pub fn tear_page(database: &Path, choice: u32) -> anyhow::Result<()> {
     let file = newest(database)?;
     let journal = fs::read(&file)?;
@@ -87,11 +91,13 @@ pub fn tear_page(database: &Path, choice: u32) -> anyhow::Result<()> {
     let mut tail = fragments(end, &batch);
     let first = fragment_start(end) / PAGE_BYTES;
     let last = (end + tail.len() - 1) / PAGE_BYTES;
-    // The first and the last page have the headers that say where the batch starts and ends.
-    let page = [first, last, rng.random_range(first..=last)][rng.random_range(0..3)];
-    let lost =
-        (page * PAGE_BYTES).saturating_sub(end)..((page + 1) * PAGE_BYTES - end).min(tail.len());
-    tail[lost].fill(0);
+    // The first and the last page are chosen more often, because they hold the headers that say
+    // where the batch starts and ends.
+    let candidates = [first, last, rng.random_range(first..=last)];
+    let page = candidates[rng.random_range(0..3)];
+    let lost_from = (page * PAGE_BYTES).saturating_sub(end);
+    let lost_to = ((page + 1) * PAGE_BYTES - end).min(tail.len());
+    tail[lost_from..lost_to].fill(0);
     replace_tail(&file, end, &tail)
 }
 
@@ -105,7 +111,8 @@ fn replace_tail(path: &Path, from: usize, tail: &[u8]) -> anyhow::Result<()> {
     replace().with_context(|| format!("damaging {}", path.display()))
 }
 
-/// A block is padded where no header fits.
+/// The offset at which a fragment after `offset` starts. If no header fits into the rest of the
+/// block, that rest is padding.
 const fn fragment_start(offset: usize) -> usize {
     let left = BLOCK_BYTES - offset % BLOCK_BYTES;
     if left < HEADER_BYTES { offset + left } else { offset }
@@ -119,7 +126,7 @@ fn checksum(kind: u8, payload: &[u8]) -> [u8; 4] {
         .to_le_bytes()
 }
 
-/// Each batch and the offset of its end, up to the first that is not intact.
+/// Yields each batch with the offset of its end. Stops at the first batch that is not intact.
 fn batches(journal: &[u8]) -> impl Iterator<Item = (Vec<u8>, usize)> {
     let mut end = 0;
     std::iter::from_fn(move || {
@@ -154,7 +161,7 @@ fn next_sequence(journal: &[u8]) -> u64 {
     batches(journal).last().and_then(after).unwrap_or(1)
 }
 
-/// A batch of at least `bytes`, of records whose key and value are "torn".
+/// Builds a batch of at least `bytes` bytes. Each of its records has "torn" as key and value.
 fn write_batch(sequence: u64, bytes: usize) -> Vec<u8> {
     const PUT: &[u8] = b"\x01\x04torn\x04torn";
     let count = bytes.div_ceil(PUT.len());
@@ -225,7 +232,7 @@ mod tests {
         let whole = journal(&[100, 200, 300, 40_000]);
         let kept = journal(&[100, 200]);
         let shape = |choice| {
-            // The end was taken in the middle of a write.
+            // The end of the log was read in the middle of a write.
             let end = |database: &Path| JournalEnd {
                 file: newest(database).unwrap(),
                 offset: kept.len() + 9,

@@ -9,20 +9,20 @@ use anyhow::{Context, bail};
 use crate::undo::{self, ConfirmedCommands, Journal};
 use crate::watchdog::Watchdog;
 
-/// Runs `tried` in a temporary folder below `runs`. `tool` is this program, for the watchdog.
+/// Runs `probe` in a temporary folder below `runs`. `tool` is this program, for the watchdog.
 ///
 /// # Errors
 /// The probe failed, or left something behind.
 pub fn within(
     runs: &Path,
     tool: &Path,
-    tried: impl FnOnce(&Path, &Journal, &Watchdog) -> anyhow::Result<()>,
+    probe: impl FnOnce(&Path, &Journal, &Watchdog) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     std::fs::create_dir_all(runs).with_context(|| format!("creating {}", runs.display()))?;
     let folder = tempfile::Builder::new().prefix("probe-").tempdir_in(runs.canonicalize()?)?;
     let journal = Journal::create(folder.path()).context("creating the undo journal")?;
     let watchdog = Watchdog::start(tool, folder.path(), None).context("starting the watchdog")?;
-    let outcome = tried(folder.path(), &journal, &watchdog);
+    let outcome = probe(folder.path(), &journal, &watchdog);
     let healed = undo::heal(folder.path(), Duration::ZERO, &ConfirmedCommands::default())?;
     if !healed.left.is_empty() {
         // Keep the folder, so that `heal` can find it.

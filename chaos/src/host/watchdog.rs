@@ -10,8 +10,8 @@
 //! alive: a process that writes to a frozen file system blocks and cannot be killed, and that
 //! process could be the tool itself.
 //!
-//! Only the closing of the pipe ends the watchdog. Cancelling a job sends SIGTERM to all of its
-//! processes, and that may kill the tool.
+//! The watchdog blocks SIGINT, SIGTERM and SIGHUP, and ends only when the pipe closes. It must
+//! outlive the tool, and cancelling a job sends SIGTERM to all of the job's processes.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -63,12 +63,12 @@ impl Watchdog {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
-            // Out of reach of the Ctrl-C that ends the tool.
+            // A separate process group does not receive the Ctrl-C that ends the tool.
             .process_group(0)
             .spawn()?;
         let pipe = child.stdin.take().expect("stdin is piped");
         let mut answers = child.stdout.take().expect("stdout is piped");
-        // Reaps it: it ends by itself when the pipe closes.
+        // This thread reaps the watchdog, which exits by itself when the pipe closes.
         std::thread::Builder::new().name("watchdog".into()).spawn(move || child.wait())?;
         read_ack(&mut answers)?;
         Ok(Self(Arc::new(Mutex::new((pipe, answers)))))
@@ -89,12 +89,13 @@ impl Watchdog {
         self.request(&Request::Thawed { at: at.to_owned() })
     }
 
-    fn request(&self, word: &Request) -> io::Result<()> {
-        let mut line = serde_json::to_string(word)?;
+    fn request(&self, request: &Request) -> io::Result<()> {
+        let mut line = serde_json::to_string(request)?;
         line.push('\n');
         let mut pipes = self.0.lock();
-        pipes.0.write_all(line.as_bytes())?;
-        read_ack(&mut pipes.1)
+        let (requests, answers) = &mut *pipes;
+        requests.write_all(line.as_bytes())?;
+        read_ack(answers)
     }
 }
 
@@ -124,10 +125,10 @@ pub fn run(
     answer(if ignored.is_ok() { DONE } else { FAILED });
     let mut frozen = BTreeMap::new();
     // An unreadable line also means that the tool has exited.
-    for word in
+    for request in
         pipe.lines().map_while(Result::ok).map_while(|line| serde_json::from_str(&line).ok())
     {
-        match word {
+        match request {
             Request::WillFreeze { at, at_most_ms } => {
                 match ThawTimer::after(&at, Duration::from_millis(at_most_ms)) {
                     Ok(thaw) => {
@@ -161,7 +162,8 @@ impl ThawTimer {
         let mount = File::open(&at)?;
         let (dropped, waits) = channel();
         let thread = std::thread::Builder::new().name("thaw".into()).spawn(move || {
-            // Repeat, because the freeze itself may happen late.
+            // Thaw repeatedly, because a delayed tool may freeze the file system only after the
+            // first timeout.
             while waits.recv_timeout(at_most) == Err(RecvTimeoutError::Timeout) {
                 // The error cannot be reported here. The heal retries.
                 let _failed = ioctl::thaw(&at);

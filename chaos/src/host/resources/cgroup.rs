@@ -51,9 +51,9 @@ pub(super) fn parents() -> anyhow::Result<Parents> {
     })
 }
 
-/// `passed_on` returns the controllers that a version 2 group enables for its children.
-fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyhow::Result<Parents> {
-    let one = |controller: &str| {
+/// `enabled_controllers` returns the controllers that a version 2 group enables for its children.
+fn find(trees: &[Tree], own: &str, enabled_controllers: impl Fn(&Path) -> String) -> anyhow::Result<Parents> {
+    let v1_group = |controller: &str| {
         let tree =
             trees.iter().find(|tree| tree.controllers.iter().any(|name| name == controller))?;
         Some(own_group(
@@ -61,21 +61,21 @@ fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyho
             own_path(own, |names| names.split(',').any(|name| name == controller))?,
         ))
     };
-    if let Some(cpu) = one(CPU)
-        && let Some(memory) = one(MEMORY)
+    if let Some(cpu) = v1_group(CPU)
+        && let Some(memory) = v1_group(MEMORY)
     {
         return Ok(Parents { version: Version::One, cpu, memory });
     }
-    let two = trees.iter().find(|tree| tree.version == Version::Two);
-    let Some((tree, path)) = two.zip(own_path(own, str::is_empty)) else {
+    let v2_tree = trees.iter().find(|tree| tree.version == Version::Two);
+    let Some((tree, path)) = v2_tree.zip(own_path(own, str::is_empty)) else {
         bail!("no control groups are mounted on this machine")
     };
-    let lets_through = |group: &&Path| {
-        let names = passed_on(group);
+    let enables_both = |group: &&Path| {
+        let names = enabled_controllers(group);
         [CPU, MEMORY].iter().all(|wanted| names.split_whitespace().any(|name| name == *wanted))
     };
     let own = own_group(tree, path);
-    let place = own.ancestors().take_while(|group| group.starts_with(&tree.at)).find(lets_through);
+    let place = own.ancestors().take_while(|group| group.starts_with(&tree.at)).find(enables_both);
     let place = place.with_context(|| {
         format!(
             "no control group from {} upwards enables both cpu and memory for its children",
@@ -97,7 +97,7 @@ fn own_group(tree: &Tree, path: &Path) -> PathBuf {
     path.strip_prefix(&tree.root).map_or_else(|_| tree.at.clone(), |below| tree.at.join(below))
 }
 
-/// Both versions may be there at once.
+/// The mounted hierarchies. A machine may have both versions at once.
 fn trees() -> io::Result<Vec<Tree>> {
     Ok(mount_table()?
         .into_iter()

@@ -31,7 +31,8 @@ pub fn are_exhausted(pid: u32, limit: u64) -> anyhow::Result<bool> {
     Ok((0..limit).all(|number| taken.contains(&number)))
 }
 
-/// Restores the limit to that of this process, which started it.
+/// Resets the limit of the process to the tool's own limit, which the process inherited at its
+/// start.
 ///
 /// # Errors
 /// The process does not exist, or belongs to another user.

@@ -56,7 +56,7 @@ pub fn bytes_below(folder: &Path) -> u64 {
             }
         }
     }
-    // Blocks are of 512 bytes, whatever the file system's own are (stat(2)).
+    // `stat` counts blocks of 512 bytes, whatever the block size of the file system (stat(2)).
     blocks.values().sum::<u64>() * 512
 }
 

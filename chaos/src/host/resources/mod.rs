@@ -41,8 +41,8 @@ pub struct ControlGroup {
 }
 
 impl ControlGroup {
-    /// Creates an empty group, limited only by `cpu_share`. `run` is the run's folder, as the
-    /// leftovers scan resolves it.
+    /// Creates an empty group, limited only by `cpu_share`. `run` must be the canonical path of the
+    /// run's folder, because the scan for leftovers derives the group's name from that path.
     ///
     /// # Errors
     /// The process is not root, or the CPU and memory controllers are unavailable.

@@ -59,31 +59,31 @@ pub fn groups(runs: &Path, tool: &Path) -> anyhow::Result<()> {
 /// The limit cannot be set or has no effect, or the probe left something behind.
 pub fn descriptors(runs: &Path, tool: &Path) -> anyhow::Result<()> {
     probe::within(runs, tool, |folder, journal, _| {
-        let mut curious = WaitingProcess::start(OPEN_ONE_FILE, folder, journal)?;
-        limit_to_spare(curious.pid(), 0)?;
-        curious.go()?;
+        let mut opener = WaitingProcess::start(OPEN_ONE_FILE, folder, journal)?;
+        limit_to_spare(opener.pid(), 0)?;
+        opener.go()?;
         // The shell exits when a redirection fails.
         wait_for_effect("a process opened more descriptors than its limit allows", || {
-            Ok(curious.0.try_wait()?.is_some())
+            Ok(opener.0.try_wait()?.is_some())
         })
     })
 }
 
 fn wait_for_effect(
-    else_why: &str,
+    failure_message: &str,
     has_effect: impl FnMut() -> anyhow::Result<bool>,
 ) -> anyhow::Result<()> {
-    wait_for_effect_within(limits::PROBE_LIMIT_TIMEOUT, else_why, has_effect)
+    wait_for_effect_within(limits::PROBE_LIMIT_TIMEOUT, failure_message, has_effect)
 }
 
 fn wait_for_effect_within(
     timeout: Duration,
-    else_why: &str,
+    failure_message: &str,
     mut has_effect: impl FnMut() -> anyhow::Result<bool>,
 ) -> anyhow::Result<()> {
     let end = Instant::now() + timeout;
     while !has_effect()? {
-        ensure!(Instant::now() < end, "{else_why}");
+        ensure!(Instant::now() < end, "{failure_message}");
         sleep(POLL_INTERVAL);
     }
     Ok(())
@@ -101,8 +101,8 @@ impl WaitingProcess {
         journal
             .will(&Undo::Kill(ProcessIdentity::of(gated.pid())?))
             .context("writing the undo journal")?;
-        // Wait for its first output. Until then its loader opens and closes files, and a limit that
-        // counted those would leave it spare descriptors.
+        // Wait for the shell's first output. Until then, its loader has files open. A limit that
+        // counted those files would leave the shell spare descriptors once they are closed.
         gated
             .0
             .stdout
@@ -125,7 +125,7 @@ impl WaitingProcess {
 
 impl Drop for WaitingProcess {
     fn drop(&mut self) {
-        // Both fail if it has ended and was waited for.
+        // Errors are ignored, because the process may already have exited and been reaped.
         let _ended = self.0.kill();
         let _reaped = self.0.wait();
     }

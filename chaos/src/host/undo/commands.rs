@@ -3,8 +3,8 @@
 //! The journal names the commands, but that alone never authorises one: the journal may come from
 //! another person's run, and `heal` may run as root. A command runs only if a cluster file named by
 //! the caller produces exactly the same command line. The tool and its watchdog use the run's
-//! cluster file, and `heal` uses the one given with `--cluster`. The line of a drain stands for a
-//! call of the node, with that file's credentials.
+//! cluster file, and `heal` uses the file given with `--cluster`. The command line that undoes a
+//! drain starts no program. Instead, the tool calls the node with the cluster file's credentials.
 
 use std::collections::BTreeMap;
 use std::os::unix::process::CommandExt;
@@ -37,7 +37,8 @@ pub struct ConfirmedCommands(BTreeMap<Vec<String>, Option<Call>>);
 
 type CallFn = dyn Fn() -> anyhow::Result<()> + Send + Sync;
 
-/// A function that runs in place of a command line, which identifies it.
+/// A function that runs in place of a command line. The command line identifies the function, so
+/// all values of this type compare equal.
 #[derive(Clone)]
 struct Call(Arc<AssertUnwindSafe<Box<CallFn>>>);
 
@@ -61,7 +62,7 @@ impl ConfirmedCommands {
         self.0.insert(line, Some(Call(Arc::new(AssertUnwindSafe(call)))));
     }
 
-    /// As [`Undo::execute`], with the calls that stand for command lines.
+    /// As [`Undo::execute`], but runs the registered function if the step's command line has one.
     pub(super) fn execute(&self, undo: &Undo, folder: &Path) -> anyhow::Result<bool> {
         let Undo::Recall(recall) = undo else { return undo.execute(folder) };
         let Some(Some(Call(call))) = self.0.get(&recall.command) else {
@@ -92,7 +93,7 @@ impl FromIterator<Vec<String>> for ConfirmedCommands {
 
 impl UndoCommand {
     /// # Errors
-    /// It fails.
+    /// The command cannot be started, fails or times out.
     pub(super) fn run(&self) -> anyhow::Result<()> {
         let line = self.command.join(" ");
         let [program, arguments @ ..] = &self.command[..] else { bail!("the command is empty") };
@@ -112,7 +113,7 @@ impl UndoCommand {
                 return Ok(());
             }
             if Instant::now() >= end {
-                // It may have ended in this moment.
+                // The command may have exited just now.
                 let _ended = child.kill();
                 child.wait()?;
                 bail!(

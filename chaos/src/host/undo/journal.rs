@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::Undo;
-use super::process::{ProcessIdentity, is_running as works};
+use super::process::{ProcessIdentity, is_running};
 
 const FILE: &str = "undo.jsonl";
 
@@ -36,7 +36,7 @@ struct Written {
 
 impl Journal {
     /// # Errors
-    /// It cannot be made, or is there already.
+    /// The journal cannot be created, or already exists.
     pub fn create(folder: &Path) -> io::Result<Self> {
         let file = File::options().append(true).create_new(true).open(folder.join(FILE))?;
         let journal = Self(Arc::new(Mutex::new(Written { file, complete_bytes: 0 })));
@@ -63,22 +63,22 @@ impl Journal {
     /// Opens an existing journal for appending after its last complete line.
     fn open(folder: &Path) -> io::Result<Self> {
         let path = folder.join(FILE);
-        let whole = complete_lines(&std::fs::read(&path)?).len() as u64;
+        let complete_bytes = complete_lines(&std::fs::read(&path)?).len() as u64;
         let file = File::options().append(true).open(path)?;
-        Ok(Self(Arc::new(Mutex::new(Written { file, complete_bytes: whole }))))
+        Ok(Self(Arc::new(Mutex::new(Written { file, complete_bytes }))))
     }
 
     fn write(&self, line: &Line) -> io::Result<()> {
         let mut text = serde_json::to_string(line)?;
         text.push('\n');
         let mut guard = self.0.lock();
-        let Written { file, complete_bytes: whole } = &mut *guard;
-        // Remove any partial line left by a failed write (a full disk), which would corrupt this
-        // one.
-        file.set_len(*whole)?;
+        let Written { file, complete_bytes } = &mut *guard;
+        // A failed write, such as on a full disk, may have left a partial line. Remove it, or it
+        // would corrupt the new line.
+        file.set_len(*complete_bytes)?;
         file.write_all(text.as_bytes())?;
         file.sync_data()?;
-        *whole += text.len() as u64;
+        *complete_bytes += text.len() as u64;
         Ok(())
     }
 }
@@ -169,7 +169,7 @@ pub fn is_run_active(folder: &Path) -> anyhow::Result<bool> {
     if tools.peek().is_none() && !lines.unreadable.is_empty() {
         bail!("cannot determine which process owns the run: {}", lines.unreadable.join("; "));
     }
-    Ok(tools.any(works))
+    Ok(tools.any(is_running))
 }
 
 #[cfg(test)]

@@ -72,7 +72,7 @@ pub enum Undo {
 impl Undo {
     /// Executes the step, and returns whether there was anything to undo. It touches only what
     /// belongs to the run in `folder`, because the journal is untrusted and `heal` may run as root.
-    /// A command must already be [`ConfirmedCommands`].
+    /// For a command, the caller must first check that it is among the [`ConfirmedCommands`].
     ///
     /// # Errors
     /// The change is still in place.
@@ -92,8 +92,8 @@ impl Undo {
             Self::Group { at } => cgroup::remove_of(folder, at),
             Self::Recall(recall) => {
                 recall.run()?;
-                // Unlike the other steps, a command cannot tell whether it is still needed, so
-                // record it to run it only once.
+                // The other steps can check whether they are still needed, but a command cannot.
+                // Record it as done, so that it runs only once.
                 journal::record_done(folder, self)?;
                 Ok(true)
             }
@@ -152,7 +152,8 @@ pub fn heal(
     let quiet = if before.is_empty() { Duration::ZERO } else { quiet };
     let has_recalls = before.iter().any(|undo| matches!(undo, Undo::Recall(_)));
     if has_recalls {
-        // Let a command that outlived the tool finish, or its undo command could run before it.
+        // A fault's command may have outlived the tool. Let it finish, or the fault could take
+        // effect after its undo.
         sleep(quiet);
     }
     let pause = if has_recalls { limits::UNDO_COMMAND_RETRY_INTERVAL } else { RETRY_INTERVAL };
@@ -177,7 +178,8 @@ pub fn heal(
 }
 
 fn heal_once(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Healed> {
-    // The tool and its watchdog heal at the same time, and no command may run twice.
+    // The lock keeps a command from running twice when the tool and its watchdog heal at the same
+    // time.
     let turn = std::fs::File::open(folder)?;
     turn.lock()?;
     let mut healed = Healed::default();
@@ -287,7 +289,7 @@ mod tests {
         }
     }
 
-    /// The tool was killed while it started them.
+    /// The tool was killed after it started the processes, but before it recorded them.
     #[test]
     fn heal_kills_unrecorded_node_mount_and_member_command() {
         if !cfg!(target_os = "linux") {
@@ -323,7 +325,7 @@ mod tests {
             .spawn()
             .unwrap();
         let mut children = [mount, node, member];
-        // A process has its arguments a moment after it was started.
+        // The arguments of a process appear in `/proc` only a moment after its start.
         while scan::processes_of(&root).unwrap().len() < children.len() {
             std::thread::yield_now();
         }

@@ -21,7 +21,7 @@ pub(super) fn processes_with_interface(link: &str) -> io::Result<Vec<u32>> {
     Ok(pids()?.filter(|pid| has_interface(*pid, link)).collect())
 }
 
-/// The process sees the interface `link`.
+/// Whether the process sees the interface `link`.
 pub(super) fn has_interface(pid: u32, link: &str) -> bool {
     // proc_pid_net(5): each interface has a line that starts with its name. The file is unreadable
     // once the process has exited.
@@ -34,7 +34,7 @@ pub(super) fn has_interface(pid: u32, link: &str) -> bool {
 /// process that started too late to be recorded exits by itself.
 ///
 /// # Errors
-/// A process is still in one after `deadline`.
+/// A process is still in one of the namespaces after `deadline`.
 pub(super) fn wait_empty(link: &str, deadline: Duration) -> anyhow::Result<()> {
     let end = Instant::now() + deadline;
     loop {

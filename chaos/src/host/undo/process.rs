@@ -39,8 +39,8 @@ fn started(pid: u32) -> io::Result<Option<u64>> {
         return Ok(None);
     }
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
-    // The second field is the program's name in brackets, and may have brackets and blanks of its
-    // own.
+    // The second field is the program's name in parentheses. The name itself may contain
+    // parentheses and spaces.
     let behind_name = stat.rfind(')').map_or("", |end| &stat[end + 1..]);
     Ok(behind_name.split_whitespace().nth(19).and_then(|ticks| ticks.parse().ok()))
 }
@@ -59,7 +59,8 @@ pub fn is_alive(process: &ProcessIdentity) -> bool {
     }
 }
 
-/// Returns whether the process exists and is not a zombie, since its parent may never reap it.
+/// Returns whether the process exists and is not a zombie. A zombie counts as exited, because its
+/// parent may never reap it.
 pub(super) fn is_running(process: &ProcessIdentity) -> bool {
     is_alive(process) && !has_ended(process.pid)
 }
@@ -108,7 +109,7 @@ pub(super) fn kill(
         was_there = true;
         let (why, timeout) = match Ownership::for_process(process, folder) {
             Ownership::Ours => {
-                // It may have ended in this moment.
+                // The process may have exited just now.
                 let _gone = signal(pid_of(process)?, Signal::SIGKILL);
                 ("it is still running after SIGKILL", deadline)
             }
@@ -153,7 +154,7 @@ mod tests {
         }
         let folder = tempfile::tempdir().unwrap();
         let program = folder.path().join("ending");
-        // There is a compiler: rustc links with it.
+        // A C compiler is always available, because rustc links with it.
         let mut compiler = Command::new("cc");
         let mut compiler = compiler
             .args(["-x", "c", "-pthread", "-", "-o"])

@@ -78,8 +78,8 @@ pub(crate) fn mount_table() -> io::Result<Vec<Mount>> {
     Ok(table.split(|byte| *byte == b'\n').filter_map(mount).collect())
 }
 
-/// proc_pid_mountinfo(5): root and mount point are fields 4 and 5, type and options stand behind a
-/// hyphen.
+/// Parses a line of proc_pid_mountinfo(5). The root and the mount point are fields 4 and 5. The
+/// type and the options follow a hyphen.
 fn mount(line: &[u8]) -> Option<Mount> {
     let mut words = line.split(|byte| *byte == b' ').map(unescaped);
     let root = path(words.nth(3)?);
@@ -109,10 +109,10 @@ fn unescaped(mut field: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Files behind loop devices.
+/// The backing files of the loop devices.
 fn loop_files() -> io::Result<Vec<PathBuf>> {
     let devices = match fs::read_dir("/sys/block") {
-        // A container may hide them, and has none then.
+        // A container that hides `/sys/block` has no loop devices.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         devices => devices?,
     };
@@ -138,9 +138,9 @@ pub(super) fn pids() -> io::Result<impl Iterator<Item = u32>> {
 
 /// Returns the processes that the tool started for the run in `folder`, except the watchdog.
 pub(super) fn processes_of(folder: &Path) -> io::Result<Vec<u32>> {
-    let is_its =
+    let is_from_run =
         |pid: &u32| is_started_for(folder, &command_line(*pid)) || is_a_command_in(folder, *pid);
-    Ok(pids()?.filter(is_its).collect())
+    Ok(pids()?.filter(is_from_run).collect())
 }
 
 /// Returns the command line, which is empty once the process has released its memory.
@@ -178,7 +178,8 @@ fn names(folder: &Path, command_line: &[u8]) -> bool {
         .any(|word| Path::new(OsStr::from_bytes(word)).starts_with(folder))
 }
 
-/// It names the folder, works in it, or is in a network namespace or a control group of the run.
+/// Whether the process names the run's folder in its command line, has its working directory there,
+/// or is in one of the run's network namespaces or control groups.
 pub(super) fn belongs_to_run(folder: &Path, pid: u32) -> bool {
     names(folder, &command_line(pid))
         || cgroup::is_in_a_group_of(folder, pid)

@@ -41,9 +41,9 @@ pub(super) fn discard(folder: &Path, at: &Path) -> anyhow::Result<bool> {
         found => found?,
     };
     // A symbolic link could point outside the run.
-    let is_its =
+    let is_wiped_disk =
         found == at && at.starts_with(folder) && at.file_name().is_some_and(|name| name == NAME);
-    ensure!(is_its, "it is not a lost disk in {}", folder.display());
+    ensure!(is_wiped_disk, "it is not a lost disk in {}", folder.display());
     fs::remove_dir_all(at)?;
     Ok(true)
 }
@@ -57,14 +57,14 @@ pub(super) fn interrupted_wipes(folder: &Path) -> io::Result<Vec<PathBuf>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         nodes => nodes?,
     };
-    let mut half_gone = Vec::new();
+    let mut remains = Vec::new();
     for node in nodes {
         let node = node?.path();
-        half_gone.extend(
+        remains.extend(
             [node.join(NAME), node.join("disk").join(NAME)].into_iter().filter(|at| at.is_dir()),
         );
     }
-    Ok(half_gone)
+    Ok(remains)
 }
 
 #[cfg(test)]
