@@ -32,7 +32,7 @@ impl BackgroundActors {
         epoch_ms: u64,
     ) -> Self {
         let (stop, stopped) = watch::channel(false);
-        // A prefill has set it already.
+        // A prefill has already set the void policy.
         let policy = scenario.traffic.policy.filter(|_| scenario.traffic.prefill == 0);
         // The length of a run with a bulk load is not known in advance.
         let delay = if scenario.traffic.bulk.is_some() {
@@ -40,7 +40,8 @@ impl BackgroundActors {
         } else {
             scenario.traffic_length() / 2
         };
-        // Refunds of at most half a payment are the ones that a gateway would pay twice.
+        // With automatic refunds, the policy is set at once. A partial refund is needed from the
+        // start, because a gateway would pay a duplicate only if it is at most half of the payment.
         let delay = if scenario.refunds.is_some() { Duration::ZERO } else { delay };
         let operators_workload = Arc::clone(workload);
         let operator = tokio::spawn(async move {
@@ -52,8 +53,9 @@ impl BackgroundActors {
         let clerk =
             Clerk::new(workload, seed, share).with_mistakes(scenario.traffic.shares.wrong_settlement);
         let clerk_stopped = stopped.clone();
-        // The model copies its ledger to judge an entry that lacks its approval, so that must be
-        // small. Automatic refunds have a policy of their own, and a restore could lose this one.
+        // Approvals are not tested in three cases. A prefill makes the ledger too large, because
+        // the model copies its ledger to check an entry that lacks approval. Automatic refunds set
+        // their own refund policy. A restore could lose the policy that requires approvals.
         let has_approvals = scenario.refunds.is_none()
             && scenario.disaster.is_none()
             && scenario.traffic.prefill == 0;
@@ -79,8 +81,9 @@ impl BackgroundActors {
         Self { stop, operator, clerk, auditor, retrier }
     }
 
-    /// Stops the actors, and aborts any that takes longer than `wait`. Its calls in flight become
-    /// unknown, and are looked up later. Returns a problem if old requests were left out.
+    /// Stops the actors, and aborts any that takes longer than `wait`. The calls that an aborted
+    /// actor has in flight become unknown, and are looked up later. Returns a problem if the
+    /// prefill's requests were not all repeated.
     pub(crate) async fn stop(self, wait: Duration) -> anyhow::Result<Option<String>> {
         self.stop.send_replace(true);
         for actor in [self.operator, self.clerk, self.auditor] {

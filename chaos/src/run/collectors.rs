@@ -21,8 +21,8 @@ pub(crate) struct Collectors {
 }
 
 impl Collectors {
-    /// Also returns a handle for appending to the log file. Every clone must be dropped before the
-    /// file is finished.
+    /// Starts the collectors, and returns them with a handle for appending to the log file. Every
+    /// clone of the handle must be dropped before the file is finished.
     pub(crate) fn start(
         scenario: &Scenario,
         cluster: &Arc<Cluster>,
@@ -34,7 +34,8 @@ impl Collectors {
         Ok((Self::following(log, scenario, cluster, recorder, folder)?, file))
     }
 
-    /// Continues `log`, and watches the events from the beginning.
+    /// Starts collectors that continue reading the log where `log` stands, and read the events from
+    /// the beginning.
     pub(crate) fn following(
         log: LogTail,
         scenario: &Scenario,

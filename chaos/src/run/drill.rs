@@ -34,13 +34,13 @@ pub fn drill_watching(
     if let Some(meter) = meter
         && let Err(error) = save_slowdown(meter, &folder)
     {
-        // The evidence is complete without it, and the run still needs its verdict.
+        // This is only a warning, because the checker can reach a verdict without the slowdown.
         say_aside!("warning: the machine's slowdown was not recorded: {error:#}");
     }
-    let of_run = folder.clone();
+    let checked_folder = folder.clone();
     let left = ended.left_behind().to_vec();
     let checked = interrupt
-        .unless(move || outcome::check_run(&of_run, &ended))
+        .unless(move || outcome::check_run(&checked_folder, &ended))
         .context("checking the run")?;
     let result = match checked {
         Some(result) => result?.failing_on(fail_on, &left),

@@ -20,7 +20,8 @@ use super::monitoring::AlertWatch;
 use super::production::real_traffic;
 use crate::limits;
 
-/// Waits until a guard trips, and returns the reason with what the nodes that are down have said.
+/// Waits until a guard trips, and returns the reason. The text also explains each node that exited
+/// unexpectedly or waits for a repair.
 pub(crate) async fn trip(
     guards: &Guards,
     folder: &Path,
@@ -34,13 +35,9 @@ pub(crate) async fn trip(
         reason = watch_nodes(guards, cluster) => reason,
     };
     let causes = cluster.nodes().iter().filter_map(|node| {
-        let waiting = node
-            .is_running()
-            .then(|| node.last_words().ok())
-            .flatten()
-            .and_then(|log| repair_awaited(&log));
-        let waiting =
-            waiting.map(|cause| format!("node {} waits for a repair: {cause}", node.id()));
+        let log = if node.is_running() { node.last_words().ok() } else { None };
+        let cause = log.and_then(|log| repair_awaited(&log));
+        let waiting = cause.map(|cause| format!("node {} waits for a repair: {cause}", node.id()));
         waiting.or_else(|| node.unexpected_exit_reports().pop())
     });
     [reason].into_iter().chain(causes).collect::<Vec<_>>().join("; ")
@@ -98,8 +95,8 @@ async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
 /// `guards.no_contact`
 struct NoContactGuard {
     allowed: Duration,
-    /// The last time that a node responded, or that none was expected to. `None` until the nodes
-    /// are up.
+    /// The last time at which a node responded, or at which all nodes were expected to be down.
+    /// `None` until the first response.
     last: Option<Instant>,
 }
 
@@ -151,7 +148,8 @@ impl MoneyGuard {
 }
 
 /// Money that was received but not settled, according to the node with the highest applied index.
-/// This is not `refund_due_idr`, because money that is in no total is at risk too.
+/// The total `refund_due_idr` would not do, because it misses money that the ledger has lost track
+/// of.
 pub(crate) fn at_risk_idr(statuses: &[(u16, GetStatusResponse)]) -> Option<u64> {
     let newest =
         statuses.iter().map(|(_, status)| status).max_by_key(|status| status.applied_index)?;
@@ -200,7 +198,8 @@ mod tests {
         assert!(watch_time_and_disk(&guards, folder.path()).await.starts_with("guards.wall_time"));
     }
 
-    /// Each poll is a second, whether any node responds, and whether all are expected to exit.
+    /// Each poll has its time in seconds, whether any node responds, and whether all nodes are
+    /// expected to exit.
     fn silence(looks: &[(u64, bool, bool)]) -> Vec<bool> {
         let mut silence = NoContactGuard { allowed: Duration::from_secs(10), last: None };
         let start = Instant::now();
@@ -240,7 +239,7 @@ mod tests {
         );
     }
 
-    /// Each poll is a second and the reported amount at risk.
+    /// Each poll has its time in seconds, and the reported amount at risk.
     fn money(looks: &[(u64, Option<u64>)]) -> Vec<bool> {
         let allowed = MoneyAtRisk { above_idr: 1_000, lasts: Span::from_millis(5_000) };
         let mut money = MoneyGuard { allowed, above_since: None };

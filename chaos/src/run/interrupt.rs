@@ -113,7 +113,7 @@ mod tests {
         });
         let done = Interrupt(receiver).unless(move || {
             started.send(()).unwrap();
-            // Only the interrupt ends the wait for it.
+            // Only the interrupt can end the wait for this work.
             let _ended = may_end.recv();
         });
         assert_eq!(done.unwrap(), None);

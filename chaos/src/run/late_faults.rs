@@ -26,7 +26,7 @@ pub(crate) fn note(run: &Path, times: &[FaultTimes]) -> Option<String> {
 }
 
 fn describe(plan: &Plan, phase_start_ms: f64, times: &[FaultTimes]) -> Option<String> {
-    // A fault beside another keeps its distance from that one.
+    // A `beside` fault fires at a fixed time after its host, so only the host's delay is reported.
     let in_turn = plan.faults.iter().filter(|fault| fault.beside.is_none());
     let mut late = in_turn.filter_map(|fault| {
         let due_ms = phase_start_ms + float(fault.at_ms);

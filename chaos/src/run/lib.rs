@@ -200,22 +200,24 @@ pub fn run_watching(
     // Dropping the tasks also drops their processes and their handles on the history.
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     let ended = ended.and_then(|ended| close_evidence(ended, writer, alerts, &folder));
-    // Undo what the run could not, and scan for leftovers that the journal does not list.
-    // A request that an abandoned command has already sent may still take effect.
+    // Undo what the run could not undo itself, and scan for leftovers that the journal does not
+    // list. On an external cluster the clean-up waits first, because a request that an abandoned
+    // command has sent may still take effect.
     let quiet =
         if matches!(options.nodes, Nodes::Found { .. }) { ORPHAN_WAIT } else { Duration::ZERO };
     let healed = undo::heal(folder.root(), quiet, &options.nodes.confirmed())
         .context("cleaning up after the run")?;
     let ended = match ended {
-        // A signal to the process group also kills a child that has just started, and that failure
-        // may be noticed first.
+        // A signal to the process group also kills a child that has just started. The tool may
+        // notice the child's failure before it notices the signal.
         Err(_) if interrupt.comes_within(limits::INTERRUPT_WAIT) => Ok(RunEnd::Interrupted),
         ended => ended,
     };
     Ok((folder, RunEnd::with_leftovers(ended, healed.left)?))
 }
 
-/// Each REST call in flight has a connection of its own, which the usual 1,024 files do not cover.
+/// Each REST call in flight has its own connection, so the usual limit of 1,024 open files is too
+/// low.
 fn raise_open_files_limit() -> rustix::io::Result<()> {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = limits::OPEN_FILES_WANTED.min(maximum.unwrap_or(u64::MAX));
@@ -239,7 +241,8 @@ fn close_evidence(
     };
     match ended {
         RunEnd::Complete(_) => close()?,
-        // The guard may have tripped on a full disk, so only what was written is checked.
+        // An error is ignored, because the guard may have tripped on a full disk. The checker uses
+        // what was written.
         RunEnd::Guard(_) => drop(close()),
         RunEnd::Interrupted | RunEnd::LeftBehind(_) => {}
     }

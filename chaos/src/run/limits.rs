@@ -7,8 +7,8 @@ pub const OPEN_FILES_WANTED: u64 = 10_000;
 
 /// Interval of the fsync probe on the machine's disk.
 pub const MACHINE_SYNC_INTERVAL: Duration = Duration::from_millis(200);
-/// Time for the tool to receive a signal to its process group, even if it first noticed another
-/// process die of that signal.
+/// How long the tool waits for a signal after an error. The error may be the death of a child from
+/// a signal to the process group, which the tool itself has not handled yet.
 pub const INTERRUPT_WAIT: Duration = Duration::from_secs(2);
 /// Time for buyers and notifications to finish, beyond the longest stay that the scenario allows.
 pub const FINISH_DEADLINE: Duration = Duration::from_secs(60);
@@ -21,23 +21,26 @@ pub const CONCURRENT_SCRAPES_MAX: usize = 8;
 /// Time for a scraper to send its request headers.
 pub const SCRAPE_DEADLINE: Duration = Duration::from_secs(10);
 
-/// Time from the end of the old cluster until the new one may start. The checker tells their
-/// responses apart by time, so all responses of the old one must have been recorded by then.
+/// Time from the end of the old cluster until the new cluster may start. The checker tells their
+/// responses apart by time, so all responses of the old cluster must be recorded by then.
 pub const RESTORE_QUIET: Duration = Duration::from_secs(1);
-/// Sales after which the third cluster of a disaster has shown where its serials begin.
+/// Sales that the third cluster of a disaster makes. They are enough to show where its serials
+/// begin.
 pub(crate) const SPARE_SALES: usize = 10;
-/// Time for that cluster to make these sales, or to halt. A sound one needs a second or two.
+/// Time for the third cluster to make [`SPARE_SALES`] sales, or to halt. A healthy cluster needs a
+/// second or two.
 pub(crate) const SPARE_DEADLINE: Duration = Duration::from_secs(30);
 /// Time in which an old cluster that returns may sell, before it reaches its backup target again.
 pub(crate) const SPARE_CUT_OFF: Duration = Duration::from_secs(3);
-/// Pause between its orders. With [`SPARE_DEADLINE`], it bounds their number.
+/// Pause between orders to the third cluster. With [`SPARE_DEADLINE`], it bounds their number.
 pub(crate) const SPARE_ORDER_INTERVAL: Duration = Duration::from_millis(20);
-/// Open orders of the old cluster whose payments it is sent.
+/// The most open orders of the old cluster that the tool pays on the third cluster.
 pub(crate) const SPARE_OPEN_ORDERS_MAX: u32 = 20;
 
 /// Deadline of a call to Prometheus or a Pushgateway.
 pub const MONITORING_DEADLINE: Duration = Duration::from_secs(5);
-/// Size of their responses. The rules of a large Prometheus take a few megabytes.
+/// The largest accepted response from Prometheus or a Pushgateway. The rules of a large Prometheus
+/// take a few megabytes.
 pub const MONITORING_BYTES_MAX: usize = 64 << 20;
 /// How often Prometheus is asked for its alerts.
 pub const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -47,12 +50,13 @@ pub const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) const FAULT_DELAY_NOTED_MS_MIN: f64 = 1_000.0;
 /// Restarts of one node after unexpected exits.
 pub(crate) const SUPERVISED_RESTARTS_MAX: usize = 3;
-/// Time without service and without a fault, after which the cluster has not come back. It is many
-/// elections, and as long as a node may take to start.
+/// A cluster that does not serve for this long, with no fault active, counts as lost. The time
+/// allows for many elections, or for the slowest start of a node.
 pub(crate) const OUTAGE_DEADLINE: Duration = Duration::from_secs(30);
 /// Interval at which the nodes are asked whether they serve.
 pub(crate) const OUTAGE_POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// Writes have stalled if they are still sent this long after the last definite response.
+/// Writes count as stalled if a client still sends one this long after the last definite response.
 pub(crate) const WRITE_STALL_MIN: Duration = Duration::from_secs(2);
-/// Clients that sent no write for this long are idle, and prove no stall.
+/// Clients that have sent no write for this long are idle. A lack of responses then does not prove
+/// a stall.
 pub(crate) const WRITE_IDLE_MIN: Duration = Duration::from_secs(10);

@@ -50,14 +50,14 @@ impl Load {
             ));
             (load, task)
         });
-        let its_workload = Arc::clone(workload);
+        let arrivals_workload = Arc::clone(workload);
         let scenario = scenario.clone();
         let with_documents =
             OptionFuture::from(documents.cloned().map(DocumentTraffic::run_arrivals));
         let arrivals = tokio::spawn(async move {
-            let with_accounts = accounts::run_arrivals(&its_workload, &scenario, seed, epoch_ms);
+            let with_accounts = accounts::run_arrivals(&arrivals_workload, &scenario, seed, epoch_ms);
             join3(
-                traffic::run_arrivals(&its_workload, &scenario, seed, epoch_ms),
+                traffic::run_arrivals(&arrivals_workload, &scenario, seed, epoch_ms),
                 with_documents,
                 with_accounts,
             )
@@ -91,7 +91,8 @@ impl Load {
             return self.arrivals.await.context("the arrival task panicked");
         };
         load.stop();
-        // The arrivals are planned for the longest possible fault phase.
+        // The arrivals may have to be cancelled, because they are planned for the longest possible
+        // fault phase.
         join_or_cancel(self.arrivals, settle).await.context("the arrival task panicked")?;
         let wait = slowdown::scaled(limits::FINISH_DEADLINE);
         if !join_or_cancel(task, wait).await.context("the bulk load panicked")? {

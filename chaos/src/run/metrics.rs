@@ -87,7 +87,7 @@ fn respond(path: &str, source: &MetricsSource) -> hyper::http::Result<Response<F
 
 /// Renders the page. Every kind of fault has a series, which is 0 while it is inactive.
 fn page(source: &MetricsSource) -> String {
-    let on = source.faults.now();
+    let active = source.faults.now();
     let mut page = String::new();
     let mut line = |text: std::fmt::Arguments<'_>| {
         writeln!(page, "{text}").expect("writing to a string cannot fail")
@@ -105,14 +105,15 @@ fn page(source: &MetricsSource) -> String {
     ));
     line(format_args!("# TYPE stampede_drill_active gauge"));
     for kind in FaultKind::ALL {
-        let faults: BTreeSet<u32> = on
+        let faults: BTreeSet<u32> = active
             .iter()
             .filter(|event| *event.kind == *kind.name())
             .map(|event| event.fault)
             .collect();
         line(format_args!("stampede_drill_active{{fault=\"{}\"}} {}", kind.name(), faults.len()));
     }
-    // A fault that is shorter than the scrape interval may never appear in the gauge.
+    // A counter is needed too, because a fault that is shorter than the scrape interval may never
+    // appear in the gauge.
     line(format_args!("# HELP stampede_drill_faults_total Faults injected, by kind."));
     line(format_args!("# TYPE stampede_drill_faults_total counter"));
     for kind in FaultKind::ALL {

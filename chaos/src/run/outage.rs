@@ -1,7 +1,7 @@
 //! Detection of a cluster that does not come back, with the reasons that its nodes give.
 //!
-//! The watch runs beside the phases, and keeps its report on disk for as long as the outage lasts.
-//! So a guard that stops the run cannot hide it.
+//! The watch runs beside the phases. It keeps its report on disk for as long as the outage lasts,
+//! so that the checker sees the outage even if a guard stops the run.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,12 +20,12 @@ use tokio::sync::watch;
 
 use crate::limits;
 
-/// The exit code of a node whose disk failed, which may be the machine's own.
+/// The exit code of a node whose disk failed. The cause may be the machine's disk and not the node.
 const STORAGE_IO: i32 = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Service {
-    /// The cluster serves, or the tool cannot tell that it does not.
+    /// The cluster serves, or the tool has no evidence of an outage.
     Presumed,
     /// The cluster does not serve, but still has time.
     Awaited,
@@ -33,7 +33,8 @@ enum Service {
 }
 
 pub(crate) struct OutageWatch {
-    /// A disaster has steps without a cluster and without an active fault.
+    /// A disaster excuses any outage before the heal, because during some of its steps no cluster
+    /// runs and no fault is active.
     has_disaster: bool,
     is_healed: AtomicBool,
     service: watch::Sender<Service>,
@@ -45,7 +46,8 @@ impl OutageWatch {
         Self { has_disaster, is_healed: AtomicBool::new(false), service }
     }
 
-    /// From here on no fault excuses an outage, not even one whose node never came back.
+    /// Records the heal. After it, no fault excuses an outage, even if the fault still counts as
+    /// active because its node never came back.
     pub(crate) fn note_heal(&self) {
         self.is_healed.store(true, Ordering::Relaxed);
     }
@@ -71,11 +73,11 @@ impl OutageWatch {
             tokio::time::sleep(limits::OUTAGE_POLL_INTERVAL).await;
             let statuses = join_all(nodes.iter().map(Node::status_patiently)).await;
             let is_local = nodes.iter().all(Node::is_local);
-            // A node is right to turn orders away if the machine's own disk is nearly full.
+            // A node is right to reject orders if the machine's own disk is nearly full.
             let has_space = statuses.iter().flatten().all(|status| !status.disk_low);
             let is_stalled = is_local && has_space && self.have_writes_stalled(recorder);
             let serves = !is_stalled && statuses.iter().flatten().any(is_serving);
-            // The silence of an external node may be a fault of the tool's own connection.
+            // An external node may seem silent only because the tool's own connection has failed.
             let is_hidden = !is_local && statuses.contains(&None);
             if serves || is_hidden {
                 start_ns = None;
@@ -125,7 +127,8 @@ impl GraceTimer {
     }
 }
 
-/// Clients that give up do not end an outage that they have already proved.
+/// Whether writes have stalled. Idle clients prove no stall, but an outage that is already proved
+/// does not end just because the clients give up.
 fn is_stall(unanswered: Duration, idle: Duration, service: Service) -> bool {
     let is_tested = idle < limits::WRITE_IDLE_MIN || service == Service::Lost;
     is_tested && unanswered >= limits::WRITE_STALL_MIN
@@ -177,7 +180,8 @@ fn reported_cause(status: &GetStatusResponse) -> Option<String> {
     if status.ledger_differs {
         return Some("reports that its ledger differs from the others".to_owned());
     }
-    // An unreachable peer is a symptom, and that peer gives the cause.
+    // Problems with reaching a peer or with backups are skipped. An unreachable peer is only a
+    // symptom, and that peer's own report gives the cause.
     let is_own = |cause: &str| !matches!(cause, "refused" | "timeout" | "backup");
     let problem = status.problems.iter().find(|problem| is_own(&problem.cause))?;
     Some(format!("reports: {}", problem.description))
@@ -188,7 +192,8 @@ fn logged_cause(node: &Node) -> Option<String> {
     last_error(&node.last_words().ok()?)
 }
 
-/// Skips the lines without an event, which are a library's.
+/// The last error, or wait for a repair, in a node's log. Lines without an event come from
+/// libraries and are skipped.
 fn last_error(log: &str) -> Option<String> {
     log.lines().rev().find_map(|line| {
         let line: serde_json::Value = serde_json::from_str(line).ok()?;

@@ -19,7 +19,7 @@ pub struct RunResult {
     pub violated: Vec<String>,
     /// Other reasons why the run did not pass, and notes.
     pub reasons: Vec<String>,
-    /// Absent if the run did not get that far.
+    /// `None` if the tool failed before there was anything to check.
     pub folder: Option<PathBuf>,
     /// Absent if there was nothing to check.
     pub verdict: Option<Verdict>,
@@ -41,8 +41,9 @@ pub fn check_run(folder: &RunFolder, ended: &RunEnd) -> anyhow::Result<RunResult
     Ok(RunResult { exit, violated: Vec::new(), reasons: vec![reason], folder, verdict: None })
 }
 
-/// Nodes that all reject their data trip a guard, which must not hide the violation. Returns `None`
-/// if their exits prove none, or if the run cannot be checked.
+/// Checks a run that a guard stopped. If all nodes reject their data and exit, a guard trips, and
+/// that must not hide the violation. Returns `None` if the nodes' exits prove no violation, or if
+/// the run cannot be checked.
 fn violation_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
     if !exits_prove_violation(folder) {
         return None;
@@ -139,11 +140,12 @@ impl RunResult {
     /// Whether clean-up left something behind, which the exit code of a violation does not show.
     #[must_use]
     pub fn has_leftovers(&self) -> bool {
-        // A violation has no other notes.
+        // Leftovers are the only notes that a run with a violation can have.
         self.exit == Exit::Residue || (self.exit == Exit::Violated && !self.notes().is_empty())
     }
 
-    /// The reasons that the verdict does not give, such as leftovers. None is ever left out.
+    /// The reasons that the verdict does not give, such as leftovers. The summary always prints all
+    /// of them.
     fn notes(&self) -> Vec<String> {
         let doubts = self.verdict.as_ref().map(Verdict::doubts).unwrap_or_default();
         self.reasons.iter().filter(|reason| !doubts.contains(reason)).cloned().collect()

@@ -161,7 +161,8 @@ async fn form_cluster(
     mut facts: RunFacts,
     folder: &RunFolder,
 ) -> anyhow::Result<RunFacts> {
-    // An external cluster's key is stored only once that has proved to be a test cluster.
+    // The serial key of an external cluster could be a real secret. It is stored only after `form`
+    // has checked the cluster.
     let serial_key = if matches!(options.nodes, Nodes::Found { .. }) {
         String::new()
     } else {
@@ -198,11 +199,12 @@ async fn start_workload(
         operator::open_series(&workload, series, scenario.traffic.payment_window).await?;
     }
     if let Some(series) = scenario.traffic.bulk_series() {
-        // No outage and no clock fault lets one of these orders expire.
+        // With the longest payment window, no outage or clock fault can make a bulk order expire.
         operator::open_series(&workload, &series, PAYMENT_WINDOW_MAX.into()).await?;
     }
     if rotates_serial_key(scenario, cluster) {
-        // A cluster must open its first series with one key.
+        // The second key is added only now, because a cluster must have a single key when it opens
+        // its first series.
         cluster.nodes().iter().try_for_each(|node| node.add_serial_key(!*seed))?;
     }
     Ok(workload)
@@ -301,7 +303,7 @@ impl RunProblems {
         result.map_err(|error| self.problems.push(format!("{error:#}"))).ok()
     }
 
-    /// Like [`Self::record`], but only for an unavailable node.
+    /// Like [`Self::note`], but only for an unavailable node.
     ///
     /// # Errors
     /// Any other error: the tool left a fault half done, and the checker would blame the system for
@@ -386,7 +388,7 @@ impl Phases<'_> {
         let on_effect = |_| {
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         };
-        let surroundings = faults::InjectionContext {
+        let context = faults::InjectionContext {
             cluster: self.cluster,
             provider: &self.workload.provider,
             recorder: self.recorder,
@@ -395,7 +397,7 @@ impl Phases<'_> {
         let plan = (self.planned, scenario.required.snapshot_installs > 0);
         let injected = faults::inject_until(
             load.wait_bulk_done(),
-            surroundings,
+            context,
             plan,
             &scenario.guards,
             faults_from,
@@ -445,7 +447,7 @@ impl Phases<'_> {
         let wait = scenario.stay_max() + limits::FINISH_DEADLINE;
         aftermath.problems.extend(actors.stop(wait).await?);
         if !self.workload.wait_finished(wait).await {
-            // Otherwise their writes could arrive after the scan.
+            // Stop the remaining clients, or their writes could arrive after the scan.
             self.workload.close().await;
             let waited_s = wait.as_secs();
             aftermath.problems.push(format!(
@@ -456,8 +458,9 @@ impl Phases<'_> {
         if rotates_serial_key(scenario, self.cluster) {
             aftermath.note(rotate_serial_key(self.workload, self.cluster).await);
         }
-        // The order matters. Once no node is processing a call, and a fresh write has committed, a
-        // call that is absent never took effect.
+        // The order of these steps matters. First no node may be processing a call, and then a
+        // fresh write must commit. Only then does a call's absence from the ledger prove that it
+        // never took effect.
         wait_out_abandoned_calls(self.workload).await;
         aftermath
             .note(place_fresh_orders(self.workload, scenario, self.options.seed, epoch_ms).await);
@@ -535,7 +538,8 @@ impl Phases<'_> {
             if facts.live.is_none() && aftermath.problems.is_empty() {
                 aftermath.note(collect::save_books(node, self.folder).await);
             }
-            // The log of a live cluster keeps growing, and must be exported as far as each scan.
+            // The log of a live cluster keeps growing. The export must reach at least the index of
+            // every node's scan.
             applied =
                 applied.max(node.status_patiently().await.map_or(0, |status| status.applied_index));
             if self.scenario.is_overload() {

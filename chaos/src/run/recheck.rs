@@ -39,8 +39,8 @@ fn write_reports(
         serde_json::to_string_pretty(verdict).map_err(io::Error::other)?,
     )?;
     std::fs::write(folder.junit(), junit::render(verdict)?)?;
-    let pointed = Citations::read(folder, &evidence.log, &verdict.findings())?;
-    std::fs::write(folder.report(), page::render(evidence, writes, &pointed, verdict))
+    let citations = Citations::read(folder, &evidence.log, &verdict.findings())?;
+    std::fs::write(folder.report(), page::render(evidence, writes, &citations, verdict))
 }
 
 fn slowdown_note(folder: &RunFolder) -> Option<String> {

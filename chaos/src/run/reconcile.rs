@@ -13,7 +13,8 @@ use stampede_chaos_traffic::Workload;
 use super::RunProblems;
 
 /// Writes the statement and, if the scenario asks for it, reconciles it twice. The buyers, the
-/// provider and the clerk must have finished, so that what the log gains is the command's doing.
+/// provider and the clerk must have finished, so that the new log entries can be attributed to the
+/// command.
 ///
 /// # Errors
 /// The statement or the history cannot be written.
@@ -61,7 +62,8 @@ async fn run_once(cluster: &Cluster, folder: &RunFolder, nth: u32) -> anyhow::Re
     Ok(output.status.code())
 }
 
-/// Covers every acknowledged write, because the leader applies one before it responds.
+/// The highest applied index of any node. It covers every acknowledged write, because the leader
+/// applies a write before it responds.
 async fn applied_index(cluster: &Cluster) -> u64 {
     cluster
         .statuses()

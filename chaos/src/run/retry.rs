@@ -6,7 +6,8 @@ use stampede_chaos_client::limits::{FORM_DEADLINE, STATUS_INTERVAL};
 use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::sleep;
 
-/// Repeats a read that fails, as one does while a busy cluster elects a leader or sends snapshots.
+/// Retries a read until it succeeds. Reads can fail while a busy cluster elects a leader or sends
+/// snapshots.
 pub(crate) async fn patiently<T, F>(read: impl Fn() -> F) -> anyhow::Result<T>
 where
     F: Future<Output = anyhow::Result<T>>,

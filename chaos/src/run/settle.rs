@@ -34,7 +34,7 @@ pub(crate) async fn dead_end(cluster: &Cluster) -> Option<String> {
 }
 
 /// Rotates to the second serial key, if every node has restarted with it. The fresh orders and the
-/// scans then show whether the open series have kept the first.
+/// scans then show whether the open series still use the first key.
 pub(crate) async fn rotate_serial_key(workload: &Workload, cluster: &Cluster) -> anyhow::Result<()> {
     let listed = patiently(|| serial_keys(cluster)).await?;
     let Some(GetSerialKeysResponse { keys, members, .. }) = listed else {
@@ -49,7 +49,8 @@ pub(crate) async fn rotate_serial_key(workload: &Workload, cluster: &Cluster) ->
     Ok(rotated.context("the serial key could not be rotated after the heal")??)
 }
 
-/// Asks each node in turn until one responds. Returns `None` if its version cannot rotate keys.
+/// Asks each node in turn for its serial keys, until one responds. Returns `None` if that node's
+/// version cannot rotate keys.
 async fn serial_keys(cluster: &Cluster) -> anyhow::Result<Option<GetSerialKeysResponse>> {
     let mut failures = Vec::new();
     for node in cluster.nodes() {
@@ -69,7 +70,8 @@ async fn serial_keys(cluster: &Cluster) -> anyhow::Result<Option<GetSerialKeysRe
 }
 
 /// Waits until no order awaits payment and every replica has the same applied index. The log of a
-/// live cluster never rests, so there every replica must reach an index that was the highest then.
+/// live cluster keeps growing, so its replicas only have to reach the highest index that any had
+/// applied when the wait for payments ended.
 pub(crate) async fn converge(cluster: &Cluster, payment_window: Duration) -> anyhow::Result<()> {
     let end = Deadline::after(limits::CONVERGE_DEADLINE);
     let expiry = if payment_window <= WINDOW_AWAITED_MAX {
@@ -86,10 +88,10 @@ pub(crate) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
             .iter()
             .map(|(_, status)| (status.applied_index, status.last_log_index))
             .collect();
-        let are_equal = positions.len() == cluster.nodes().len()
-            && positions
-                .iter()
-                .all(|(applied, last)| (applied, last) == (&positions[0].0, applied));
+        let all_respond = positions.len() == cluster.nodes().len();
+        let first_applied = positions.first().map_or(0, |(applied, _)| *applied);
+        let are_equal = all_respond
+            && positions.iter().all(|(applied, last)| *applied == first_applied && last == applied);
         let waiting: u64 = statuses
             .iter()
             .map(|(_, status)| status.totals.unwrap_or_default().orders_awaiting_payment)
@@ -98,7 +100,7 @@ pub(crate) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
         let has_converged = if cluster.live().is_some() {
             let applied = || positions.iter().map(|(applied, _)| *applied);
             is_quiet
-                && positions.len() == cluster.nodes().len()
+                && all_respond
                 && applied().min() >= *target.get_or_insert_with(|| applied().max())
         } else {
             // Two equal polls in a row mean that no entry is still in flight.
@@ -115,8 +117,8 @@ pub(crate) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
     }
 }
 
-/// Retries the requests of earlier drills, and registers this one for later drills. It comes last,
-/// when the restarts of the run have emptied the nodes' caches.
+/// Retries the requests of earlier drills, and registers this drill for later ones. This step comes
+/// last, when the restarts of the run have emptied the nodes' caches.
 pub(crate) async fn revisit_earlier_runs(
     cluster: &Cluster,
     live: LiveFacts,

@@ -1,5 +1,5 @@
-//! The summary of a verdict in the terminal. Only a run that held lists every check. Any other
-//! opens with its explanation, and leaves the details to `show` and the report.
+//! The summary of a verdict in the terminal. The summary lists every check only if the run held.
+//! Otherwise it opens with the explanation, and leaves the details to `show` and the report.
 
 use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::limits::SUMMARY_ROWS_MAX;
@@ -9,7 +9,7 @@ use stampede_chaos_checks::verdict::{Explanation, Ruling, Verdict, excerpt};
 use stampede_chaos_util::say;
 
 pub(crate) fn print_verdict(verdict: &Verdict) {
-    // A violation outranks every doubt, and the speed of a wrong system is of no interest.
+    // After a safety violation the summary is kept short: doubts and performance no longer matter.
     let is_unsafe = verdict.safety == Some(Ruling::Violated);
     say!("");
     match &verdict.explanation {

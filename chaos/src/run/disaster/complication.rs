@@ -30,7 +30,9 @@ impl Rehearsal<'_> {
         Ok(())
     }
 
-    /// The target is cut off by now, so only its members can show that the old cluster is alive.
+    /// Tries a restore while the old cluster still runs, and notes whether it was refused. The
+    /// backup target is cut off by now, so the restore can learn that the old cluster is alive only
+    /// from that cluster's members.
     pub(super) async fn complicate_during_lag(
         &self,
         source: &RestoreSource,
@@ -50,7 +52,8 @@ impl Rehearsal<'_> {
         Ok(())
     }
 
-    /// Wipes the disk of a node that is down, unless its cluster is to return.
+    /// Wipes the disk of a node that is down. If the old cluster is to return, moves the node's
+    /// data to its spare node instead.
     pub(super) fn take_disk(&self, node: &Node) -> anyhow::Result<()> {
         match self.disaster.complication {
             Some(Complication::OldClusterAlive) => self.cluster.spare()?.take_disk(node),
@@ -75,8 +78,8 @@ impl Rehearsal<'_> {
         }
     }
 
-    /// The old cluster returns while its target is still cut off, so it cannot know of the restore
-    /// and may sell. It must halt once it reaches the target.
+    /// Brings the old cluster back while its backup target is still cut off. The old cluster cannot
+    /// know of the restore yet, so it may sell. It must halt once it can reach the target again.
     pub(super) async fn complicate_after_restore(&self, notes: &mut Notes) -> anyhow::Result<()> {
         let Some(complication @ Complication::OldClusterAlive) = self.disaster.complication else {
             return Ok(());

@@ -1,4 +1,4 @@
-//! The probe of a restored cluster with a watcher's cursor from the lost history.
+//! A check of how a restored cluster answers a watcher whose cursor points into the lost history.
 
 use anyhow::{Context, ensure};
 use stampede_chaos_client::limits::ADMIN_DEADLINE;
@@ -22,7 +22,8 @@ async fn resume_once(node: &Node, cursor: WatchLedgerRequest) -> anyhow::Result<
     definite_answer(timeout(ADMIN_DEADLINE, first_message).await?.err())
 }
 
-/// Fails if the `error` only says that the node cannot serve now. No error means acceptance.
+/// Interprets the node's response to the cursor. Without an `error`, the node accepted the cursor.
+/// Fails if the error only says that the node cannot serve now, so that the caller retries.
 fn definite_answer(error: Option<Status>) -> anyhow::Result<CursorRefusal> {
     let Some(status) = error else { return Ok(CursorRefusal::default()) };
     let info = status.get_details_error_info().context("the connection failed")?;

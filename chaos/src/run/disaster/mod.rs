@@ -2,16 +2,17 @@
 //! left.
 //!
 //! 1. The backup target is cut off, or a minority is stopped. The cluster goes on acknowledging
-//!    writes that neither gets.
+//!    writes that never reach the target or the stopped nodes.
 //! 2. The old cluster's log and events are put aside, its nodes are killed, and their disks wiped.
 //!    The sealers are lost with them.
 //! 3. One node is restored, all are started, and `init` forms the new cluster.
 //! 4. The operator takes the documented `steps` after a restore.
 //!
-//! A `complication` adds a third cluster, which gets no load but a few `sales`.
+//! A `complication` adds a third cluster. The load does not reach that cluster, but `sales` sends
+//! it a few orders.
 //!
-//! In the history it is one fault that hits every node. The checker gets the rest from
-//! [`RestoreFacts`] and [`RecoveryFacts`].
+//! The history records the disaster as one fault that hits every node. The checker gets the rest
+//! from [`RestoreFacts`] and [`RecoveryFacts`].
 
 mod complication;
 mod cursor;
@@ -49,7 +50,7 @@ use crate::retry::patiently;
 
 pub(crate) struct Rehearsal<'a> {
     pub(crate) disaster: &'a Disaster,
-    /// Its number among the faults of the history.
+    /// The disaster's number among the faults of the history.
     pub(crate) fault: u32,
     pub(crate) seed: u64,
     /// The Unix time of the run's start.
@@ -61,10 +62,10 @@ pub(crate) struct Rehearsal<'a> {
     pub(crate) portals: Option<&'a PortalTraffic>,
 }
 
-/// What outlives the old cluster.
+/// The data that outlives the old cluster.
 struct Remains {
     source: RestoreSource,
-    /// The source certainly has this log index.
+    /// The source is known to hold the log at least up to this index.
     index: u64,
 }
 
@@ -74,7 +75,7 @@ struct Notes {
     facts: RecoveryFacts,
     /// The cluster id of a restore that should have been refused.
     unused_restore: Option<String>,
-    /// Orders that awaited their payment in the data of the third cluster.
+    /// Unpaid orders from just before the backup, which the third cluster therefore knows too.
     open_orders: Vec<Order>,
 }
 
@@ -86,8 +87,9 @@ struct LastExport {
 }
 
 impl Rehearsal<'_> {
-    /// Replaces the cluster, and the `collectors` with those of the new one. A failure after that
-    /// is only noted in `aftermath`, because the checker may find its cause.
+    /// Replaces the cluster with a restored cluster, and starts new `collectors` for it. A failure
+    /// of the steps after the restore is only noted in `aftermath`, because the checker may find
+    /// its cause.
     ///
     /// # Errors
     /// A step failed, so there is no new cluster to check.
@@ -135,7 +137,9 @@ impl Rehearsal<'_> {
             },
         };
         notes.facts.bases = bases;
-        // A guard may end the run during the steps, and the files are already the new cluster's.
+        // Write the facts now, because a guard may end the run during the steps. The log and event
+        // files already belong to the new cluster, and the checker needs the facts to interpret
+        // them.
         notes.facts.write_with(&facts, self.folder).context("writing restore.json")?;
         aftermath.note(
             self.take_steps(kept_through, &mut notes.facts.steps)
@@ -179,7 +183,8 @@ impl Rehearsal<'_> {
         Ok((remains, exported))
     }
 
-    /// Makes the data directory of the first node. Also returns the floors that it was given.
+    /// Restores the data directory of the first node. Returns the output of the restore, and the
+    /// floors that were passed to it.
     async fn restore(
         &self,
         source: &mut RestoreSource,
@@ -228,7 +233,8 @@ impl Rehearsal<'_> {
         Ok(self.recorder().record(Record::Fault(event))?)
     }
 
-    /// The archive gets one `lag` in which to extend the backup.
+    /// Takes a backup, and cuts off the backup target one `lag` later. In between, the archive
+    /// grows beyond the backup.
     async fn back_up_and_cut_off(&self, notes: &mut Notes) -> anyhow::Result<Remains> {
         let node = self.first_node();
         self.wait_for_leases(node).await?;
@@ -241,7 +247,8 @@ impl Rehearsal<'_> {
         Ok(Remains { source: RestoreSource::Backup(target), index: acknowledged.max(archived) })
     }
 
-    /// A restore has no ceiling to go by until the leader has recorded the first.
+    /// Waits until every series has a serial lease. Before the leader records a series' first
+    /// lease, a restore has no ceiling to rely on.
     async fn wait_for_leases(&self, node: &Node) -> anyhow::Result<()> {
         let leased = async {
             while self.scenario.cluster.has_serial_leases()
@@ -263,7 +270,7 @@ impl Rehearsal<'_> {
         Ok(())
     }
 
-    /// Stops the largest minority in order, so that each survivor keeps what it has applied.
+    /// Stops the largest minority gracefully, so that each survivor keeps what it has applied.
     async fn stop_minority(&self, nodes: &[&Node]) -> anyhow::Result<Remains> {
         let mut directories = Vec::new();
         let mut index = 0;
@@ -283,7 +290,8 @@ impl Rehearsal<'_> {
         Ok(Remains { source: RestoreSource::Survivors(directories), index })
     }
 
-    /// The load goes on, so the export ends a moment before the cluster does.
+    /// Saves the old cluster's log, events and audit hashes. The load continues meanwhile, so the
+    /// export lacks the writes of the cluster's last moments.
     async fn export_old_cluster(
         &self,
         node: &Node,
@@ -340,7 +348,9 @@ impl Rehearsal<'_> {
             .collect()
     }
 
-    /// Also lets a call that was admitted just before the mark fail, while no node listens.
+    /// Waits until all responses of the old cluster are recorded, and tells the clients halfway
+    /// that the cluster is lost. In the second half, a call that was admitted just before that
+    /// point has time to fail while no node listens.
     async fn wait_out_old_responses(&self) {
         sleep(scaled(limits::RESTORE_QUIET / 2)).await;
         if let Some(records) = &self.workload.records {
@@ -379,14 +389,14 @@ where
     patiently(attempt).await.with_context(|| format!("reading from node {}", node.id()))
 }
 
-/// The read is linearizable.
+/// Lists the series with a linearizable read.
 async fn list_series(node: &Node) -> anyhow::Result<ListSeriesResponse> {
     read_patiently(node, |mut admin| async move { admin.list_series(ListSeriesRequest {}).await })
         .await
 }
 
-/// Makes a linearizable read. The node has then applied the returned index, which is at least that
-/// of every write acknowledged before.
+/// Makes a linearizable read, and returns its log index. The node has applied that index, and no
+/// write that was acknowledged before the read has a higher index.
 async fn read_index(node: &Node) -> anyhow::Result<u64> {
     list_series(node).await?.mark.map(|mark| mark.read_index).context("the response has no index")
 }

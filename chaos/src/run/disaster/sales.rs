@@ -1,7 +1,7 @@
 //! Orders and payments for the third cluster of a disaster, one at a time and to each node in turn.
 //!
-//! The checker has no log of that cluster, so only what it answered counts. A call without a
-//! response told its client nothing, and is not repeated.
+//! The checker has no log of the third cluster, so only the cluster's responses count. A call
+//! without a response gave its client no serials, and is not repeated.
 
 use std::time::Duration;
 
@@ -67,7 +67,8 @@ impl<'a> Seller<'a> {
         Self { nodes, series, account, open_orders, turns: 0, facts }
     }
 
-    /// Returns after [`limits::SPARE_SALES`], or when the cluster has halted.
+    /// Sells until the cluster has made [`limits::SPARE_SALES`] sales, has halted, or has run out
+    /// of time.
     pub(super) async fn sell_some(&mut self, within: Duration) {
         self.sell(limits::SPARE_SALES, within).await;
     }
@@ -88,17 +89,19 @@ impl<'a> Seller<'a> {
             sleep(limits::SPARE_ORDER_INTERVAL).await;
         }
         if self.facts.halted {
+            // Try each node once more, to find out whether any still sells after the halt.
             for _ in self.nodes {
                 self.take_turn().await;
             }
         }
     }
 
-    /// Nodes halt one by one, and a majority of the others may go on meanwhile.
+    /// Whether at least half of the nodes have halted. Nodes halt one by one, and the cluster may
+    /// sell for as long as a majority has not halted.
     async fn has_halted(&self) -> bool {
         let statuses = join_all(self.nodes.iter().map(Node::status_patiently)).await;
-        statuses.iter().flatten().filter(|status| status.fork.is_some()).count() * 2
-            >= self.nodes.len()
+        let halted = statuses.iter().flatten().filter(|status| status.fork.is_some()).count();
+        halted * 2 >= self.nodes.len()
     }
 
     /// Pays an old order, and places and pays a new one.
@@ -111,7 +114,8 @@ impl<'a> Seller<'a> {
         if let Some(order) = open_orders.get(turn % open_orders.len().max(1)) {
             self.pay(node, &order.order_id, order.amount_idr).await;
         }
-        // No buyer of the load has such an id.
+        // The ids count down from the highest value, so they cannot collide with the ids of the
+        // load's buyers.
         let order_id = order_text((u128::MAX - turn as u128).to_be_bytes());
         let account_id = self.account.clone();
         let series_code = self.series.code.clone();
@@ -142,7 +146,7 @@ impl<'a> Seller<'a> {
             return;
         };
         let is_after_halt = self.facts.halted && receipt.is_some_and(|receipt| !receipt.replayed);
-        // A repeated payment shows the same serials.
+        // Each order is recorded once, because a repeated payment returns the same serials.
         if self.facts.sales.iter().all(|sale| sale.order != order) {
             let first_number = serials.first_number;
             let end_number = serials.first_number + u64::from(serials.quantity);

@@ -44,7 +44,8 @@ impl Rehearsal<'_> {
         restore::redeem_receipts(workload, kept_through, self.seed).await?;
         restore::redeem_file_receipts(workload).await?;
         let payouts = root.join("payouts.csv");
-        // The row of a payout link is compared with its payment, which the client port serves.
+        // `recover finish` needs the client ports, from which it reads the payment that belongs to
+        // each row about a payout link.
         let servers: Vec<_> = self.cluster.addresses().iter().map(|it| it.client.clone()).collect();
         let servers = format!("--server={}", servers.join(","));
         if self.disaster.hold {
@@ -54,7 +55,8 @@ impl Rehearsal<'_> {
             operator.recover(&["resume"]).await?;
         }
         restore::catch_up(workload, kept_through, self.seed).await?;
-        // Ahead of its receipt, the repeat of a lost upload would get another code.
+        // The sealers start only after the recovery receipts are redeemed. If a lost upload were
+        // repeated before that, it would get a different code.
         self.cluster.launch_sealers().await.context("starting the sealers")?;
 
         let statement = self.folder.statement();
@@ -69,7 +71,8 @@ impl Rehearsal<'_> {
         }
         let has_payouts = restore::write_payouts(workload, &payouts)?;
         let payouts = if has_payouts { "--payouts=payouts.csv" } else { "--no-payouts" };
-        // The traffic has payments for orders that nobody ever places.
+        // `--refund-waiting` is needed, because the traffic includes payments for orders that are
+        // never placed.
         operator.recover(&["finish", payouts, "--refund-waiting", &servers]).await?;
         let status = operator.recover(&["status"]).await?;
         std::fs::write(self.folder.recovery_status(), status)
@@ -96,7 +99,8 @@ impl Operator<'_> {
         Ok(output.stdout)
     }
 
-    /// Skips the step if the program is a release that lacks it.
+    /// Records the payouts without ending the recovery. The step is skipped if the program is an
+    /// earlier release without `--keep-open`.
     async fn record_payouts_during_hold(&mut self, servers: &str) -> anyhow::Result<()> {
         let arguments = ["finish", "--payouts=payouts.csv", "--keep-open", servers];
         let output = self.commands.recover(&arguments).await?;
@@ -111,8 +115,8 @@ impl Operator<'_> {
         command: String,
         Output { status, stdout, stderr }: &Output,
     ) -> anyhow::Result<()> {
-        let said = [stdout, stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
-        let written = writeln!(self.transcript, "$ stampede {command}\n{said}{status}\n");
+        let printed = [stdout, stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
+        let written = writeln!(self.transcript, "$ stampede {command}\n{printed}{status}\n");
         self.steps.push(RecoveryStep { command, exit: status.code() });
         written.context("writing recovery.txt")
     }

@@ -54,10 +54,10 @@ impl Endpoint {
         url
     }
 
-    /// Returns a client for it. It keeps no connection, so that it can be used from several
-    /// runtimes.
+    /// Returns a client for the service. The client keeps no idle connection, so that several
+    /// runtimes can use it.
     pub(super) fn client(&self) -> anyhow::Result<Client> {
-        // An error means that it is already installed.
+        // An error means that a crypto provider is already installed.
         let _installed = crypto_provider().install_default();
         let builder = Client::builder()
             .no_proxy()
@@ -68,7 +68,7 @@ impl Endpoint {
         builder.build().with_context(|| format!("creating a client for {self}"))
     }
 
-    /// Sends a request to it, and returns the body of a successful response.
+    /// Sends a request to the service, and returns the body of a successful response.
     pub(super) async fn send(&self, request: RequestBuilder) -> anyhow::Result<Vec<u8>> {
         let exchange = async {
             let mut response = request

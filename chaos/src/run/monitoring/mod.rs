@@ -57,8 +57,8 @@ impl Monitoring {
     /// Returns the watch of the alerts, if there is a Prometheus.
     ///
     /// # Errors
-    /// The scenario names alerts without a Prometheus, Prometheus does not respond or lacks one of
-    /// them, or one is already firing.
+    /// The scenario names alerts but no Prometheus is given, Prometheus does not respond, or a
+    /// named alert is unknown or already firing.
     pub async fn prepare(&self, alerts: &Alerts) -> Result<Option<AlertWatch>, NotStarted> {
         let Some(endpoint) = &self.prometheus else {
             let reason = "the scenario has [alerts]: pass --prometheus URL".to_owned();

@@ -78,7 +78,7 @@ impl Prometheus {
             let is_ours = self
                 .labels
                 .iter()
-                .all(|(name, value)| labels.get(name).is_none_or(|its| its == value));
+                .all(|(name, value)| labels.get(name).is_none_or(|actual| actual == value));
             if let Some(name) = labels.remove("alertname").filter(|_| is_ours && state == "firing")
             {
                 firing.entry(name).or_default().extend(labels.remove("instance"));

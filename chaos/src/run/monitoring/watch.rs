@@ -53,6 +53,7 @@ impl AlertWatch {
             match firing {
                 Ok(mut firing) => {
                     seen_at = Instant::now();
+                    // An alert that was firing before the run is ignored until it has cleared once.
                     old.retain(|name| firing.remove(name).is_some());
                     let fatal = expected.abort.iter().find(|name| firing.contains_key(*name));
                     record(&mut self.history.lock().spans, firing, ms(recorder.now_ns()));

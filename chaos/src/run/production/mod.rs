@@ -45,7 +45,8 @@ impl NotStarted {
         Self::from_error(&error, Exit::Usage)
     }
 
-    /// Another drill's lease counts as a guard, at whichever step it is found.
+    /// An error caused by another drill's lease always gets the exit code of a guard, whichever
+    /// step ran into the lease.
     fn from_error(error: &anyhow::Error, exit: Exit) -> Self {
         Self {
             exit: if error.is::<LeaseHeld>() { Exit::Guarded } else { exit },
@@ -66,7 +67,8 @@ impl<E: Into<anyhow::Error>> From<E> for NotStarted {
     }
 }
 
-/// After a signal the lease is empty, and the run stops before it contacts a node.
+/// Acquires the lease of an external cluster. If a signal arrives first, returns a lease that locks
+/// nothing. That is safe, because the run then stops before it contacts a node.
 pub(crate) fn acquire_lease(nodes: &Nodes, interrupt: &Interrupt) -> anyhow::Result<Lease> {
     let Nodes::Found { file, .. } = nodes else { return Ok(Lease::default()) };
     let file = file.clone();

@@ -1,7 +1,7 @@
 //! The guard `guards.real_traffic`, which stops a run when customers' calls keep failing.
 //!
-//! It reads each node's metrics, which leave out the calls of drills. A call that reaches no node
-//! is in no metric; an alert from outside the cluster can cover those.
+//! The guard reads each node's metrics, which leave out the calls of drills. A call that reaches no
+//! node appears in no metric. Only an alert from outside the cluster can detect such failures.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ const FAST: &str = "1.0";
 
 /// Waits until the guard trips, and returns the reason.
 pub(crate) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
-    let mut guard = Guard { limit, last: BTreeMap::new(), suffering: None };
+    let mut guard = Guard { limit, last: BTreeMap::new(), streak: None };
     let client = |address: NodeAddress| {
         (address.node, SupportServiceClient::new(channel(&address.admin, &address.door)))
     };
@@ -100,7 +100,8 @@ impl Calls {
         }
     }
 
-    /// A restarted node counts from 0 again.
+    /// The calls since the reading `last`. A lower total means that the node has restarted and
+    /// counts from 0 again.
     fn since(self, last: Self) -> Self {
         let last = if self.all < last.all { Self::default() } else { last };
         Self {
@@ -114,8 +115,9 @@ impl Calls {
 struct Guard {
     limit: RealTraffic,
     last: BTreeMap<u16, Calls>,
-    /// Since when every reading with calls has been above the limit, and its bad and all calls.
-    suffering: Option<(Instant, u64, u64)>,
+    /// The current streak of readings above the limit: its start, its failed or slow calls, and all
+    /// its calls. A reading without calls does not end the streak.
+    streak: Option<(Instant, u64, u64)>,
 }
 
 impl Guard {
@@ -123,7 +125,8 @@ impl Guard {
         let new = counted
             .into_iter()
             .filter_map(|(node, calls)| Some(calls.since(self.last.insert(node, calls)?)));
-        // A call that timed out is both, so the larger count is the safe sum.
+        // A call that timed out is both failed and slow. Taking the larger count instead of the sum
+        // avoids counting it twice.
         let (bad, all) = new.fold((0, 0), |(bad, all), calls| {
             (bad + calls.failed.max(calls.slow), all + calls.all)
         });
@@ -131,10 +134,10 @@ impl Guard {
             return None;
         }
         if bad * 1_000_000 <= all * u64::from(self.limit.failing.ppm()) {
-            self.suffering = None;
+            self.streak = None;
             return None;
         }
-        let (since, bad_sum, all_sum) = self.suffering.get_or_insert((now, 0, 0));
+        let (since, bad_sum, all_sum) = self.streak.get_or_insert((now, 0, 0));
         *bad_sum += bad;
         *all_sum += all;
         let RealTraffic { failing, lasts } = self.limit;
@@ -174,7 +177,7 @@ mod tests {
     /// Returns the second at which the guard trips, given each second's failed calls out of 10.
     fn trips_at(failures: &[u64]) -> Option<usize> {
         let mut guard =
-            Guard { limit: RealTraffic::default(), last: BTreeMap::new(), suffering: None };
+            Guard { limit: RealTraffic::default(), last: BTreeMap::new(), streak: None };
         let start = Instant::now();
         let mut calls = Calls { all: 500, failed: 400, slow: 0 };
         (0..).zip(failures).position(|(second, failed)| {

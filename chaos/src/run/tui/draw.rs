@@ -57,10 +57,10 @@ impl Theme {
     }
 }
 
-pub(super) fn draw(frame: &mut Frame, model: &Model, paint: Theme) {
+pub(super) fn draw(frame: &mut Frame, model: &Model, theme: Theme) {
     let area = frame.area();
     if area.width < PANELS_WIDTH_MIN || area.height < PANELS_HEIGHT_MIN {
-        return frame.render_widget(Paragraph::new(compact_lines(model, paint)), area);
+        return frame.render_widget(Paragraph::new(compact_lines(model, theme)), area);
     }
     let rows = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
     // Two more rows hold the title and the column names.
@@ -80,19 +80,19 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, paint: Theme) {
         .spacing(1)
         .areas(curves);
     frame.render_widget(Paragraph::new(vec![headline(model), phases(model)]), head);
-    draw_nodes(frame, nodes, model, paint);
-    draw_links(frame, links, model, paint);
+    draw_nodes(frame, nodes, model, theme);
+    draw_links(frame, links, model, theme);
     frame.render_widget(
-        Paragraph::new(fault_lines(model, paint)).block(panel("faults and guards")),
+        Paragraph::new(fault_lines(model, theme)).block(panel("faults and guards")),
         faults,
     );
-    let lines: Vec<Line> = model.lights.iter().map(|light| indicator_line(light, paint)).collect();
+    let lines: Vec<Line> = model.lights.iter().map(|light| indicator_line(light, theme)).collect();
     frame.render_widget(
         Paragraph::new(lines).block(panel("invariants (hints only; the checker decides)")),
         lights,
     );
-    draw_rate(frame, rate, model, paint);
-    draw_p99(frame, p99, model, paint);
+    draw_rate(frame, rate, model, theme);
+    draw_p99(frame, p99, model, theme);
     frame.render_widget(
         Line::styled("q or Ctrl-C ends the run and cleans up", Theme::faint()),
         foot,
@@ -123,13 +123,13 @@ fn phases(model: &Model) -> Line<'static> {
     PHASES.into_iter().map(span).collect()
 }
 
-fn state(state: NodeState, paint: Theme) -> Span<'static> {
+fn state(state: NodeState, theme: Theme) -> Span<'static> {
     match state {
-        NodeState::Up => Span::styled("up", paint.good()),
-        NodeState::Cut => Span::styled("isolated", paint.warning()),
-        NodeState::Paused => Span::styled("paused", paint.warning()),
-        NodeState::Silent => Span::styled("no reply", paint.warning()),
-        NodeState::Down => Span::styled("down", paint.bad()),
+        NodeState::Up => Span::styled("up", theme.good()),
+        NodeState::Cut => Span::styled("isolated", theme.warning()),
+        NodeState::Paused => Span::styled("paused", theme.warning()),
+        NodeState::Silent => Span::styled("no reply", theme.warning()),
+        NodeState::Down => Span::styled("down", theme.bad()),
     }
 }
 
@@ -140,11 +140,11 @@ fn name(row: &NodeRow) -> String {
     member.map_or_else(|| node.to_string(), |member| format!("{node}→{member}"))
 }
 
-fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
+fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, theme: Theme) {
     let heads =
         ["node", "state", "role", "term", "last", "committed", "applied", "behind", "snapshot"];
     let row = |row: &NodeRow| {
-        let mut cells = vec![Cell::from(name(row)), Cell::from(state(row.state, paint))];
+        let mut cells = vec![Cell::from(name(row)), Cell::from(state(row.state, theme))];
         // The last status of an unresponsive node is stale, so it is dimmed.
         let style = if row.state.answers() { Style::new() } else { Theme::faint() };
         if let Some(said) = &row.said {
@@ -170,16 +170,16 @@ fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     frame.render_widget(table, area);
 }
 
-fn link_cell(link_state: LinkState, paint: Theme) -> Span<'static> {
+fn link_cell(link_state: LinkState, theme: Theme) -> Span<'static> {
     match link_state {
-        LinkState::Free => Span::styled("ok", paint.good()),
-        LinkState::Cut => Span::styled("CUT", paint.bad()),
-        LinkState::Reset => Span::styled("RST", paint.bad()),
-        LinkState::Impaired(_) => Span::styled("bad", paint.warning()),
+        LinkState::Free => Span::styled("ok", theme.good()),
+        LinkState::Cut => Span::styled("CUT", theme.bad()),
+        LinkState::Reset => Span::styled("RST", theme.bad()),
+        LinkState::Impaired(_) => Span::styled("bad", theme.warning()),
     }
 }
 
-fn draw_links(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
+fn draw_links(frame: &mut Frame, area: Rect, model: &Model, theme: Theme) {
     let block = panel("links, from row to column");
     let Some(links) = &model.links else {
         let why = Line::styled("nodes call each other directly", Theme::faint());
@@ -189,7 +189,7 @@ fn draw_links(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let heads = std::iter::once(String::new()).chain(ids.iter().map(|to| format!("to {to}")));
     let row = |from: u16| {
         let cell = |to: &u16| {
-            links.get(&(from, *to)).map_or_else(|| Span::raw("-"), |one| link_cell(*one, paint))
+            links.get(&(from, *to)).map_or_else(|| Span::raw("-"), |one| link_cell(*one, theme))
         };
         Row::new(
             std::iter::once(Span::raw(from.to_string()))
@@ -205,12 +205,12 @@ fn draw_links(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     frame.render_widget(table, area);
 }
 
-fn fault_lines(model: &Model, paint: Theme) -> Vec<Line<'static>> {
+fn fault_lines(model: &Model, theme: Theme) -> Vec<Line<'static>> {
     let faults = &model.faults;
     let mut lines = Vec::new();
     match faults.on.is_empty() {
         true => lines.push(Line::styled("no active fault", Theme::faint())),
-        false => lines.extend(faults.on.iter().map(|on| Line::styled(on.clone(), paint.warning()))),
+        false => lines.extend(faults.on.iter().map(|on| Line::styled(on.clone(), theme.warning()))),
     }
     lines.push(Line::raw(format!(
         "took effect: {} of {} planned, {} required",
@@ -219,28 +219,28 @@ fn fault_lines(model: &Model, paint: Theme) -> Vec<Line<'static>> {
     let traffic = &model.traffic;
     let unknown = format!("unknown {}", traffic.unknown);
     let unknown = if traffic.unknown > 0 {
-        Span::styled(unknown, paint.warning())
+        Span::styled(unknown, theme.warning())
     } else {
         Span::raw(unknown)
     };
     let counts = Span::raw(format!("  placed {}  issued {}", traffic.placed, traffic.issued));
     let shed =
-        (traffic.shed > 0).then(|| Span::styled(format!("  shed {}", traffic.shed), paint.bad()));
+        (traffic.shed > 0).then(|| Span::styled(format!("  shed {}", traffic.shed), theme.bad()));
     lines.push([unknown, counts].into_iter().chain(shed).collect());
     lines.extend(model.guards.iter().map(|guard| Line::styled(guard.clone(), Theme::faint())));
     lines
 }
 
-fn indicator_line(light: &Indicator, paint: Theme) -> Line<'static> {
+fn indicator_line(light: &Indicator, theme: Theme) -> Line<'static> {
     let name = format!("{:<4} {:<25}", light.invariant, light.what);
     match &light.shows {
         IndicatorState::Nothing(why) => Line::styled(format!("○ ?   {name} {why}"), Theme::faint()),
         IndicatorState::Held(looked_at) => Line::from(vec![
-            Span::styled("● ok  ", paint.good()),
+            Span::styled("● ok  ", theme.good()),
             Span::raw(format!("{name} {looked_at}")),
         ]),
         IndicatorState::Broken { at, seen } => {
-            Line::styled(format!("✗ RED {name} at {:.1} s: {seen}", at.as_secs_f64()), paint.bad())
+            Line::styled(format!("✗ RED {name} at {:.1} s: {seen}", at.as_secs_f64()), theme.bad())
         }
     }
 }
@@ -252,19 +252,19 @@ fn newest<T: Copy>(values: impl DoubleEndedIterator<Item = T>, area: Rect) -> Ve
     values
 }
 
-fn draw_rate(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
+fn draw_rate(frame: &mut Frame, area: Rect, model: &Model, theme: Theme) {
     let values = &model.traffic.issued_per_s;
     let now = values.back().copied().unwrap_or_default();
     let max = values.iter().max().copied().unwrap_or_default();
     let block = panel(format!("orders/s {now}, 1-min peak {max}"));
     let curve = Sparkline::default()
         .block(block)
-        .style(paint.good())
+        .style(theme.good())
         .data(newest(values.iter().copied(), area));
     frame.render_widget(curve, area);
 }
 
-fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
+fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, theme: Theme) {
     let values = &model.traffic.p99_ms;
     let now =
         values.back().copied().flatten().map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"));
@@ -272,13 +272,13 @@ fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let block = panel(format!("p99 {now}, 1-min peak {max} ms"));
     let curve = Sparkline::default()
         .block(block)
-        .style(paint.warning())
+        .style(theme.warning())
         .data(newest(values.iter().copied(), area));
     frame.render_widget(curve, area);
 }
 
 /// The compact view. The most important lines come first, because the rest may not fit.
-fn compact_lines(model: &Model, paint: Theme) -> Vec<Line<'static>> {
+fn compact_lines(model: &Model, theme: Theme) -> Vec<Line<'static>> {
     let traffic = &model.traffic;
     let rate = traffic.issued_per_s.back().copied().unwrap_or_default();
     let mut lines =
@@ -289,18 +289,18 @@ fn compact_lines(model: &Model, paint: Theme) -> Vec<Line<'static>> {
             .lights
             .iter()
             .filter(is_red)
-            .map(|light| Line::styled(format!("✗ RED {}", light.invariant), paint.bad())),
+            .map(|light| Line::styled(format!("✗ RED {}", light.invariant), theme.bad())),
     );
     let node = |row: &NodeRow| {
         let role = row.said.filter(|_| row.state.answers()).map_or("", |said| said.role.name());
         Line::from(vec![
             Span::raw(format!("{} ", row.node)),
-            state(row.state, paint),
+            state(row.state, theme),
             Span::raw(format!(" {role}")),
         ])
     };
     lines.extend(model.nodes.iter().map(node));
-    lines.extend(model.faults.on.iter().map(|on| Line::styled(on.clone(), paint.warning())));
+    lines.extend(model.faults.on.iter().map(|on| Line::styled(on.clone(), theme.warning())));
     lines.push(Line::raw(format!(
         "unknown {}  faults {}/{}",
         traffic.unknown, model.faults.landed, model.faults.required

@@ -220,13 +220,13 @@ struct WriteRecovery {
 
 impl WriteRecovery {
     fn observe(&mut self, at: Duration, writes: Writes) -> Option<String> {
-        let is_news =
+        let has_new_write =
             writes.acknowledged != std::mem::replace(&mut self.acknowledged, writes.acknowledged);
         if !writes.are_due {
             self.due_since = None;
             return None;
         }
-        let since = if is_news { at } else { self.due_since.unwrap_or(at) };
+        let since = if has_new_write { at } else { self.due_since.unwrap_or(at) };
         self.due_since = Some(since);
         self.waited = at.saturating_sub(since);
         // The bound is inclusive.
@@ -390,8 +390,8 @@ mod tests {
         );
     }
 
-    /// The state of the V14 indicator after polls: the second, whether writes are due, and the
-    /// number acknowledged.
+    /// The state of the V14 indicator after some polls. Each poll has its time in seconds, whether
+    /// writes are due, and the number of acknowledged writes.
     fn writes(looks: &[(u64, bool, u64)]) -> IndicatorState {
         let mut lights = Indicators::new(at(5));
         for &(second, are_due, acknowledged) in looks {

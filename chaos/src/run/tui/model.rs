@@ -14,7 +14,7 @@ pub struct Model {
     /// The scenario's name and the seed.
     pub title: String,
     pub phase: &'static str,
-    /// By the run's clock, like every other time here.
+    /// The time since the start of the run. All times in the model come from the run's clock.
     pub elapsed: Duration,
     pub nodes: Vec<NodeRow>,
     /// `None` if the nodes connect directly, without the tool's network.
@@ -104,7 +104,7 @@ pub struct Indicator {
 pub enum IndicatorState {
     /// There is no data, for this reason.
     Nothing(String),
-    /// The invariant has held so far, over this evidence.
+    /// The invariant has held so far. The text says what was checked.
     Held(String),
     /// The first violation and its time. This state is final.
     Broken { at: Duration, seen: String },

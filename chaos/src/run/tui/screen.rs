@@ -51,7 +51,7 @@ pub(super) struct ViewClosed;
 
 pub(super) struct Screen {
     is_taken: Arc<AtomicBool>,
-    /// `None` only when it is dropped.
+    /// `None` before the drawing thread starts, and while the screen is being dropped.
     models: Option<SyncSender<Box<Model>>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -105,7 +105,7 @@ fn show(
     models: &Receiver<Box<Model>>,
     is_taken: &AtomicBool,
 ) -> io::Result<()> {
-    let paint = Theme::from_environment();
+    let theme = Theme::from_environment();
     let mut keys = Keys::open()?;
     loop {
         let model = match models.recv_timeout(KEY_INTERVAL) {
@@ -121,7 +121,7 @@ fn show(
         }
         if let Some(model) = model {
             // This queries the terminal's size each time.
-            terminal.draw(|frame| draw(frame, &model, paint))?;
+            terminal.draw(|frame| draw(frame, &model, theme))?;
         }
     }
 }
@@ -158,7 +158,8 @@ impl Keys {
     }
 }
 
-/// A `q` among other bytes is part of a paste or an escape sequence.
+/// A `q` quits only if it arrives alone. Among other bytes, it is part of a paste or an escape
+/// sequence.
 fn is_quit(typed: &[u8]) -> bool {
     const CONTROL_C: u8 = 3;
     typed.contains(&CONTROL_C) || typed == b"q"
@@ -179,8 +180,8 @@ fn restore(is_taken: &AtomicBool) {
     }
 }
 
-/// The message would be lost on the alternate screen. The hook stays when the view is over, and
-/// does nothing then.
+/// Installs a hook that restores the terminal before a panic prints its message, which would be
+/// lost on the alternate screen. After the view has closed, the hook only prints the message.
 fn restore_on_panic(is_taken: Arc<AtomicBool>) {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

@@ -199,28 +199,28 @@ fn node_status(status: &GetStatusResponse, longest: u64) -> NodeStatus {
 
 /// Whether all links from the node, or all links to it, are cut.
 fn is_isolated(node: u16, links: &BTreeMap<Direction, LinkState>) -> bool {
-    let all_cut = |is_its: &dyn Fn(&Direction) -> bool| {
-        let mut its = links.iter().filter(|(direction, _)| is_its(direction)).peekable();
-        its.peek().is_some()
-            && its.all(|(_, link_state)| matches!(link_state, LinkState::Cut | LinkState::Reset))
+    let all_cut = |is_selected: &dyn Fn(&Direction) -> bool| {
+        let mut selected = links.iter().filter(|(direction, _)| is_selected(direction)).peekable();
+        selected.peek().is_some()
+            && selected.all(|(_, link_state)| matches!(link_state, LinkState::Cut | LinkState::Reset))
     };
     all_cut(&|(from, _)| *from == node) || all_cut(&|(_, to)| *to == node)
 }
 
-/// Whether a majority responds, has no active fault, and has unimpaired links. V14 is about whether
-/// it then makes progress.
+/// Whether a majority responds, has no active fault, and has unimpaired links. V14 requires such a
+/// majority to make progress.
 fn has_healthy_majority(
     nodes: &[NodeRow],
     links: Option<&BTreeMap<Direction, LinkState>>,
     on: &[FaultEvent],
 ) -> bool {
-    let is_whole = |row: &&NodeRow| {
+    let is_healthy = |row: &&NodeRow| {
         row.state == NodeState::Up && on.iter().all(|event| event.node != row.node)
     };
-    let whole: Vec<u16> = nodes.iter().filter(is_whole).map(|row| row.node).collect();
-    let is_within = |(from, to): &Direction| whole.contains(from) && whole.contains(to);
+    let healthy: Vec<u16> = nodes.iter().filter(is_healthy).map(|row| row.node).collect();
+    let is_within = |(from, to): &Direction| healthy.contains(from) && healthy.contains(to);
     let mut within = links.into_iter().flatten().filter(|(direction, _)| is_within(direction));
-    whole.len() > nodes.len() / 2 && within.all(|(_, link_state)| *link_state == LinkState::Free)
+    healthy.len() > nodes.len() / 2 && within.all(|(_, link_state)| *link_state == LinkState::Free)
 }
 
 /// One line for each fault, with all its targets.
