@@ -25,7 +25,7 @@ pub(super) fn stamp(source: &StampSource, document: DocumentDigest) -> Value {
     }
 }
 
-/// A stamping without a reference has no member for it, because its rendering is fixed.
+/// Adds `document_ref` only if there is a reference, so that older lines render unchanged.
 pub(super) fn with_reference(mut fields: Value, reference: Option<DocumentRef>) -> Value {
     if let Some(reference) = reference {
         fields["document_ref"] = json!(reference.as_str());

@@ -26,7 +26,7 @@ pub struct ExportFile<'a> {
     chain: Chain,
     /// Hash of the file's last record, until the source has sent the same record.
     unconfirmed: Option<AuditHash>,
-    /// Where the last complete line ends, and what it lacks before another can follow.
+    /// The byte offset at which the last complete line ends.
     end: u64,
     separator: &'static str,
     written: u64,
@@ -39,7 +39,7 @@ pub struct Exported {
 }
 
 impl<'a> ExportFile<'a> {
-    /// Opens or creates the file. A new one is private, and starts at log index `from`.
+    /// Opens or creates the file. A new file has mode 0600, and starts at log index `from`.
     pub fn open(path: &'a Path, from: u64) -> Result<Self, Failure> {
         let file = OpenOptions::new()
             .read(true)
@@ -127,8 +127,8 @@ impl<'a> ExportFile<'a> {
         Ok(())
     }
 
-    /// Syncs what was received, so that the next run resumes after it even if the source `ended`
-    /// with an error.
+    /// Syncs and closes the file. `ended` is the result of reading the source. The sync happens
+    /// even after an error, so that the next run can resume after the lines received.
     pub fn close(self, ended: Result<(), Failure>) -> Result<Exported, Failure> {
         let file = self.lines.into_inner().map_err(io::IntoInnerError::into_error);
         file.and_then(|file| file.sync_all()).map_err(unwritable(self.path))?;

@@ -18,7 +18,7 @@ pub(super) fn payment(
         fields["other_ids"] = details.other_ids.iter().map(PaymentId::as_str).collect();
         fields["exclusive_id"] = json!(details.exclusive_id.as_ref().map(PaymentId::as_str));
     }
-    // The line of a payment without a method keeps its released form.
+    // Omit an absent method, so that lines from earlier releases render unchanged.
     if let Some(method) = details.and_then(|details| details.method) {
         fields["method"] = json!(method.name());
     }

@@ -74,7 +74,7 @@ fn step(step: &RefundStep) -> Value {
             json!({"command": "NOTE_ATTEMPT", "attempt": number, "obstacle": obstacle})
         }
         RefundStep::Note { number, note: AttemptNote::Recipient(digest) } => {
-            // It is text, because many readers of JSON round large integers.
+            // The digest is rendered as text, because many JSON readers round large integers.
             let digest = format!("{digest:016x}");
             json!({"command": "NOTE_ATTEMPT", "attempt": number, "recipient_digest": digest})
         }
@@ -88,7 +88,7 @@ fn step(step: &RefundStep) -> Value {
     }
 }
 
-/// Has the name and the fields of the command that makes the entry.
+/// Renders an approved entry with the name and the fields of the command that would make it.
 fn manual_entry(entry: &ManualEntry) -> Value {
     match entry {
         ManualEntry::Payment { order, amount } => {
@@ -113,7 +113,8 @@ fn manual_entry(entry: &ManualEntry) -> Value {
     }
 }
 
-/// Returns the name of the outcome, and its fields. `TRANSFER_FAILED` is the name of a refusal.
+/// Returns the name of the outcome, and its fields. A failed transfer is called `FAILURE_RECORDED`,
+/// because a refusal already has the name `TRANSFER_FAILED`.
 pub(super) fn outcome(outcome: &RefundOutcome) -> (&'static str, Value) {
     let RefundOutcome::TransferFailed(failed) = outcome else { return ("DONE", json!({})) };
     let fields = json!({

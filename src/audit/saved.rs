@@ -1,5 +1,5 @@
-//! Reader of an audit export as editors and JSON tools save it again: with other line ends, blank
-//! lines, indentation, or another order of keys.
+//! Reader of an audit export. It tolerates the changes that editors and JSON tools make when they
+//! save the file: other line ends, blank lines, indentation, or another order of keys.
 
 use std::io::{self, BufRead};
 
@@ -29,8 +29,8 @@ impl<R: BufRead> Entries<R> {
         Self { file, lines: 0, bytes: 0 }
     }
 
-    /// Appends a line that ends in LF, CRLF or CR to `text`, and returns it. It is empty at the end
-    /// of the file.
+    /// Appends the next line, which ends in LF, CRLF or CR, to `text`. Returns that line, or an
+    /// empty slice at the end of the file.
     fn read_line<'a>(&mut self, text: &'a mut Vec<u8>) -> io::Result<&'a [u8]> {
         let start = text.len();
         self.lines += 1;

@@ -50,7 +50,7 @@ pub fn caveat(verified: &Verified) -> String {
 }
 
 /// Reads a file in UTF-8 or, as Windows PowerShell saves it, in UTF-16, and replays it. `advance`
-/// is given the bytes of each entry. [`conclusion`] says whether the result is a pass.
+/// is called with each entry's size in bytes. [`conclusion`] says whether the result is a pass.
 ///
 /// # Errors
 /// Returns the number of the first invalid or misplaced line, and what is wrong with it.
@@ -74,7 +74,8 @@ pub fn verify(
     Ok(Verified { replayed, resumed_after: verifier.resumed_after(), ..read })
 }
 
-/// The line of an entry is known for the first `one_per_line` entries, which have one line each.
+/// Converts a replay error. The first `one_per_line` entries take one line each, so an error in
+/// them is reported by line number. A later error is reported by log index.
 fn replay_failed(error: VerifyError, one_per_line: u64) -> Failure {
     match error {
         VerifyError::Record { index, cause } if index < one_per_line => {
@@ -506,8 +507,9 @@ mod tests {
         }
     }
 
-    /// Takes the input as a file, and then as the record after a history. A mutation would break
-    /// the hash chain, so that record gets the right link, as from a forger.
+    /// Uses the input first as a whole file, and then as the next record of a history. The record
+    /// is given the correct previous hash, as a forger would do. Otherwise the hash chain would
+    /// reject every mutation.
     #[test]
     fn fuzz_audit_lines() {
         static HISTORY: std::sync::LazyLock<Vec<Vec<u8>>> =

@@ -27,13 +27,13 @@ struct Content {
     version: u32,
     #[prost(string, tag = "2")]
     cluster_id: String,
-    /// As the ledger stores them, because their hashes are computed over these bytes.
+    /// The records exactly as the ledger stores them, because their hashes cover these bytes.
     #[prost(bytes = "vec", repeated, tag = "3")]
     records: Vec<Vec<u8>>,
-    /// Only if encrypted: the hash before the first record, and that of each record.
+    /// Set only in an encrypted segment: the hash of the preceding record, then each record's hash.
     #[prost(bytes = "vec", repeated, tag = "4")]
     hashes: Vec<Vec<u8>>,
-    /// In place of `records`: the plain segment, encrypted.
+    /// The encryption of the whole plain segment. If this is set, `records` is empty.
     #[prost(bytes = "vec", tag = "5")]
     encrypted: Vec<u8>,
 }
@@ -42,7 +42,7 @@ struct Content {
 pub(super) struct Links {
     pub(super) cluster_id: String,
     first_index: u64,
-    /// They start with the one before `first_index`.
+    /// One hash for each record, starting with the record before `first_index`.
     hashes: Vec<AuditHash>,
 }
 
@@ -54,7 +54,7 @@ impl Links {
     }
 }
 
-/// Returns the hash before the first record, and that of each.
+/// Returns the hash of the record that precedes `records`, followed by the hash of each record.
 fn hashes_of(records: &[Vec<u8>]) -> Option<Vec<AuditHash>> {
     let (_, previous) = decode_audit_link(records.first()?).ok()?;
     Some(
@@ -214,13 +214,14 @@ impl Segment {
         }
     }
 
-    /// Returns the hash of its last record, which needs no key, or `None` as [`Self::links`].
+    /// Returns the hash of the last record, or `None` if the segment is gone or damaged. This needs
+    /// no decryption key.
     pub async fn last_hash(&self, target: &Target) -> Result<Option<AuditHash>, Failure> {
         Ok(self.links(target).await?.and_then(|links| links.at(self.last_index)))
     }
 
-    /// Returns its records. [`Code::VerificationFailed`] means that it is damaged or foreign, and
-    /// [`Code::Denied`] that the target has no identity for it.
+    /// Returns the segment's records. Fails with [`Code::VerificationFailed`] if the segment is
+    /// damaged or belongs to another cluster, and with [`Code::Denied`] if no private key fits.
     pub async fn read(&self, target: &Target, cluster_id: &str) -> Result<Vec<Vec<u8>>, Failure> {
         let (content, links) = self.load_of(target, cluster_id).await?;
         if content.version != ENCRYPTED_VERSION {
@@ -279,8 +280,8 @@ pub fn reach(segments: &[Segment], log_index: u64) -> u64 {
     segments.iter().fold(log_index, extend)
 }
 
-/// Returns the log indexes above `after`, up to `through`, that `segments` lack. They must be
-/// ordered by their first index.
+/// Returns the log indexes above `after`, up to `through`, that `segments` lack. The segments must
+/// be ordered by their first index.
 pub fn gaps<'a>(
     segments: impl IntoIterator<Item = &'a Segment>,
     after: u64,
@@ -360,7 +361,8 @@ impl<'a> Reader<'a> {
                     return Ok(Some(records));
                 }
                 Err(latest) if failure.code == Code::VerificationFailed => failure = latest,
-                // An earlier segment may be intact, so this is not the failure to report.
+                // An earlier segment failed for a reason other than damage, such as a missing key.
+                // That segment may be intact, so its failure is the one to report.
                 Err(_) => {}
             }
         }

@@ -85,7 +85,8 @@ pub async fn other_cluster(
         let description = format!("cluster {} ({})", owner.cluster_name, owner.cluster_id);
         return Ok(is_other.then_some(description));
     }
-    // The owner file may be lost. After `init`, these objects may be the caller's own.
+    // The owner file may have been lost, so look for other objects. They prove another cluster only
+    // before `init`, because afterwards the caller may have written them.
     for folder in [BACKUPS, AUDIT, "leases"] {
         let objects = target.list(folder).await?;
         if !objects.is_empty() && own_id().is_empty() {
@@ -95,8 +96,8 @@ pub async fn other_cluster(
     Ok(None)
 }
 
-/// Makes this cluster the owner of a target that has none, and refuses another cluster's target.
-/// With `recipients`, the target becomes an encrypted one for good.
+/// Makes this cluster the owner of a target that has none, and refuses another cluster's target. If
+/// there are `recipients`, the target accepts only encrypted backups from then on.
 pub(super) async fn claim(
     target: &Target,
     cluster_id: &str,
@@ -126,7 +127,8 @@ pub(super) async fn claim(
         }
     };
     owner.admit(target, cluster_id, cluster_name, recipients)?;
-    // A program without encryption refuses this version, so it adds nothing in the clear.
+    // Raise the owner file's version. An older program without encryption then refuses the target,
+    // and cannot add unencrypted data.
     if owner.version < ours.version {
         target.put(OWNER, encoded).await?;
         return Ok(ours);
@@ -155,7 +157,8 @@ impl Owner {
         }
     }
 
-    /// Refuses a writer of another cluster, and one that would not encrypt in an encrypted target.
+    /// Refuses a writer from another cluster. If the target is encrypted, also refuses a writer
+    /// that has no recipients.
     pub(super) fn admit(
         &self,
         target: &Target,
@@ -201,8 +204,8 @@ impl Owner {
     }
 }
 
-/// Returns every backup: those that are refused, and then the others from oldest to newest. The
-/// order is that of the log, which no wrong clock can change.
+/// Returns every backup: first those whose manifest is refused, then the others from oldest to
+/// newest. They are sorted by log index, so that a wrong clock cannot change the order.
 ///
 /// # Errors
 /// The target cannot be read.
@@ -216,8 +219,8 @@ pub async fn entries(target: &Target, owner: &Owner) -> Result<Vec<Entry>, Failu
     Ok(entries)
 }
 
-/// Like [`entries`], but fails if any manifest is refused, since that one may be the newest, and
-/// may need any file.
+/// Like [`entries`], but fails if any manifest is refused. The refused backup could be the newest,
+/// and there is no way to tell which files it needs.
 pub(super) async fn backups(target: &Target, owner: &Owner) -> Result<Vec<Backup>, Failure> {
     entries(target, owner)
         .await?
@@ -226,7 +229,7 @@ pub(super) async fn backups(target: &Target, owner: &Owner) -> Result<Vec<Backup
         .collect()
 }
 
-/// Says what to do about a refused manifest, which stops every command that needs the newest.
+/// Adds the advice to remove a refused manifest, which blocks every use of the newest backup.
 pub(super) fn with_remedy(id: &str, failure: Failure) -> Failure {
     match failure.code {
         Code::VerificationFailed => Failure {
@@ -293,7 +296,7 @@ impl StoredFiles {
     /// Checks that each file of a backup exists and has its size.
     ///
     /// # Errors
-    /// Names the first file that does not.
+    /// A file is missing or has the wrong size. The error names the first such file.
     pub fn check(&self, backup: &Backup) -> Result<(), Failure> {
         let Some(file) = backup.manifest.files.iter().find(|file| !self.has(backup, file)) else {
             return Ok(());

@@ -23,7 +23,7 @@ use crate::limits::BACKUP_READS_PER_SECOND;
 pub struct Options {
     /// 0 means no limit.
     pub bytes_per_second: u64,
-    /// Also sends the files that the target has, which repairs them.
+    /// Whether to send even the files that the target already has, which repairs damaged copies.
     pub is_full: bool,
 }
 
@@ -130,7 +130,7 @@ struct Upload<'a, R> {
 }
 
 impl<R: AsyncFnMut(BackupRange) -> Result<Vec<u8>, Failure>> Upload<'_, R> {
-    /// The object gets its name only after its content has matched the hash.
+    /// Uploads a file. The object appears in the target only if its content matches the hash.
     async fn send(&mut self, file: &LedgerFile, key: &str) -> Result<(), Failure> {
         let mut writer = self.target.writer(key);
         if let Err(failure) = self.copy(file, key, &mut writer).await {

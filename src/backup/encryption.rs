@@ -32,7 +32,7 @@ const IN_MEMORY: &str = "a write to memory cannot fail";
 pub struct Recipients(BTreeMap<String, Arc<dyn age::Recipient + Send + Sync>>);
 
 impl Recipients {
-    /// An error never repeats a text, which may be a private key.
+    /// Parses public keys. An error never quotes the input, which may be a private key by mistake.
     pub fn parse(texts: &[String]) -> Result<Self, String> {
         let mut recipients = Self::default();
         for (number, text) in (1..).zip(texts) {
@@ -111,7 +111,7 @@ pub(super) fn split_suffix(name: &str) -> (&str, Option<&str>) {
     split.map_or((name, None), |(stem, key_set)| (stem, Some(key_set)))
 }
 
-/// The library's writer does not lend out its output, so the buffer is shared.
+/// A shared buffer, because the `age` writer gives no access to its output until it is finished.
 #[derive(Clone, Default)]
 struct Output(Rc<RefCell<Vec<u8>>>);
 
@@ -165,10 +165,10 @@ impl Identities {
         Ok(identities)
     }
 
-    /// An error never repeats a line.
+    /// Adds the private keys in `text`. An error never quotes a line, which may be secret.
     fn add(&mut self, text: &str) -> Result<(), String> {
         let before = self.0.len();
-        // `age-keygen` also prints its public key, which a copy from the terminal includes.
+        // Other lines are ignored, because text copied from `age-keygen` has the public key too.
         for line in input::content_lines(text).map(|line| input::unquote(line).to_ascii_uppercase())
         {
             if let Ok(key) = line.parse::<x25519::Identity>() {
@@ -189,7 +189,7 @@ impl Identities {
         Ok(())
     }
 
-    /// Fails with [`Code::Denied`] if there is none with which to decrypt `what`.
+    /// Fails with [`Code::Denied`] if no private key was given. `what` names the encrypted object.
     pub(super) fn require(&self, what: &str) -> Result<(), Failure> {
         if self.0.is_empty() {
             let next = "pass --identity the file with the private key of one of its recipients";
@@ -220,7 +220,7 @@ impl Identities {
     }
 }
 
-/// Hides a key that was given in place of its file.
+/// Formats a path for a message, but hides a private key that was given in place of the path.
 fn shown(path: &Path) -> String {
     let text = path.display().to_string();
     if text.to_ascii_uppercase().contains(SECRET_PREFIX) {

@@ -1,7 +1,8 @@
 //! Ledger files as a target stores them: their names, and the checks of their content.
 //!
-//! A plain file is named by its hash. An encrypted one is an `age` file followed by a checksum of
-//! its key and those bytes, so a node can check it, and any writer can replace it.
+//! A plain file is named by its hash. An encrypted file is stored as an `age` file followed by a
+//! checksum, which covers the object's name and the encrypted bytes. So a node can check the file
+//! without a private key, and any writer can replace it.
 
 use std::fs::File;
 use std::io::{BufReader, Read as _, Seek as _, Write as _};
@@ -20,7 +21,7 @@ use crate::limits::BACKUP_PART_BYTES;
 const CHECKSUM_BYTES: u64 = blake3::OUT_LEN as u64;
 
 impl Backup {
-    /// The name of one of its files in the target.
+    /// Returns the name under which the target stores `file`.
     pub(super) fn file_name(&self, file: &LedgerFile) -> String {
         format!("{}{}", file.blake3, encryption::suffix(self.key_set()))
     }
@@ -29,7 +30,8 @@ impl Backup {
         format!("{FILES}/{}", self.file_name(file))
     }
 
-    /// The smallest size of a stored file. An `age` header has no fixed length.
+    /// Returns a lower bound of the stored size of `file`. The exact size of an encrypted file is
+    /// unknown, because an `age` header has no fixed length.
     pub(super) fn stored_bytes_min(&self, file: &LedgerFile) -> u64 {
         file.size_bytes.saturating_add(self.key_set().map_or(0, |_| CHECKSUM_BYTES))
     }
@@ -111,8 +113,8 @@ pub(super) async fn read(
     Ok(())
 }
 
-/// Copies a file into `dir`. An encrypted one is checked first, so that damage is never taken for a
-/// wrong identity.
+/// Copies a file into `dir`. An encrypted file's checksum is verified before decryption, so that
+/// damage is never reported as a wrong private key.
 pub(super) async fn fetch(
     target: &Target,
     backup: &Backup,

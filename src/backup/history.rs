@@ -1,7 +1,8 @@
 //! Comparison of histories by their audit hashes. It needs no decryption key.
 //!
-//! Each audit record has the hash of the one before it, so two histories with the same hash at an
-//! index are equal up to it. A damaged object proves nothing, and is left to other checks.
+//! Each audit record contains the hash of its predecessor. So two histories with the same hash at
+//! an index are equal up to that index. A damaged object proves nothing, and is left to other
+//! checks.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -48,15 +49,15 @@ pub struct Known {
     pub cluster_id: String,
     /// The end of each backup and of each run of segments, the highest index first.
     pub points: Vec<Point>,
-    /// The highest index of any object. A damaged segment counts by its name.
+    /// The highest log index in any backup or segment. A damaged segment's name gives its index.
     pub last_index: Option<u64>,
-    /// The same for the segments alone.
+    /// The highest log index in any segment.
     pub(super) archived_index: Option<u64>,
     pub(super) segments: Vec<Segment>,
 }
 
 impl Known {
-    /// Another cluster's target has no evidence.
+    /// Reads the evidence in `target`. The result is empty if another cluster owns the target.
     pub async fn read(target: &Target, cluster_id: &str) -> Result<Self, Failure> {
         if catalog::read_owner(target).await?.is_some_and(|owner| owner.cluster_id != cluster_id) {
             return Ok(Self::default());
@@ -94,7 +95,8 @@ impl Known {
         let mut points: Vec<Point> = backups.iter().filter_map(Point::of_backup).collect();
         let mut newest_first: Vec<&Segment> = segments.iter().collect();
         newest_first.sort_by_key(|segment| Reverse(segment.last_index));
-        // A segment stands for one that it continues, unless it is unreadable.
+        // Only the last segment of each run is read, because its hash covers the earlier segments.
+        // If that segment is unreadable, its predecessor is read instead.
         let mut starts: BTreeSet<u64> =
             segments.iter().map(|segment| segment.first_index).collect();
         let mut archived_index = None;
@@ -128,15 +130,16 @@ impl Known {
         Ok(Self { cluster_id: cluster_id.to_owned(), points, last_index, archived_index, segments })
     }
 
-    /// Checks that a node's ledger contains all of it. [`Code::RefusedForSafety`] means that it
-    /// does not; any other error means that the ledger could not be read.
+    /// Checks that a node's ledger contains the target's whole history. Fails with
+    /// [`Code::RefusedForSafety`] if it does not. Any other error means that the ledger could not
+    /// be read.
     pub(crate) async fn check_ledger(
         &self,
         target: &Target,
         source: &BackupSource,
     ) -> Result<(), Failure> {
-        // All that the target had was committed before this read, so the ledger cannot lag behind
-        // it.
+        // Every record in the target was committed before this linearizable read. So a ledger that
+        // lacks one of them is not merely lagging.
         let end = source
             .catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT)
             .await
@@ -149,7 +152,8 @@ impl Known {
         Ok(())
     }
 
-    /// Checks `end`, which a linearizable read has returned since the target was read.
+    /// Checks that the target has no record after `end`, the ledger's last index. `end` must come
+    /// from a linearizable read made after the target was read.
     pub fn check_end(&self, target: &Target, end: u64) -> Result<(), Failure> {
         match self.last_index.filter(|last| *last > end) {
             Some(last) => Err(not_continued(
@@ -179,7 +183,7 @@ impl Known {
         })
     }
 
-    /// Checks the end of a backup that is not in the target yet.
+    /// Checks that the target does not contradict the last record of a new backup.
     pub(super) async fn check_new(&self, target: &Target, backup: &Backup) -> Result<(), Failure> {
         let Some(point) = Point::of_backup(backup) else { return Ok(()) };
         self.contradiction(target, &point).await?.map_or(Ok(()), |source| {
@@ -228,7 +232,7 @@ impl Known {
         {
             return Ok(Some(other.source.clone()));
         }
-        // The first record of a segment has the hash of the one before it.
+        // A segment also knows the hash at the index before its first record.
         let knows = |segment: &&Segment| {
             (segment.first_index.saturating_sub(1)..=segment.last_index).contains(&log_index)
         };
@@ -243,7 +247,7 @@ impl Known {
     }
 }
 
-/// Checks that the backups and the segments agree wherever they share an index with a point.
+/// Checks that no backup or segment has a different hash at the index of any point in `known`.
 pub async fn check_target(target: &Target, known: &Known) -> Result<(), Failure> {
     for point in &known.points {
         if let Some(other) = known.contradiction(target, point).await? {
@@ -267,7 +271,8 @@ fn not_continued(target: &Target, cause: impl Display) -> Failure {
 const KEEP_BOTH: &str = "keep the target as it is, and find out whether the nodes were started on \
                          old copies of their disks; see docs/operate/backup.md#two-histories";
 
-/// Converts a failure of the node itself. Its code tells it from a failure of the target.
+/// Converts a failure of the node itself. [`Code::Unhealthy`] distinguishes it from a failure of
+/// the target.
 pub(super) fn of_node(failure: errors::Failure) -> Failure {
     Failure::new(
         Code::Unhealthy,

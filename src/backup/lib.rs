@@ -8,8 +8,8 @@
 //! files/<hash>                 a ledger file, shared by all backups that contain it
 //! backups/<id>.json            a manifest; it is written last, and makes the backup exist
 //! audit/<first>-<last>-<hash>  audit records that continue the backups
-//! verified/<id>.json           the mark of a backup that a replay has verified
-//! leases/<number>.json         the serial leases, and the marks of restores
+//! verified/<id>.json           the verification record of a backup that passed a replay
+//! leases/<number>.json         the serial leases and the restore records
 //! pending/<id>.json            the manifest of a backup in progress
 //! pruning/<uuid>               the marker of a prune in progress
 //! ```
@@ -37,7 +37,7 @@ use stampede_base::exit::{Code, Failure};
 
 /// Receiver of progress reports. `()` ignores them.
 pub trait Observer {
-    /// A step begins, and ends the previous one.
+    /// Reports that a step begins. The previous step has then ended.
     fn begin(&self, _step: &'static str, _total: Amount) {}
     fn advance(&self, _by: u64) {}
     /// Reports something that the operator should know, such as the reason for a wait.

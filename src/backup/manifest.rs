@@ -35,12 +35,12 @@ pub struct Manifest {
     /// The node that the files come from.
     pub node_id: u64,
     pub program_version: String,
-    /// By that node's clock.
+    /// When the backup was taken, by the clock of the node that the files come from.
     pub taken_at_ms: u64,
     pub data_format: u32,
     /// Identifies the ledger's original serial key without revealing it.
     pub key_check: String,
-    /// The same for the key of each rotation, oldest first.
+    /// The check value of the new key of each rotation, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub later_key_checks: Vec<String>,
     pub state: State,
@@ -120,7 +120,7 @@ impl Manifest {
         std::iter::once(&self.key_check).chain(&self.later_key_checks).cloned()
     }
 
-    /// The recipients are there for the operator, who must find the matching identity.
+    /// Encodes the manifest. It lists the recipients, so that an operator can find the private key.
     fn encode(&self, recipients: &Recipients) -> Vec<u8> {
         #[derive(Serialize)]
         struct Stored<'a> {
@@ -195,7 +195,7 @@ impl Backup {
             )));
         }
         let manifest: Manifest = decode_versioned(&what, bytes)?;
-        // Messages and tables show its text.
+        // The manifest's text is printed in messages and tables, so it must be safe in a terminal.
         if has_control_character(&serde_json::json!(manifest)) {
             return Err(damaged(format!("{what} has a control character in its text")));
         }

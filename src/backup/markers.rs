@@ -100,7 +100,8 @@ impl<'a> Marker<'a> {
         }
     }
 
-    /// A failure is ignored: the marker expires, and a writer need not have the right to delete.
+    /// Removes the marker. A failure is ignored, because the marker expires anyway and a writer
+    /// need not have the right to delete.
     pub(super) async fn remove(self) {
         let _ = self.target.delete(&self.key).await;
     }

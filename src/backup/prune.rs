@@ -43,12 +43,12 @@ pub struct Pruned {
     pub bytes_removed: u64,
 }
 
-/// Prunes a target. Before any backup is removed, the newest ones are verified in `work_dir` until
-/// one passes, and those are kept whatever `retention` says.
+/// Prunes a target. Before any backup is removed, backups are verified in `work_dir`, newest first,
+/// until one passes. That backup and all newer ones are kept, whatever `retention` says.
 ///
 /// # Errors
-/// No backup passes, a manifest is refused, the target holds two histories, or it failed. An
-/// interrupted prune leaves every remaining backup complete.
+/// No backup passes, a manifest is refused, the target holds two histories, or a request to the
+/// target failed. An interrupted prune leaves every remaining backup complete.
 pub async fn prune(
     target: &Target,
     retention: Retention,
@@ -93,7 +93,7 @@ pub async fn prune_with(
         let through = first_kept.map_or(u64::MAX, |backup| backup.manifest.state.log_index);
         let (good, segments) =
             newest_good(target, &backups, &known, through, mode, observer).await?;
-        // Newer backups that failed are kept too: they know more, and may yet be repaired.
+        // Newer backups that failed are kept too: they have later records, and may yet be repaired.
         removed.retain(|id| {
             backups.iter().take_while(|backup| backup.id != good).any(|backup| backup.id == *id)
         });
@@ -115,7 +115,8 @@ pub async fn prune_with(
     Ok(pruned)
 }
 
-/// Returns the id of the newest backup that passes, and its segments up to log index `through`.
+/// Returns the id of the newest backup that passes verification, and the segments up to log index
+/// `through` whose records that backup contains.
 async fn newest_good(
     target: &Target,
     backups: &[Backup],
@@ -149,7 +150,7 @@ async fn newest_good(
 }
 
 /// Returns the segments up to log index `through` whose records are in the audit trail of `backup`.
-/// A damaged one counts if intact ones have all of its indexes.
+/// A damaged segment is included if intact segments cover all of its indexes.
 async fn contained_segments(
     target: &Target,
     copy: &Fetched<'_>,
@@ -237,8 +238,9 @@ async fn sweep(
 
 /// Removes old manifests and segments until `marker` can be written, and returns the target's time.
 ///
-/// A backup that starts meanwhile does not see this prune, and may reuse any ledger file. So those
-/// stay, as do the markers of other prunes, whose age only the target's clock shows.
+/// Until the marker exists, a new backup cannot see this prune and may reuse any ledger file. So no
+/// ledger file is removed. The markers of other prunes stay too, because their age is measured by
+/// the target's clock, which cannot be read without a write.
 async fn make_room(
     target: &Target,
     owner: &Owner,
@@ -275,7 +277,7 @@ async fn plan(
     contained: &[Segment],
     pruned: &mut Pruned,
 ) -> Result<[Vec<String>; 2], Failure> {
-    // Read in this order, so that a backup that finishes meanwhile is in one of the two.
+    // Read the pending backups first, so that a backup that finishes meanwhile is not missed.
     let pending = catalog::read_manifests(target, PENDING).await?;
     let mut needed = catalog::backups(target, owner).await?;
     let finished: BTreeSet<String> = needed.iter().map(|backup| backup.id.clone()).collect();

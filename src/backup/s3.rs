@@ -85,7 +85,7 @@ fn configure(
         }
         builder = builder.with_config(key, value);
     }
-    // Without any of them, the library would ask the instance metadata address on its own.
+    // Without configured credentials, the library would query the instance metadata address.
     if !CREDENTIALS
         .iter()
         .any(|keys| keys.iter().all(|key| builder.get_config_value(key).is_some()))

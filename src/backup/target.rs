@@ -40,10 +40,10 @@ pub struct Target {
 
 #[derive(Debug, Clone)]
 pub(super) struct Object {
-    /// Without its folder.
+    /// The object's name, without its folder.
     pub(super) name: String,
     pub(super) size_bytes: u64,
-    /// By the target's clock.
+    /// When the object was last written, by the target's clock.
     pub(super) modified_at_ms: u64,
 }
 
@@ -135,8 +135,8 @@ impl Target {
             let except = |kind, done: io::Result<()>| {
                 done.or_else(|error| if error.kind() == kind { Ok(()) } else { Err(error) })
             };
-            // An existing folder's name may not be durable yet either. A parent that this user
-            // cannot read was set up by another.
+            // Sync the parent even if the folder exists, because its name may not be durable yet.
+            // If this user may not read the parent, another user has set the folder up.
             except(ErrorKind::AlreadyExists, DirBuilder::new().mode(0o700).create(path))
                 .and_then(|()| except(ErrorKind::PermissionDenied, sync(&path.join(".."))))
                 .map_err(|error| failed(location, "create", &error))?;
@@ -168,7 +168,8 @@ impl Target {
         let path = Path::from(folder);
         let mut objects = Vec::new();
         let mut listed = match self.location {
-            // Only this call shows the pages of S3, but it descends into subfolders.
+            // Only `list` streams the pages, so that each page gets its own timeout. It also
+            // descends into subfolders, whose objects are filtered out below.
             Location::S3 { .. } => self.store.list(Some(&path)),
             Location::Folder(_) => {
                 let listed = self.in_time(self.store.list_with_delimiter(Some(&path))).await?;
@@ -201,7 +202,8 @@ impl Target {
         self.optional("read", key, read.await)
     }
 
-    /// Like [`Self::get`], but returns only one byte more than `bytes_max` of a larger object.
+    /// Like [`Self::get`], but reads at most `bytes_max + 1` bytes. The extra byte shows the caller
+    /// that the object is too large.
     pub(super) async fn get_up_to(
         &self,
         key: &str,
@@ -258,8 +260,8 @@ impl Target {
         self.optional("remove", key, self.store.delete(&key.into()).await).map(drop)
     }
 
-    /// Makes the names in a folder target durable: those that were removed, and those that a killed
-    /// process added but did not sync.
+    /// Syncs the directories of a folder target. This makes removals durable, and also the files
+    /// that a killed process added without a sync.
     pub(super) fn sync(&self) -> Result<(), Failure> {
         let Location::Folder(root) = &self.location else { return Ok(()) };
         let folders =
@@ -297,7 +299,8 @@ impl Target {
     }
 }
 
-/// Whether `path` is known to be no folder. If it cannot be examined, its use reports the cause.
+/// Whether `path` is certainly not a folder. Returns false if the path cannot be examined, so that
+/// the caller's next operation reports the real cause.
 fn is_no_folder(path: &std::path::Path) -> bool {
     match fs::metadata(path) {
         Ok(found) => !found.is_dir(),

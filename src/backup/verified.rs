@@ -1,7 +1,7 @@
-//! Marks of the backups whose state a replay of the whole history has reproduced.
+//! Verification records, which name the backups whose state a replay of the history has reproduced.
 //!
-//! A mark is named by the backup's id, which fixes its audit head and its digest. It vouches for
-//! that state only: a reader still checks that the files hold it.
+//! A record is named by the backup's id, which fixes the audit head and the digest. The record
+//! vouches only for that state, so a reader must still check that the files hold the state.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use super::catalog::{self, manifest_key};
 use super::manifest::{Backup, VERSION};
 use super::target::{Target, VERIFIED};
 
-/// Returns the ids that have a mark. Their backups may be gone.
+/// Returns the ids that have a verification record. Their backups may be gone.
 pub async fn ids(target: &Target) -> Result<BTreeSet<String>, Failure> {
     Ok(target
         .list(VERIFIED)
@@ -35,7 +35,8 @@ pub async fn backups(target: &Target) -> Result<Vec<Backup>, Failure> {
         .collect())
 }
 
-/// `started_from` is the verified backup at which the replay began, if it did not begin at entry 0.
+/// Writes a backup's verification record. `started_from` is the verified backup at which the replay
+/// began, or `None` if it began at entry 0.
 pub(super) async fn mark(
     target: &Target,
     backup: &Backup,
@@ -50,7 +51,8 @@ pub(super) async fn mark(
     target.put(&manifest_key(VERIFIED, &backup.id), format!("{mark:#}").into_bytes()).await
 }
 
-/// A failure is ignored, because the caller need not have the right to delete.
+/// Removes a verification record. A failure is ignored, because the caller need not have the right
+/// to delete.
 pub(super) async fn unmark(target: &Target, id: &str) {
     let _ = target.delete(&manifest_key(VERIFIED, id)).await;
 }

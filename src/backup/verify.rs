@@ -1,7 +1,7 @@
 //! Backup verification: fetches the files, checks them, and replays the history that they contain.
 //!
-//! A replay may start from the files of a backup that is marked as verified, if the history passes
-//! through it. The hashes, the digest and the invariants are checked on every run.
+//! A replay may start from the files of an already verified backup of the same history. The hashes,
+//! the digest and the invariants are checked on every run.
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -65,7 +65,7 @@ pub async fn verify(
 
 /// A backup that has passed.
 pub struct Verified {
-    /// It is ready for [`super::archive::follow`].
+    /// The verifier at the backup's state, ready for [`super::archive::follow`].
     pub verifier: Verifier,
     pub replayed: Replayed,
     /// The verified backup at which the replay began. `None` if it began at the first entry.
@@ -74,7 +74,7 @@ pub struct Verified {
 
 /// A checked copy of a backup in a temporary folder.
 pub struct Fetched<'a> {
-    // The ledger closes before its folder is removed.
+    // This field precedes `scratch`, so that the ledger closes before its folder is removed.
     pub ledger: OfflineLedger,
     scratch: ScratchDir,
     target: &'a Target,
@@ -96,8 +96,9 @@ impl<'a> Fetched<'a> {
         Ok(Self { ledger, scratch, target, backup, work_dir, observer })
     }
 
-    /// Replays the history from the newest verified backup in it, or all of it, and checks the
-    /// invariants. With `is_recorded`, the result becomes the backup's mark, if the target allows.
+    /// Replays the history and checks the invariants. Unless `is_full_replay` is set, the replay
+    /// starts at the newest verified backup of this history. With `is_recorded`, the backup's
+    /// verification record is written or removed, if the target allows that.
     pub async fn verify(
         self,
         is_full_replay: bool,
@@ -153,8 +154,8 @@ impl<'a> Fetched<'a> {
         Ok(None)
     }
 
-    /// Returns `None` if `base` is damaged, gone or has other recipients, which says nothing about
-    /// this backup.
+    /// Returns a verifier at the state of `base`, or `None` if `base` is damaged, gone or encrypted
+    /// to other keys. That is not an error, because this backup may still be intact.
     async fn start_at(&self, base: &Backup) -> Result<Option<Verifier>, Failure> {
         match Fetched::new(self.target, base, self.work_dir, self.observer).await {
             Ok(copy) => copy.into_verifier().map(Some),
@@ -174,7 +175,8 @@ impl<'a> Fetched<'a> {
             .map_err(|error| failed(self.backup, error))
     }
 
-    /// Replays the audit trail, from a verifier and its next index if there is one.
+    /// Replays the audit trail. `start` gives a verifier and the index at which it continues.
+    /// Without `start`, the replay begins at entry 0.
     fn replay(self, start: Option<(Verifier, u64)>) -> Result<(Verifier, Replayed), Failure> {
         let Self { backup, observer, .. } = self;
         let (mut verifier, mut next) = match start {
@@ -196,7 +198,7 @@ impl<'a> Fetched<'a> {
             next += page.len() as u64;
             observer.advance(page.len() as u64);
         }
-        // The invariants need the space for sorting.
+        // Delete the copy first, because checking the invariants needs disk space for sorting.
         drop(self);
         check(backup, verifier)
     }

@@ -23,7 +23,7 @@ const MEMORY: &str = "BACKUP_FOLDER";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FolderId {
     inode: u64,
-    /// Not every file system has one.
+    /// The birth time since the Unix epoch, if the file system reports it.
     birth: Option<Duration>,
 }
 
@@ -96,7 +96,8 @@ impl Volume {
         Err(Failure::new(Code::Failed, message, next))
     }
 
-    /// A damaged file is an error, because without it a bare mount point passes for a new target.
+    /// Reads which folder this node last used. A damaged file is an error, because a bare mount
+    /// point could otherwise be taken for a new target.
     fn memory(&self) -> Result<Option<Memory>, Failure> {
         let Some(data_dir) = &self.data_dir else { return Ok(None) };
         let file = data_dir.join(MEMORY);
@@ -130,7 +131,7 @@ impl Volume {
         let write = || {
             let memory = Memory { path: folder.clone(), id: FolderId::of(folder)? };
             let is_known = self.memory().is_ok_and(|known| known.as_ref() == Some(&memory));
-            // The volume may have been unmounted since.
+            // Look for the owner file again, because the volume may have been unmounted meanwhile.
             if is_known || !folder.join(OWNER).exists() {
                 return Ok(());
             }
@@ -182,7 +183,8 @@ pub fn missing_mount(folder: &Path) -> Option<PathBuf> {
     above.find(|point| !resolve(point).iter().any(|point| mounted.contains(point)))
 }
 
-/// Returns a path as it is written, and without symbolic links. Its end need not exist.
+/// Returns the absolute path in two forms: with symbolic links resolved, and as written. The last
+/// components of the path need not exist.
 fn resolve(path: &Path) -> Vec<PathBuf> {
     let Ok(path) = std::path::absolute(path) else { return Vec::new() };
     let real = path

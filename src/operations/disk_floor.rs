@@ -1,6 +1,6 @@
 //! Disk space watcher: polls free space against `node.disk_floor` and reports changes to consensus.
 //!
-//! A disk that does not respond changes nothing here. Stalls are detected elsewhere.
+//! If the disk does not respond, the last state is kept. Stalls are detected elsewhere.
 
 use std::sync::Arc;
 
@@ -22,11 +22,11 @@ impl DiskFloor {
     }
 
     /// Returns whether the disk is low with `free_bytes` free. Once low, it stays low until free
-    /// space exceeds the floor by a margin.
+    /// space exceeds the minimum by a margin.
     pub fn update(&mut self, free_bytes: u64) -> bool {
         let margin =
             if self.is_low { self.floor_bytes / limits::DISK_FLOOR_HYSTERESIS_DIVISOR } else { 0 };
-        // Free space equal to the floor is enough.
+        // Free space equal to the minimum is enough.
         self.is_low = free_bytes < self.floor_bytes.saturating_add(margin);
         self.is_low
     }
@@ -43,7 +43,8 @@ impl DiskFloor {
         loop {
             ticks.tick().await;
             let read = read.clone();
-            // The storage statistics task logs read errors. A panic was reported where it happened.
+            // Errors need no report here: the storage statistics task logs read errors, and the
+            // panic hook logs panics.
             let Ok(Ok(disk)) = tokio::task::spawn_blocking(move || read()).await else { continue };
             let was_low = self.is_low;
             let floor_bytes = self.floor_bytes;

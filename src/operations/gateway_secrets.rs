@@ -48,7 +48,8 @@ pub(super) fn endpoint(api: GatewayApi<'_>) -> Result<Option<Endpoint>, String> 
     Endpoint::over_https(url, Some(pem.as_bytes())).map(Some).map_err(|why| unusable(&why))
 }
 
-/// Xendit accepts an old and a new key at the same time, so a rotation needs only one here.
+/// Reads Xendit's API key. The file holds exactly one key even during a rotation, because Xendit
+/// accepts the old and the new key at the same time.
 pub(super) fn xendit_api_key(gateways: &Gateways) -> Result<Option<Secret>, String> {
     let (key, Some(path)) = gateways.xendit_api().key_file else { return Ok(None) };
     match input::content_lines(&read_text(key, path)?).collect::<Vec<_>>()[..] {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 // Limits of the background work behind the metrics.
 
-/// Pause between two surveys: less than a usual scrape interval.
+/// Pause between two surveys of the refunds due: less than a usual scrape interval.
 pub(crate) const REFUND_SURVEY_PAUSE: Duration = Duration::from_secs(5);
 
 // Health
@@ -33,12 +33,11 @@ pub const TIMING_SAMPLES_MIN: usize = 3;
 pub const DISK_FLOOR_BYTES_DEFAULT: u64 = 1 << 30;
 /// The highest `node.disk_floor`. A larger value is taken to be a typo.
 pub const DISK_FLOOR_BYTES_MAX: u64 = 1 << 40;
-/// Hysteresis: a low disk recovers once its free space exceeds the floor by the floor divided by
-/// this. A short-lived table file then cannot make the node flap between rejecting and accepting
-/// orders.
+/// Hysteresis: a low disk recovers once it has `minimum + minimum / divisor` bytes free. A
+/// short-lived table file then cannot make the node flap between rejecting and accepting orders.
 pub const DISK_FLOOR_HYSTERESIS_DIVISOR: u64 = 4;
-/// Polling interval for free disk space. Even a fast disk needs this long to write a quarter of the
-/// default floor.
+/// Polling interval for free disk space. Even a fast disk needs this long to fill a quarter of the
+/// default minimum free space.
 pub const DISK_SPACE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 // Shutdown
@@ -75,7 +74,7 @@ pub const DEBUG_DIGESTS_MAX: usize = 200;
 /// Interval at which certificates and secrets are compared with their files. A change is loaded
 /// when it is seen twice, so that a file is not read while it is being written.
 pub const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
-/// Size of a file of certificates or keys. A system's whole CA bundle has a quarter of it.
+/// Largest file of certificates or keys: about four times a system's whole CA bundle.
 pub const PEM_FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// A new certificate is valid from this long ago, because the machines' clocks differ.
 pub const CERTIFICATE_BACKDATE: Duration = Duration::from_secs(60 * 60);
@@ -85,20 +84,20 @@ pub const SERIAL_KEYS_MAX: usize = 64;
 
 // Limits of recovery receipts, and of the work after a restore.
 
-/// Interval at which the leader looks for payments whose lost orders were placed again. A portal
-/// that reads the order right after placing it should rarely see it unpaid twice.
+/// Interval at which the leader looks for payments whose lost orders were placed again. It is
+/// short, so that a portal that polls such an order usually finds it paid by the second read.
 pub(crate) const EARLY_PAYMENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 // Bounds of the detection and repair of disk faults.
 
-/// Timeout of the request for that permit, which takes an inspection and a commit. Scaled with the
-/// heartbeat.
+/// Timeout of a request for the leader's permit to discard unusable stores. The permit needs an
+/// inspection and a commit. The timeout is scaled with the heartbeat.
 pub(crate) const REBUILD_PERMIT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Interval between those requests.
+/// Interval between two requests for a rebuild permit.
 pub(crate) const REBUILD_RETRY_DELAY: Duration = Duration::from_millis(250);
-/// Time for which a node asks for that permit before it examines unchanged stores again. It
-/// covers an election, is scaled with the heartbeat, and doubles each time, because all data may be
-/// read.
+/// How long a node asks for a rebuild permit before it tries to open its unchanged stores again.
+/// The delay covers an election, and is scaled with the heartbeat. It doubles each time, because
+/// each try may read all the data.
 pub(crate) const STORES_RECHECK_DELAY: Duration = Duration::from_secs(10);
 /// Time without a change after which files that are being put back count as complete.
 pub(crate) const STORES_SETTLE_DELAY: Duration = Duration::from_secs(2);
@@ -106,21 +105,22 @@ pub(crate) const STORES_SETTLE_DELAY: Duration = Duration::from_secs(2);
 pub(crate) const REBUILD_RESTART_MAX: Duration = Duration::from_secs(60);
 /// Interval between checks that no volume was mounted over the data directory.
 pub(crate) const DATA_DIR_POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// Characters of the error that a node without stores shows. It travels twice in the headers of a
-/// refusal, and gRPC clients commonly limit those to 8 KiB.
+/// Characters of the error that a node without stores shows. The text appears twice in the headers
+/// of a gRPC error, and clients commonly limit headers to 8 KiB.
 pub(crate) const WAIT_DETAIL_CHARS_MAX: usize = 600;
-/// How long such a node waits for its clients to disconnect before it starts. It responds to every
-/// call at once, so this covers only the network.
+/// How long a node that has regained its stores waits for clients to disconnect before it starts. A
+/// waiting node answers every call at once, so this need only cover the network.
 pub(crate) const WAITING_PORTS_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Interval at which a node without any series looks for another cluster in its backup target. It
 /// is shorter than an operator takes from mounting a volume to the next command.
 pub(crate) const NEW_TARGET_POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// Pause after such a read has failed. It is short enough for one `init` to see the next read.
+/// Pause after a new node has failed to read its backup target. It is short enough that a running
+/// `init` sees the result of the retry.
 pub(crate) const NEW_TARGET_RETRY_DELAY: Duration = Duration::from_millis(500);
 
-// Limits of the sealer: requests in flight, worker processes and calls to the nodes.
+// Signing certificates
 
-/// Lifetime of a new root for signing certificates, unless they are to last longer: 30 years.
-/// Readers must trust it for as long as documents are kept.
+/// Minimum lifetime of a new root for signing certificates: 30 years. PDF readers must trust the
+/// root for as long as documents are kept.
 pub(crate) const SIGNING_ROOT_LIFETIME: Duration = Duration::from_secs(10_958 * 24 * 60 * 60);

@@ -160,7 +160,7 @@ impl Reachability {
         }
         let without =
             self.without_leader.get_or_insert(WithoutLeader { since: at, is_logged: false });
-        // An ordinary election is logged by its winner.
+        // Do not log a short loss, as in an ordinary election. The change of leader is logged.
         if without.is_logged || at.duration_since(without.since) < answer_within {
             return None;
         }
@@ -178,7 +178,7 @@ impl Reachability {
             self.leads_since = None;
             return Vec::new();
         }
-        // A new leader has not been in contact with any follower yet.
+        // Give a new leader time to reach its followers before any is reported as unreachable.
         let may_report = at.duration_since(*self.leads_since.get_or_insert(at)) >= answer_within;
         self.gone.retain(|peer, _| now.members.iter().any(|member| member.node_id == *peer));
         let mut changes = Vec::new();

@@ -1,7 +1,7 @@
 //! Comparison of the histories in the data directories of one cluster, after a fork.
 //!
-//! The records after the last common one are read twice: first for the serials of each sale, which
-//! stay in memory, and then to list the events, which do not.
+//! The records after the last common record are read twice. The first pass collects the serials of
+//! each sale in memory. The second pass streams the events, which are not kept in memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -24,19 +24,19 @@ pub struct Comparison {
     pub relation: Relation,
     /// The last log index that all histories share, if any.
     pub common_index: Option<u64>,
-    /// For each series that can go on, the lowest number above the serials of all directories.
-    /// Empty unless the histories differ, and nothing shows that records are missing.
+    /// For each series that has stock left, the lowest number above the serials of all directories.
+    /// The map is empty if there is only one history, or if records may be missing.
     pub floors: Floors,
-    /// One for each directory, in the same order.
+    /// One part for each directory, in the order of `directories`.
     parts: Vec<Part>,
 }
 
 /// The records that one directory adds to its history.
 struct Part {
-    /// Counts from 1.
+    /// The number of the directory's history, counted from 1.
     history: usize,
     first_index: u64,
-    /// The end and the order of each sale, by its first serial. No two overlap.
+    /// Maps the first serial of each sale to its exclusive end and its order. Sales never overlap.
     sales: BTreeMap<(SeriesCode, u64), (u64, OrderId)>,
 }
 
@@ -45,16 +45,17 @@ pub struct Listed {
     pub history: usize,
     pub position: LogPosition,
     pub time: LedgerTime,
-    /// Otherwise the entry may or may not have been acknowledged.
+    /// If this is false, it is unknown whether the entry was acknowledged.
     pub is_committed: bool,
     pub event: Event,
-    /// Those of its serials that another history sold to `other_orders`.
+    /// The serials of this event that another history sold to `other_orders`.
     pub sold_twice: Vec<Serials>,
     pub other_orders: BTreeSet<OrderId>,
 }
 
 impl Comparison {
-    /// Opens and locks the directories. Blocks for a time proportional to what they do not share.
+    /// Opens and locks the directories. Blocks for a time proportional to the number of records
+    /// that they do not share.
     ///
     /// # Errors
     /// There is only one directory, or one is in use, damaged or of another cluster.
@@ -82,13 +83,14 @@ impl Comparison {
         Ok(comparison)
     }
 
-    /// Each directory with the number of its history. The first of a history knows the most of it.
+    /// Returns each directory with the number of its history. Among the directories of one history,
+    /// the first has the most committed records.
     pub fn histories(&self) -> impl Iterator<Item = (usize, &Survivor)> {
         self.parts.iter().map(|part| part.history).zip(&self.directories.all)
     }
 
-    /// Puts each directory into the history that it shares the most with, among those that it does
-    /// not contradict.
+    /// Assigns each directory to a history that it does not contradict, or else to a new history.
+    /// If several histories fit, the one that shares the most records is chosen.
     fn group(&mut self) -> Result<(), Failure> {
         let mut common: Option<u64> = None;
         for survivor in &self.directories.all {
@@ -149,14 +151,14 @@ impl Comparison {
             let floor = self.floors.entry(series.code).or_default();
             *floor = later.lowest_floor(series.code, series.next_number()).max(*floor);
         }
-        // A floor at the end seals a series, as no floor does.
+        // A floor at the end of a series would retire the series. Giving no floor does the same.
         self.floors.retain(|code, floor| {
             all_series().all(|series| series.code != *code || *floor < series.end_number())
         });
         Ok(())
     }
 
-    /// Reads the events of one history after another. There are none if there is one history.
+    /// Returns the events, grouped by history. Returns nothing if there is only one history.
     pub fn events(&self) -> impl Iterator<Item = Result<Listed, Failure>> {
         let mut parts: Vec<_> = self
             .parts
@@ -208,7 +210,7 @@ impl Comparison {
         };
         for part in self.parts.iter().filter(|part| part.history != history) {
             let sales = part.sales.range((series, 0)..(series, numbers.end)).rev();
-            // Ends are exclusive, so a sale that ends at the first number has none of them.
+            // Ends are exclusive, so a sale that ends at `numbers.start` does not overlap.
             for (&(_, first), &(end, order)) in
                 sales.take_while(|(_, (end, _))| *end > numbers.start)
             {

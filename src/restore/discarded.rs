@@ -1,6 +1,7 @@
 //! Files that list the discarded writes: their audit lines, recovery receipts and payouts.
 //!
-//! They get their names only when the restore is about to finish, and never replace a file.
+//! The files have temporary names until the restore is about to finish. They never replace an
+//! existing file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -27,7 +28,7 @@ use tempfile::NamedTempFile;
 use super::evidence::is_executed;
 use super::transfers::Transfers;
 
-/// The files that were written. One that would be empty is left out.
+/// The paths of the files that were written. A file that would be empty is not written.
 #[derive(Debug, Clone, Default)]
 pub struct DiscardedFiles {
     pub records: Option<PathBuf>,
@@ -109,11 +110,11 @@ pub(super) struct DiscardedWrites {
     latest_sales: BTreeMap<OrderId, usize>,
     /// The positions of the sales whose payment turned out to be wrong.
     corrected_sales: BTreeSet<usize>,
-    /// Each with the position of its sale, unless that is kept.
+    /// Each stamping, with its sale's position in `sales`. A sale in the kept history has none.
     stampings: Vec<(LostStamping, Option<usize>)>,
-    /// The position in `stampings` of the latest that put each stamp on each document.
+    /// For each pair of a stamp and a document, the position of the latest entry in `stampings`.
     latest_stampings: BTreeMap<(SeriesCode, StampNumber, DocumentDigest), usize>,
-    /// Each with the position of its stamping, unless that is kept.
+    /// Each seal, with its stamping's position in `stampings`. A kept stamping has no position.
     seals: Vec<(SealedFile, Option<usize>)>,
     transfers: Transfers,
 }
@@ -139,8 +140,9 @@ impl DiscardedWrites {
         })
     }
 
-    /// An entry that may not be committed gets no receipt, because another may have its serials.
-    /// Its payouts are listed, because they are recorded after the transfer.
+    /// Lists a discarded record. An entry that is not known to be committed gets no receipt,
+    /// because a later leader may have sold its serials again. Its payouts are still listed,
+    /// because a payout is recorded only after the money was sent.
     pub(super) fn add(&mut self, record: &AuditRecord, bytes: &[u8], is_committed: bool) {
         self.records.add(render_line(bytes).map_err(io::Error::other));
         for AuditedCommand { command, reply, .. } in

@@ -1,5 +1,5 @@
 //! Events of a stopped node's history that concern buyers: sales, stampings, seals, voids and
-//! refunds. What a recovery put back has the events of the commands that it stands for.
+//! refunds. A recovery command that puts a lost write back yields the events of that write.
 
 use std::ops::Range;
 
@@ -90,7 +90,8 @@ impl Event {
         }
     }
 
-    /// Returns none for a refusal, a repetition, a drill's command, and one that no buyer sees.
+    /// Returns the events of a command. There are none if the command was refused or replayed,
+    /// belongs to a drill, or changes nothing that a buyer sees.
     fn caused_by(audited: &AuditedCommand) -> Vec<Self> {
         let (drill, command) = audited.command.in_ledger();
         if drill.is_some() || audited.reply.replayed {
@@ -219,7 +220,8 @@ impl Event {
             .and_then(|event| event.order.zip(event.serials))
     }
 
-    /// Like [`Self::caused_by`], with the facts that only earlier commands of `node` state.
+    /// Like [`Self::caused_by`], but looks up in `node` what the command itself does not state,
+    /// such as the order's account.
     pub(super) fn read(
         audited: &AuditedCommand,
         node: &StoppedNode,

@@ -1,7 +1,7 @@
 //! Evidence: the records that survive a disaster but are not kept, from whichever source.
 //!
-//! Several sources may hold the same record, so each counts once, by its hash. The hash also covers
-//! all earlier records, which is how a gap between two sources is found.
+//! Several sources may hold the same record, so records are deduplicated by their hash. Each record
+//! also names the hash of its predecessor, which reveals missing records between two sources.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -30,7 +30,7 @@ pub(super) struct RecordSource<'a> {
 }
 
 impl<'a> RecordSource<'a> {
-    /// A target holds only committed records.
+    /// Describes a backup target, which holds only committed records.
     pub(super) const fn target_of(cluster_id: &'a str) -> Self {
         Self { cluster_id, committed_index: u64::MAX }
     }
@@ -41,7 +41,7 @@ pub(super) struct Continuation {
     pub(super) records: Vec<Vec<u8>>,
     head: AuditHash,
     size_bytes: usize,
-    /// There are more than memory should hold.
+    /// Whether the records would exceed [`RECOVER_CONTINUATION_BYTES_MAX`].
     pub(super) is_too_long: bool,
 }
 
@@ -50,7 +50,7 @@ impl Continuation {
         Self { records: Vec::new(), head, size_bytes: 0, is_too_long: false }
     }
 
-    /// Returns whether the record is the next one, and is taken.
+    /// Appends the record if it follows the last one and fits. Returns whether it was appended.
     fn take(&mut self, record: &AuditRecord, bytes: &[u8], hash: AuditHash) -> bool {
         if record.previous != self.head {
             return false;
@@ -65,11 +65,11 @@ impl Continuation {
     }
 }
 
-/// A transfer to a buyer, and the command that records it, or its failure, again.
+/// A discarded transfer to a buyer, or its failure, with the command that records it again.
 pub(super) struct Returned {
     pub(super) payment: PaymentName,
     pub(super) reference: SettlementReference,
-    /// The amount that must be due, unless the command can pay a part.
+    /// The command is repeated only if exactly this amount is due. `None` allows any amount.
     pub(super) amount: Option<Rupiah>,
     pub(super) command: Command,
 }
@@ -80,33 +80,36 @@ pub(super) struct Evidence {
     cluster_id: String,
     seen: HashSet<[u8; 32]>,
     pub(super) discarded: Discarded,
-    /// Like `discarded`, but without gaps and floors, which no lease covers.
+    /// Like `discarded`, but ignores the numbers that gaps and floors skipped. Skipping needs no
+    /// lease, so only issued numbers are compared with the ceilings.
     pub(super) issued: Discarded,
-    /// A stamp was sold or used after the last `RecordRestore` that was noted.
+    /// Whether a stamp was sold or used after the last `RecordRestore` in the evidence.
     pub(super) has_issued_since_restore: bool,
     pub(super) entries: u64,
     /// The highest log index that the old cluster is known to have reached.
     pub(super) last_index: u64,
     /// The old cluster's earliest committed entry that is not kept.
     pub(super) first_committed: Option<LogPosition>,
-    /// The refusal of a floor, for each thing that could contradict one but cannot be read.
+    /// One error for each unreadable source. Such a source could contradict a floor, so the first
+    /// error is returned if the operator gives a floor that no lease proves.
     pub(super) unreadable: Vec<Failure>,
     pub(super) revocations: Vec<ClusterCommand>,
     pub(super) node_keys: DiscardedKeyHistory,
-    /// The committed `ReversePayment` commands whose money did not come back.
+    /// The committed `ReversePayment` commands, except those whose transfer failed later.
     pub(super) reversals: Vec<Returned>,
-    /// The same for payouts: a `RecordPayout`, or a `RecordLostPayout` for one by hand.
+    /// The committed payouts that were not undone later. An automatic payout is repeated as
+    /// `RecordPayout`, and a payout by hand as `RecordLostPayout`.
     pub(super) payouts: Vec<Returned>,
     /// The committed `FailTransfer` commands.
     pub(super) failures: Vec<Returned>,
-    /// The terms of each discarded restore. One from before feature level 2 has the defaults.
+    /// The terms of each discarded restore. A restore before feature level 2 has the default terms.
     pub(super) restores: Vec<RecoveryTerms>,
     /// The old cluster's latest known leases.
     pub(super) leases: SerialLeases,
     pub(super) members: BTreeSet<OldMember>,
-    /// `None` for a plan.
+    /// The files that list the discarded writes. A plan writes no files, and has `None`.
     pub(super) writes: Option<DiscardedWrites>,
-    /// `None` unless the history is to be kept up to its end.
+    /// Collects the records that extend the kept history. With `None`, they are discarded.
     pub(super) continuation: Option<Continuation>,
 }
 
@@ -115,7 +118,7 @@ impl Evidence {
         Self { cluster_id: cluster_id.to_owned(), ..Self::default() }
     }
 
-    /// Whether the record is kept, or has been noted.
+    /// Whether the record is in the kept history or already in the evidence.
     pub(super) fn knows(
         &self,
         kept: &Trail<'_>,
@@ -125,7 +128,7 @@ impl Evidence {
         Ok(self.seen.contains(&hash.0) || kept.has(index, hash)?)
     }
 
-    /// Takes note of every record of `trail` that is not kept.
+    /// Adds every record of `trail` that is not kept to the evidence.
     pub(super) fn read_trail(
         &mut self,
         kept: &Trail<'_>,
@@ -142,7 +145,7 @@ impl Evidence {
         Ok(())
     }
 
-    /// Takes note of consecutive records, none of which is kept.
+    /// Adds consecutive records, none of which is in the kept trail, to the evidence.
     pub(super) fn note_all(
         &mut self,
         records: &[Vec<u8>],
@@ -232,7 +235,7 @@ impl Evidence {
             }
             Command::Recovery(command) => {
                 if let RecoveryCommand::Begin(terms) = **command {
-                    // It belongs to the `RecordRestore` before it.
+                    // These terms replace the defaults that the preceding `RecordRestore` added.
                     self.restores.pop_if(|last| *last == RecoveryTerms::default());
                     self.restores.push(terms);
                 }
@@ -383,12 +386,12 @@ impl Evidence {
         }
     }
 
-    /// Takes note of a restore of which nothing is known, not even the id of its cluster.
+    /// Records that a restore took place of which nothing is known, not even its cluster id.
     pub(super) fn note_unknown_restore(&mut self) {
         self.restores.push(RecoveryTerms { needs_new_key: true, ..RecoveryTerms::default() });
     }
 
-    /// Takes note of records that exist or existed, but cannot be read.
+    /// Records that part of a history cannot be read, so that no floor can be checked against it.
     pub(super) fn note_unreadable(&mut self, cause: &str) {
         let message = format!("a floor cannot be checked, because {cause}");
         self.unreadable.push(Failure::new(
@@ -420,7 +423,8 @@ mod tests {
 
     use super::*;
 
-    /// As a lost payout it would be a settlement by hand, and the link's key would be used again.
+    /// `RecordLostPayout` would record a settlement by hand, and the payout link's idempotency key
+    /// would then be used again.
     #[test]
     fn payout_of_an_attempt_is_repeated_unchanged() {
         let payment = PaymentName {

@@ -1,8 +1,8 @@
 //! Restore from a backup and the archived records after it.
 //!
-//! The ledger starts from the files of a verified backup, if there is one, and replays the rest.
-//! A backup contains the whole audit trail, so it can also be replayed from the start, and up to a
-//! recovery point that lies before it.
+//! The new ledger starts from the files of a verified backup, if there is one, and the later
+//! records are replayed. A backup contains the whole audit trail. So the replay can also start at
+//! the first record, and can stop at a recovery point that is older than the backup.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -96,7 +96,7 @@ pub async fn restore_with(
             "warning: {dir} has later entries than the target, which `stampede recover` would keep"
         ));
     }
-    // It holds the ledger open.
+    // The trail holds the ledger open, and `finish` must close the ledger.
     drop(kept);
     let mut restored = rebuild.finish(inquiry).await?;
     restored.loss.started_from = started_from;
@@ -122,8 +122,9 @@ async fn open_survivors(dirs: &[PathBuf], cluster_id: &str) -> Result<Directorie
     }
 }
 
-/// Brings the ledger to the backup's state or to the recovery point, and notes the backup's later
-/// records. Also returns the id of the verified backup that it started from.
+/// Brings the ledger to the backup's state, or to the recovery point if that is earlier. The
+/// backup's records after the recovery point become evidence. Also returns the id of the verified
+/// backup from which the replay started, if any.
 async fn read_backup<'a>(
     source: &Source<'_>,
     mut rebuild: Rebuild<'a>,
@@ -181,7 +182,8 @@ async fn read_backup<'a>(
     }
     drop(trail);
     drop(ledger);
-    // The evidence may need the room. What stays is removed with the scratch folder.
+    // Free the disk space, because more backups may be fetched as evidence. If this fails, the
+    // files are removed later with the scratch folder.
     let _harmless = [files, base_files].map(std::fs::remove_dir_all);
     Ok((rebuild, base.map(|base| base.id)))
 }
@@ -203,7 +205,7 @@ async fn fetch(
 /// Returns the newest verified backup whose state is in `trail`, at or before the recovery point.
 async fn newest_base(source: &Source<'_>, trail: &Trail<'_>) -> Result<Option<Backup>, Failure> {
     let mut candidates = verified::backups(source.target).await?;
-    // Of two with one state, the source needs no second transfer.
+    // If two backups have the same state, prefer the source, which is already fetched.
     candidates
         .sort_by_key(|backup| (backup.manifest.state.log_index, backup.id == source.backup.id));
     for candidate in candidates.into_iter().rev() {
@@ -218,8 +220,8 @@ async fn newest_base(source: &Source<'_>, trail: &Trail<'_>) -> Result<Option<Ba
     Ok(None)
 }
 
-/// Checks the files of a verified backup. The replay has vouched for its digest, which does not
-/// cover the indexes.
+/// Checks the files of a verified backup, including their indexes. The earlier verification
+/// confirmed the backup's digest, but the digest does not cover the indexes.
 async fn check_base(
     target: &Target,
     base: &Backup,

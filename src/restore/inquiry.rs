@@ -1,5 +1,5 @@
-//! Search for everything that a restore can reach: its targets, the lease logs that they lead to,
-//! the earlier restores in those, and the old members.
+//! Search for all the evidence that a restore can reach: the backup targets, their lease logs, the
+//! earlier restores that the logs record, and the old cluster's members.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -28,12 +28,13 @@ pub(super) struct Inquiry<'a> {
     pub(super) options: &'a Options,
     pub(super) observer: &'a dyn Observer,
     pub(super) evidence: Evidence,
-    /// Earlier restores that never ran: by the operator's word, or because they did not finish.
+    /// The ids of earlier restores whose clusters never ran. Either the operator says so, or the
+    /// restore did not finish.
     pub(super) unused_restores: Vec<String>,
-    /// The old data directories that are read, and the earlier restores that have marked them.
+    /// The old data directories that are read.
     survivors: Vec<PathBuf>,
     survivor_restores: Vec<RestoreRecord>,
-    /// The targets that were given for the old cluster, and those of the marks in its directories.
+    /// The targets that the operator named, and the targets that `survivor_restores` name.
     given: Vec<Location>,
     visited: Vec<Location>,
     /// The last log index of each archive, when it was first seen.
@@ -63,7 +64,7 @@ impl<'a> Inquiry<'a> {
         Ok(Target::open(location)?.with_identities(self.options.identities.clone()))
     }
 
-    /// Reads the marks in an old data directory. It must precede [`Self::follow_leases`].
+    /// Reads the restore records in an old data directory. Call it before [`Self::follow_leases`].
     pub(super) fn read_marks(&mut self, dir: &Path) {
         self.survivors.push(dir.to_owned());
         match survivor_restores::read(dir) {
@@ -85,7 +86,8 @@ impl<'a> Inquiry<'a> {
         }
     }
 
-    /// Notes where an archive ends, for [`Self::check_stopped`]. Returns whether it has a segment.
+    /// Remembers where the target's archive ends, so that [`Self::check_stopped`] can tell whether
+    /// it has grown. Returns whether the archive has a segment.
     pub(super) async fn watch(&mut self, target: &Target) -> Result<bool, Failure> {
         let end = archive_end(target).await?;
         let location = absolute(target.location());
@@ -95,7 +97,7 @@ impl<'a> Inquiry<'a> {
         Ok(end.is_some())
     }
 
-    /// Reads a target that the operator has named. It must be the old cluster's.
+    /// Reads a target that the operator has named. Fails unless the old cluster owns the target.
     pub(super) async fn read_given(
         &mut self,
         target: &Target,
@@ -150,7 +152,8 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Reads the lease logs, and the history of every target that they lead to. The logs are read
-    /// once more at the end, because a mark must follow the record that was read.
+    /// again at the end, because the restore record can be appended only to a log that has not
+    /// changed since it was read.
     pub(super) async fn follow_leases(
         &mut self,
         own_target: Option<&Location>,
@@ -212,7 +215,8 @@ impl<'a> Inquiry<'a> {
             history.read(&mut its_own).await?;
             return check_unused(&its_own, &history);
         }
-        // The restore that made the old cluster has taken account of all clusters before it.
+        // Skip the old cluster's predecessors. The restore that made the old cluster has already
+        // accounted for their sales.
         let is_earlier = self
             .earlier_restores(chain)
             .iter()
@@ -264,7 +268,8 @@ impl<'a> Inquiry<'a> {
         let restores = self.earlier_restores(chain);
         let is_unused = |it: &RestoreRecord| self.unused_restores.contains(&it.cluster_id);
         let mut doubt = chain.proof().err().map(|doubt| doubt.to_string());
-        // Its first lease rests on floors that the operator may now want to correct.
+        // The first lease of an unused, unproven restore rests on the operator's floors. The
+        // operator may be repeating the restore to correct those floors.
         if let Some(unused) =
             restores.iter().find(|restore| is_unused(restore) && !restore.was_proven)
         {
@@ -283,7 +288,8 @@ impl<'a> Inquiry<'a> {
                 format!("no lease log knows the earlier restore {}", unlogged.cluster_id)
             });
         }
-        // A cluster kept to its leases if the restore after it could prove them.
+        // An earlier restore's sales are bounded only if every later restore, including this one,
+        // had proven ceilings.
         let is_bounded = |nth: usize| {
             doubt.is_none() && restores[nth + 1..].iter().all(|later| later.was_proven)
         };
@@ -355,11 +361,13 @@ impl<'a> Inquiry<'a> {
         Ok(())
     }
 
-    /// A cluster of release 0.3.0 has no heartbeat, and shows itself only in this way.
+    /// Checks that no archive has grown. A cluster of release 0.3.0 writes no heartbeat, so a
+    /// growing archive is its only sign of life in the target.
     async fn check_archives_stopped(&self) -> Result<(), Failure> {
         for (location, before) in &self.archives {
             let target = self.open(location)?;
-            // A small restore ends before a running cluster writes its next segment.
+            // Wait until the next segment is overdue. A small restore could otherwise end before a
+            // running cluster writes that segment.
             let written_at =
                 archive::last_written_at(&target, RESTORE_ARCHIVE_SEGMENTS_TIMED).await?;
             tokio::time::sleep(until_overdue(&written_at, clock::unix_ms())).await;
@@ -374,7 +382,7 @@ impl<'a> Inquiry<'a> {
         Ok(())
     }
 
-    /// Points out a configuration that an old cluster or an earlier restore had too.
+    /// Warns if the new node reuses an old cluster's target or an earlier restore's members.
     pub(super) fn warn_of_configuration(&self, node: &NewNode, chain: &Chain) {
         if let Some(own) = node
             .backup_target
@@ -408,7 +416,7 @@ impl<'a> Inquiry<'a> {
     }
 }
 
-/// The lease logs name a folder by its absolute path.
+/// Makes a folder's path absolute, so that it can be compared with the paths in the lease logs.
 fn absolute(location: &Location) -> Location {
     match location {
         Location::Folder(path) => {
@@ -434,8 +442,8 @@ async fn archive_end(target: &Target) -> Result<Option<u64>, Failure> {
     Ok(archive::segments(target).await?.iter().map(|segment| segment.last_index).max())
 }
 
-/// Returns the time until an archive with segments of these times has missed two intervals. An idle
-/// cluster skips intervals, so the shortest distance counts.
+/// Returns the time until the archive has gone two intervals without a new segment. The interval is
+/// estimated as the shortest time between two segments, because an idle cluster skips intervals.
 fn until_overdue(written_at_ms: &[u64], now_ms: u64) -> Duration {
     let interval_ms =
         written_at_ms.windows(2).map(|pair| pair[0].abs_diff(pair[1])).min().unwrap_or_default();
@@ -447,7 +455,7 @@ fn until_overdue(written_at_ms: &[u64], now_ms: u64) -> Duration {
         .min(RESTORE_ARCHIVE_WAIT_MAX)
 }
 
-/// Refuses the word that a restore was unused, if its own records have a sale or a stamping.
+/// Refuses `--unused-restore` for a cluster whose own records show a sale or a stamping.
 fn check_unused(its_own: &Evidence, history: &TargetHistory<'_>) -> Result<(), Failure> {
     if !its_own.has_issued_since_restore {
         return Ok(());

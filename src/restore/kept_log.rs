@@ -31,12 +31,13 @@ impl<'a> KeptLog<'a> {
         Self { holder, state: holder.node.committed.clone(), tail: Vec::new() }
     }
 
-    /// Keeps the most up-to-date log as far as a majority of the voters supports it.
+    /// Chooses the most up-to-date log, and keeps its entries up to [`supported_end`].
     pub(super) fn choose(survivors: &'a Survivors) -> Result<Self, Failure> {
         let best = survivors.best();
         let holder = most_up_to_date(survivors)?;
         let log = holder.trail(holder.end());
-        // Without a tail there is nothing to choose, and one on another branch was replaced.
+        // Keep only the committed entries if the log has no tail. Do the same if the log lacks the
+        // last committed entry, because a later leader has then replaced its tail.
         if holder.node.last_index() <= best.committed_index()
             || !log.has(best.committed_index(), best.node.committed.meta.audit_head)?
         {
@@ -54,15 +55,17 @@ impl<'a> KeptLog<'a> {
         self.holder.trail(self.state.position().index + 1)
     }
 
-    /// Whether the tail may have been replaced. `other` is the first committed entry that neither
-    /// is in this log nor continues it.
+    /// Whether a later leader may have replaced the tail. `other` is the first committed entry that
+    /// is not in this log and does not continue this log.
     pub(super) fn is_in_doubt(&self, other: LogPosition) -> bool {
         let last = self.state.position();
         if other.index > last.index {
-            // The records in between are missing. A leader never replaces its own entries.
+            // The records between `last` and `other` are missing. The tail is safe only if both
+            // have the same term, because a leader never replaces its own entries.
             return other.term != last.term;
         }
-        // A history that parts before the tail is a fork, which the operator gives up.
+        // Only a difference within the tail counts. A history that differs before the tail is the
+        // other side of a fork, which the operator discards.
         other.index > last.index - self.tail.len() as u64
     }
 }
@@ -82,8 +85,9 @@ fn most_up_to_date(survivors: &Survivors) -> Result<&Survivor, Failure> {
     Ok(most)
 }
 
-/// Returns the index after the last entry of `holder` that is committed, or that a majority of the
-/// voters at that entry holds or could elect.
+/// Returns the index after the last entry of `holder` that is safe to keep. An entry is safe if it
+/// is committed, if a majority of the voters holds it, or if a majority could elect `holder`. The
+/// voters are those of the membership at that entry.
 fn supported_end(survivors: &Survivors, holder: &Survivor) -> Result<u64, Failure> {
     let electors = electors(survivors, holder)?;
     let shared = shared_by_node(survivors, holder)?;
@@ -100,7 +104,8 @@ fn supported_end(survivors: &Survivors, holder: &Survivor) -> Result<u64, Failur
         let Some(voters) = &membership else { continue };
         let elects = |node_id: u64| electors.contains(&node_id);
         let holds = |node_id: u64| shared.get(&node_id).is_some_and(|until| index < *until);
-        // The two do not add up: an old copy may hold an entry that its node replaced later.
+        // Each majority must stand alone. A mix of both kinds of node proves nothing, because an
+        // old copy of a directory may hold an entry that its node replaced later.
         if is_majority(voters, elects) || is_majority(voters, holds) {
             end = index + 1;
         }
@@ -108,19 +113,20 @@ fn supported_end(survivors: &Survivors, holder: &Survivor) -> Result<u64, Failur
     Ok(end)
 }
 
-/// Returns the index before which each node has the entries of `holder`.
+/// Returns, by node id, how many entries of the log of `holder` that node has too.
 fn shared_by_node(survivors: &Survivors, holder: &Survivor) -> Result<BTreeMap<u64, u64>, Failure> {
     let mut shared = BTreeMap::new();
     for survivor in survivors.all() {
         let until = holder.overlap(survivor)?.shared;
-        // Several directories may be copies of one node's.
+        // Several directories may be copies from the same node.
         let known = shared.entry(survivor.node.identity.node_id).or_insert(until);
         *known = until.max(*known);
     }
     Ok(shared)
 }
 
-/// Returns the nodes that could vote for `holder`, by all the evidence that a start would find.
+/// Returns the nodes that could vote for `holder`. A node is left out if its log may have lost
+/// entries that matter, according to the evidence that a starting node checks.
 fn electors(survivors: &Survivors, holder: &Survivor) -> Result<BTreeSet<u64>, Failure> {
     let term = last_term(holder)?;
     let directories = survivors.directories();
@@ -130,7 +136,8 @@ fn electors(survivors: &Survivors, holder: &Survivor) -> Result<BTreeSet<u64>, F
         let Some(integrity) = directories.integrity_in(&survivor.dir) else { continue };
         let is_log_trusted = match survivor.node.log_condition() {
             LogCondition::Whole => true,
-            // Releases that wrote no mark did not record their starts either.
+            // A missing log mark is harmless only if an older release wrote the directory. Such a
+            // release did not record its starts either.
             LogCondition::Unmarked => integrity.starts.is_empty(),
             LogCondition::Torn { term: reached } => reached <= term,
             LogCondition::LostWrites | LogCondition::Unreadable => false,
@@ -152,7 +159,8 @@ fn electors(survivors: &Survivors, holder: &Survivor) -> Result<BTreeSet<u64>, F
     Ok(electors)
 }
 
-/// Whether `mark` knows of an entry or a start that its member's directory lacks.
+/// Whether a peer's copy of a member's log mark shows an entry or a start that the member's own
+/// directory lacks.
 fn reveals_old_copy(mark: &MemberMark, entries: u64, starts: &[u64]) -> bool {
     let would_be_listed = starts.first().is_some_and(|oldest| mark.start > *oldest);
     mark.entries > entries || (would_be_listed && !starts.contains(&mark.start))
@@ -173,7 +181,7 @@ fn may_have_lost_later_term(integrity: &Integrity, term: u64) -> bool {
     !is_only_torn || !had_a_mark || repair.term > term
 }
 
-/// Whether the nodes that count are a majority of each set of voters.
+/// Whether `counts` is true for a majority of each set of voters.
 pub(super) fn is_majority(membership: &Membership, counts: impl Fn(u64) -> bool) -> bool {
     membership.voter_sets.iter().all(|set| {
         let counted = set.node_ids.iter().filter(|node_id| counts(**node_id)).count();

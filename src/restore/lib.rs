@@ -5,8 +5,8 @@
 //! 1. The kept history goes into the data directory of one new node (`rebuild`).
 //! 2. Every other record that can be reached becomes `evidence`, which the `inquiry` collects from
 //!    targets, survivors, lease logs and earlier restores.
-//! 3. The gaps and the terms of the recovery follow from it (`loss`).
-//! 4. The targets are marked, and only then does the directory become usable.
+//! 3. The evidence decides the gaps and the terms of the recovery (`loss`).
+//! 4. A restore record is written to each target. Only then does the directory become usable.
 //!
 //! `docs/operate/disaster-recovery.md` has the procedure.
 
@@ -44,10 +44,10 @@ use stampede_storage::proto::MemberNode;
 
 use self::old_members::MemberProbe;
 
-/// For each series that is not to be sealed, the first number to issue.
+/// For each series that is not to be retired, the first number to issue.
 pub type Floors = BTreeMap<SeriesCode, u64>;
 
-/// A question that shows the loss to the operator. An error cancels the restore.
+/// A callback that asks the operator to accept the loss. An error cancels the restore.
 pub type Confirmation = fn(&Loss) -> Result<(), Failure>;
 
 /// The operator's choices, which both commands share.
@@ -60,9 +60,9 @@ pub struct Options {
     pub unused_restores: Vec<String>,
     /// The old cluster may have sold above the ceilings in its targets.
     pub distrusts_leases: bool,
-    /// It is asked before any target is marked, but not for a rehearsal.
+    /// Called before any restore record is written. A rehearsal does not call it.
     pub confirmation: Option<Confirmation>,
-    /// `None` puts it into the new data directory.
+    /// The file that lists the discarded records. By default it is in the new data directory.
     pub discarded_file: Option<PathBuf>,
     pub identities: Identities,
 }
@@ -81,7 +81,7 @@ pub struct NewNode {
     members: Vec<MemberNode>,
     keys: KeyRing,
     backup_target: Option<Location>,
-    /// The size of its first lease, if it has serial leases.
+    /// The size of the new cluster's first lease, or `None` if serial leases are off.
     lease_stamps: Option<u64>,
     probe: MemberProbe,
 }
@@ -107,7 +107,7 @@ impl NewNode {
             cluster_name: config.cluster.name.clone(),
             members,
             keys: node::read_keys(config)?,
-            // The configuration is validated, so only an empty target fails.
+            // The configuration is validated, so parsing fails only if no target is set.
             backup_target: config.backup.target.parse().ok(),
             lease_stamps: config.backup.serial_leases.then_some(config.backup.lease_stamps_min),
             probe: MemberProbe::of(config),

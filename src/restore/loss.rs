@@ -19,19 +19,20 @@ use super::{Floors, Options};
 
 /// The findings in the lease logs.
 pub(super) struct Leases {
-    /// Every series that they know, oldest first.
+    /// Every series in the lease logs, oldest first, with its ceiling.
     pub(super) ceilings: Vec<(SeriesTerms, u64)>,
-    /// Why the ceilings are not proven.
+    /// Why the ceilings are not proven. `None` means that they are.
     pub(super) doubt: Option<String>,
     pub(super) knows_all_series: bool,
     /// The restores since the old cluster was made, without the unused ones.
     pub(super) earlier: Vec<RestoreRecord>,
-    /// The ids of those whose sales neither a lease bounds nor an archive shows.
+    /// The ids of the earlier restores whose sales are unknown: no lease bounds the sales, and no
+    /// archive lists them.
     pub(super) unknown_restores: Vec<String>,
 }
 
 impl Leases {
-    /// The findings without any target.
+    /// Returns the findings of a restore that has read no target.
     pub(super) fn none() -> Self {
         let doubt = Some(Doubt::NoLease.to_string());
         Self {
@@ -43,7 +44,7 @@ impl Leases {
         }
     }
 
-    /// A series that is not listed never had a lease.
+    /// Returns 0 for a series that is not listed, because such a series never had a lease.
     fn ceiling(&self, series: SeriesCode) -> u64 {
         self.ceilings
             .iter()
@@ -69,11 +70,11 @@ pub struct Loss {
     pub terms: RecoveryTerms,
     /// The ids of the clusters that earlier restores made of this history.
     pub earlier_restores: Vec<String>,
-    /// Those of them that may have sold any series.
+    /// The earlier restores whose sales are unknown. Their clusters may have sold any series.
     pub unknown_restores: Vec<String>,
-    /// The discarded revocations, which are repeated.
+    /// The revocations in the discarded records. The restore repeats them.
     pub revocations: Vec<ClusterCommand>,
-    /// Empty for a plan, as are the next two.
+    /// The lists of discarded writes. A plan leaves this, `recorded_in` and `started_from` empty.
     pub files: DiscardedFiles,
     pub recorded_in: Vec<String>,
     /// The verified backup whose files became the ledger.
@@ -143,7 +144,7 @@ impl Loss {
         })
     }
 
-    /// Returns what the end of a gap rests on.
+    /// Returns what decided the end of a gap. The value `sealed` means that the series is retired.
     pub fn basis(&self, gap: &SeriesGap) -> &'static str {
         match (self.floored.contains(&gap.series), &self.doubt) {
             (true, _) => "floor",
@@ -168,14 +169,15 @@ fn wrong_floor(error: FloorError) -> Failure {
     Failure::new(Code::RefusedForSafety, error.to_string(), next)
 }
 
-/// Describes a record that contradicts the lease log. `sealed` has every series.
+/// Describes a recorded sale above its series' ceiling, which would disprove the lease log.
+/// `full_gaps` has a gap for every series.
 fn sale_above_ceiling(
     sealed: &[SeriesGap],
     kept: &Committed,
     evidence: &Evidence,
     leases: &Leases,
 ) -> Option<String> {
-    // A number that only a gap has passed was not issued, and needed no lease.
+    // Step back over trailing gaps. Their numbers were skipped, not issued, and needed no lease.
     let issued_end = |series: &Series| {
         let end =
             series.gaps.iter().rev().fold(series.next_number(), |end, gap| {
@@ -187,7 +189,8 @@ fn sale_above_ceiling(
         let end = evidence
             .issued
             .lowest_floor(gap.series, kept.series.get(&gap.series).map_or(0, issued_end));
-        // Both are exclusive. A series that is used up has nothing left to sell twice.
+        // `end` and the ceiling are both exclusive. A sold-out series is ignored, because it has
+        // nothing left to sell twice.
         end > leases.ceiling(gap.series) && gap.gap.first < gap.gap.end
     });
     above.map(|gap| {
@@ -195,7 +198,7 @@ fn sale_above_ceiling(
     })
 }
 
-/// Returns the floors that proven ceilings give. The operator may only raise one.
+/// Returns the floors that follow from proven ceilings. The operator may only raise such a floor.
 fn leased_floors(
     sealed: &[SeriesGap],
     discarded: &Discarded,
@@ -219,7 +222,7 @@ fn leased_floors(
                     "leave out --floor: the lease gives a proven one",
                 ));
             }
-            // A series without a floor is sealed.
+            // A series that was leased up to its end gets no floor, and so is retired.
             None if lowest < gap.end => _ = floors.insert(*series, lowest),
             Some(_) | None => {}
         }
@@ -227,7 +230,8 @@ fn leased_floors(
     Ok(floors)
 }
 
-/// Returns the operator's floors, unless something stands against any such promise.
+/// Returns the operator's floors. Fails if some evidence is unreadable, or if a floor is not above
+/// the floor of an earlier restore.
 fn promised_floors(
     sealed: &[SeriesGap],
     evidence: &Evidence,
@@ -243,7 +247,7 @@ fn promised_floors(
             .earlier
             .iter()
             .filter_map(|restore| Some((*restore.floors.get(series.as_str())?, restore)));
-        // An earlier restore has issued its own floor first.
+        // An equal floor is too low as well: it is the first number that the earlier cluster sold.
         if let Some((theirs, restore)) =
             began_at.max_by_key(|(theirs, _)| *theirs).filter(|(theirs, _)| floor <= theirs)
         {
@@ -262,8 +266,8 @@ fn promised_floors(
     Ok(given.clone())
 }
 
-/// Another history may have opened a series under a key that the kept one has replaced. It cannot
-/// be opened again, so it stays unknown, and its codes verify as `gap`.
+/// Drops each series that another history opened under a key that the kept history has replaced.
+/// Such a series cannot be opened again, so it stays unknown, and its codes verify as `gap`.
 fn drop_series_of_replaced_keys(
     gaps: &mut Vec<SeriesGap>,
     kept_keys: &[KeyCheck],
@@ -288,7 +292,8 @@ fn drop_series_of_replaced_keys(
     Ok(())
 }
 
-/// A doubt of any earlier restore, kept or discarded, is still a doubt.
+/// Returns the terms of the recovery. They inherit the restrictions of every earlier restore, kept
+/// or discarded, because restoring again does not reveal what was unknown then.
 fn terms(
     kept: &Committed,
     evidence: &Evidence,
@@ -319,7 +324,8 @@ fn terms(
     }
 }
 
-/// A key that only the discarded records created does not exist, and cannot be revoked.
+/// Whether the revocation can be repeated on the kept state. An API key cannot be revoked if it is
+/// revoked already, or if only the discarded records created it.
 fn applies_to(kept: &Committed, revocation: &ClusterCommand) -> bool {
     let ClusterCommand::ChangeAccess { change: AccessChange::RevokeKey { id }, .. } = revocation
     else {

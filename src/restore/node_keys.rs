@@ -1,7 +1,8 @@
-//! Refusals of removed nodes' keys that a restore would undo.
+//! Revocation of removed nodes' keys, which a restore would otherwise make valid again.
 //!
-//! No command states them: they follow from the recorded keys and the membership. So the discarded
-//! changes of both are replayed on the kept state, and each resulting refusal becomes a revocation.
+//! No command refuses such a key. The refusal follows from the recorded keys and the membership. So
+//! the discarded changes of keys and members are replayed on the kept state, and each key that ends
+//! up refused is revoked.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,7 @@ enum Step {
     Restored,
 }
 
-/// By cluster id and log index, because sources arrive in any order.
+/// The discarded steps, sorted by cluster id and log index because sources are read in any order.
 #[derive(Debug, Default)]
 pub(super) struct DiscardedKeyHistory(BTreeMap<String, BTreeMap<u64, Step>>);
 
@@ -31,7 +32,7 @@ impl DiscardedKeyHistory {
                 if let Some(ClusterCommand::ChangeAccess { change, .. }) = batch.cluster
                     && let AccessChange::NodeKey(change) = change
                 {
-                    // A revocation is repeated like any other.
+                    // A change that no node presented is a revocation, which `Evidence` collects.
                     let Some(_) = change.presented_by else { return };
                     Step::Presented(change)
                 } else if commands.iter().any(|it| it.reply.outcome == Outcome::RestoreRecorded) {
@@ -57,7 +58,7 @@ impl DiscardedKeyHistory {
             let mut members = kept_members;
             for step in steps.values() {
                 match step {
-                    // At time 0 no key is dropped for its expiry.
+                    // Time 0 keeps `apply` from dropping expired keys.
                     Step::Presented(change) => keys.apply(*change, LedgerTime(0)),
                     Step::Members(nodes) => members = nodes.as_slice(),
                     Step::Restored => keys.forget_members(),

@@ -1,7 +1,7 @@
-//! Check that no old member is running, because a restore must not double a live cluster.
+//! Check that no old member is running, because two live clusters would sell the same serials.
 //!
-//! Silence proves nothing, so this only catches the mistake that can be seen. The marks in the
-//! targets stop a cluster that could not be reached.
+//! A member that does not respond may still be running, so this check can miss a live cluster. Such
+//! a cluster halts when it finds the restore record in its target.
 
 use std::collections::BTreeSet;
 
@@ -44,14 +44,14 @@ impl OldMember {
 
 /// The ways in which the new node can call the old ones.
 pub(super) struct MemberProbe {
-    /// The old cluster may have been at another stage of its move to TLS, so both are tried.
+    /// TLS and plaintext are both tried, because the old cluster may have used either.
     dialers: Vec<Dialer>,
     /// Peer addresses, each with the address that this node dials instead.
     dialled: Vec<(String, String)>,
 }
 
 impl MemberProbe {
-    /// The node's certificates need not exist yet.
+    /// Builds the probe. It uses only plaintext if the node's certificates do not exist yet.
     pub(super) fn of(config: &Config) -> Self {
         let certificates =
             config.security.tls_dir.as_deref().and_then(|folder| tls_dir::of_node(folder).ok());

@@ -1,7 +1,7 @@
 //! Replay of a history into a new data directory, and the entries that start the new cluster.
 //!
-//! Each replayed entry writes its audit record again. The hash of the last one equals that of its
-//! source only if all records so far are equal, so one comparison verifies a whole page.
+//! Replaying an entry writes its audit record again. Each record contains the hash of its
+//! predecessor, so comparing the last record's hash with the source verifies a whole page.
 
 use std::path::Path;
 
@@ -37,12 +37,12 @@ use super::{Loss, NewNode, Restored};
 pub enum RestorePoint {
     End,
     Index(u64),
-    /// The last one whose ledger time is not later.
+    /// The last record whose ledger time is at or before this time.
     Time(LedgerTime),
 }
 
 impl RestorePoint {
-    /// Indexes and ledger times never fall, so the kept records are a prefix.
+    /// Whether a record is kept. Indexes and ledger times never fall, so kept records are a prefix.
     pub(super) fn keeps(self, log_index: u64, ledger_time: LedgerTime) -> bool {
         match self {
             Self::End => true,
@@ -60,7 +60,7 @@ pub(super) struct Rebuild<'a> {
 }
 
 impl<'a> Rebuild<'a> {
-    /// Also has `inquiry` list the discarded writes.
+    /// Creates the new data directory, and gives `inquiry` the files for the discarded writes.
     pub(super) fn start(
         node: &'a NewNode,
         point: RestorePoint,
@@ -81,7 +81,7 @@ impl<'a> Rebuild<'a> {
         Ok(Self { node, dir, point, has_passed_point: false })
     }
 
-    /// Takes the checked ledger in `files` for the start of the history.
+    /// Adopts the checked ledger in `files`, so that the replay continues from its state.
     pub(super) fn start_from(self, files: &Path) -> Result<Self, Failure> {
         Ok(Self { dir: self.dir.start_from(files).map_err(failure)?, ..self })
     }
@@ -176,7 +176,8 @@ impl<'a> Rebuild<'a> {
         Ok(Committed { meta: self.meta(), totals: view.totals().map_err(failure)?, series })
     }
 
-    /// Completes the inquiry, appends the restore, marks the targets, and completes the directory.
+    /// Completes the inquiry, appends the restore's entries, writes the restore records, and makes
+    /// the directory usable.
     pub(super) async fn finish(self, mut inquiry: Inquiry<'_>) -> Result<Restored, Failure> {
         let (mut loss, chain) = self.decide(&mut inquiry).await?;
         if !loss.terms.is_rehearsal
@@ -266,7 +267,8 @@ impl<'a> Rebuild<'a> {
         if !Bug::RestoreSkipsSerialRule.is_active() {
             self.append_commands(term, &loss.commands).await?;
         }
-        // A hold would refuse a failure or a reversal, and a lost payout needs the recovery.
+        // Failed transfers and reversals go before `Begin`, because a ledger that holds traffic
+        // refuses them. Lost payouts go after `Begin`, because only a recovery accepts them.
         for failed in evidence.failures.iter().filter(|_| has_recovery_rules()) {
             self.repeat_if_kept(term, failed).await?;
         }
@@ -285,8 +287,9 @@ impl<'a> Rebuild<'a> {
         Ok(restored_at_index)
     }
 
-    /// Repeats a discarded command that paid a refund which is due again, so that it is not paid
-    /// twice. The kept ledger may refuse it, and it is then only listed.
+    /// Repeats a discarded transfer if the kept ledger shows its refund as due, so that the refund
+    /// is not paid twice. If the ledger refuses the command, the transfer remains only in the lists
+    /// of discarded writes.
     async fn repeat_if_due(&self, term: u64, returned: &Returned) -> Result<(), Failure> {
         let Returned { payment, amount, command, .. } = returned;
         let refund = self.dir.ledger().view().refund(payment).map_err(failure)?;
@@ -331,7 +334,7 @@ impl<'a> Rebuild<'a> {
         Ok(())
     }
 
-    /// Appends an entry of the restore, none of which may be refused.
+    /// Appends an entry of the restore. Fails if the ledger refuses any of the entry's commands.
     async fn append(&self, term: u64, body: EntryBody) -> Result<(), Failure> {
         let position = LogPosition { term, index: self.end() };
         let replies = self
@@ -346,7 +349,7 @@ impl<'a> Rebuild<'a> {
             .find(|reply| matches!(reply.outcome, Outcome::Refused(_)))
         {
             Some(refused) => format!("{:?}", refused.outcome),
-            // A cluster command has no reply.
+            // A cluster command has no reply, so its outcome is read from the audit record.
             None => {
                 let record =
                     decode_audit_record(&self.trail().page(position.index)?[0]).map_err(failure)?;
@@ -389,7 +392,8 @@ impl<'a> Rebuild<'a> {
     }
 }
 
-/// It is false only in a process that stands in for an older program.
+/// Whether this program has feature level 2. It lacks the level only when it simulates an older
+/// one.
 fn has_recovery_rules() -> bool {
     supported_level() >= FeatureLevel::TWO
 }

@@ -1,5 +1,5 @@
-//! Marks in the data directories that a restore has read. They show it to a later restore from the
-//! same directories, also if the cluster has no backup target.
+//! Restore records in the data directories that a restore has read. A later restore from the same
+//! directories learns of the earlier restore from them, even if there is no backup target.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
@@ -21,7 +21,8 @@ pub(super) fn read(dir: &Path) -> Result<Vec<RestoreRecord>, String> {
     })
 }
 
-/// Durably adds a restore. An unreadable file stays as it is, because it is a warning too.
+/// Durably adds a restore record. An unreadable file is not overwritten, because it still warns
+/// later restores that an unknown restore took place.
 pub(super) fn add(dir: &Path, mark: &RestoreRecord) -> Result<(), String> {
     let mut marks = read(dir)?;
     marks.push(mark.clone());

@@ -44,14 +44,15 @@ impl Survivor {
 
 /// Locked data directories of one cluster, whatever their histories.
 pub struct Directories {
-    /// The first knows the most.
+    /// Sorted so that the first directory has the most committed entries.
     pub all: Vec<Survivor>,
-    /// The `INTEGRITY` file of each. An unreadable one does not prevent a recovery that seals.
+    /// The `INTEGRITY` file of each directory. If one is unreadable, a recovery can still retire
+    /// the series.
     pub integrity: Vec<(PathBuf, Result<Integrity, StorageError>)>,
 }
 
 impl Directories {
-    /// Leaves out repetitions. A directory that is named twice would fail on its own lock.
+    /// Removes duplicates, because opening a directory twice would fail on its lock.
     pub(super) fn distinct(dirs: &[PathBuf]) -> Vec<&PathBuf> {
         let mut seen = BTreeSet::new();
         dirs.iter().filter(|dir| seen.insert(canonical(dir))).collect()
@@ -110,7 +111,7 @@ impl Directories {
         self.halts().find(|(_, halt)| halt.cause() == HaltCause::Nodes)
     }
 
-    /// Whether no node knew of a fork, or was still in repair.
+    /// Whether every `INTEGRITY` file is readable, and records no fork and no unfinished repair.
     fn are_trusted(&self) -> bool {
         let is_trusted = |it: &Integrity| {
             it.fork.is_none() && it.repairs.iter().all(|repair| repair.finished_at_ms.is_some())
@@ -118,7 +119,7 @@ impl Directories {
         self.integrity.iter().all(|(_, read)| read.as_ref().is_ok_and(is_trusted))
     }
 
-    /// Checks that everything is readable that could contradict a floor.
+    /// Checks that all logs and `INTEGRITY` files are readable, since any could contradict a floor.
     pub(super) fn check_readable(&self) -> Result<(), Failure> {
         let (message, next) = if let Some(damaged) =
             self.all.iter().find(|survivor| survivor.node.log_error.is_some())
@@ -145,7 +146,8 @@ impl Directories {
         Err(Failure::new(Code::RefusedForSafety, message, next))
     }
 
-    /// A log that a repair has cut reads cleanly, but its node remembers what it had synced.
+    /// Checks that no node had synced an entry after `last_index`. A log that a repair has
+    /// truncated looks intact, so only the `INTEGRITY` file shows the loss.
     fn check_nothing_synced_is_lost(&self, last_index: u64) -> Result<(), Failure> {
         for (dir, record) in &self.integrity {
             let synced = record.as_ref().ok().and_then(|record| record.unfinished()?.synced);
@@ -183,8 +185,9 @@ impl Directories {
         Err(Failure::new(Code::RefusedForSafety, message, next))
     }
 
-    /// Adds each record that is not kept, and each history that is known to be missing. `relation`
-    /// is the worst between the directories. The targets must have been read.
+    /// Adds the records that are not kept to the evidence, and notes each history that is known to
+    /// be missing. `relation` is the worst relation between the directories. The caller must have
+    /// read the targets already.
     pub(super) fn add_evidence(
         &self,
         inquiry: &mut Inquiry<'_>,
@@ -255,9 +258,10 @@ struct Sources<'a> {
 
 /// Stopped nodes of one cluster.
 pub struct Survivors {
-    /// Those with the history to keep come first, and the very first knows the most of it.
+    /// The directories with the history to keep come first, led by the one with the most committed
+    /// entries.
     directories: Directories,
-    /// The number of those with the history to keep.
+    /// The number of directories that have the history to keep.
     kept: usize,
     /// The worst relation of a discarded history to the kept one.
     relation: Relation,
@@ -311,7 +315,7 @@ impl Survivors {
         Ok(Self { kept: kept.len(), directories, relation: worst })
     }
 
-    /// Those with the history to keep.
+    /// Returns the survivors that have the history to keep.
     #[must_use]
     pub fn all(&self) -> &[Survivor] {
         &self.directories.all[..self.kept]
@@ -330,8 +334,8 @@ impl Survivors {
         &self.directories
     }
 
-    /// Whether the intact survivors are a majority of the voters, so that Raft needs no help. It
-    /// is false after a fork, and if a node was in repair.
+    /// Whether the intact survivors are a majority of the voters, so that they could simply be
+    /// restarted. Returns false after a fork, or if a node was in repair.
     #[must_use]
     pub fn are_a_majority(&self) -> bool {
         let is_here = |id: u64| {
@@ -352,7 +356,7 @@ impl Survivors {
             && membership.is_some_and(|membership| is_majority(membership, is_here))
     }
 
-    /// Returns what [`Self::recover`] would keep and give up, by the directories alone.
+    /// Returns what [`Self::recover`] would keep and give up. Reads no backup target.
     ///
     /// # Errors
     /// A floor is wrong or cannot be checked, or a record is unreadable.
@@ -365,7 +369,8 @@ impl Survivors {
         Loss::new(&inquiry.cluster_id, log.state, &inquiry.evidence, Leases::none(), &options)
     }
 
-    /// Like [`Self::plan`], with `targets` and those that the leases lead to. Writes to none.
+    /// Like [`Self::plan`], but also reads `targets` and the targets that their lease logs name. It
+    /// writes to no target.
     pub async fn plan_with(
         &self,
         targets: &[Location],
@@ -438,7 +443,7 @@ impl Survivors {
         rebuild.finish(inquiry).await
     }
 
-    /// Chooses the entries to keep, and tells the operator of any beyond the commit position.
+    /// Chooses the entries to keep, and tells the operator if some lie beyond the commit position.
     async fn kept_log(
         &self,
         inquiry: &Inquiry<'_>,
@@ -448,8 +453,9 @@ impl Survivors {
         if log.tail.is_empty() {
             return Ok(log);
         }
-        // A majority of old copies proves nothing, and only a target can reveal one. Evidence
-        // depends on what is kept, so this reading collects its own.
+        // The majority proves nothing if the directories are old copies, which only a target can
+        // reveal. The targets are read with a separate inquiry, because evidence depends on which
+        // entries are kept, and that is not decided yet.
         let mut trial = Inquiry::new(&inquiry.cluster_id, inquiry.options, &());
         trial.unused_restores.clone_from(&inquiry.unused_restores);
         trial.evidence.continuation = Some(Continuation::after(log.state.meta.audit_head));
@@ -500,7 +506,7 @@ impl Survivors {
         log: &KeptLog<'_>,
         sources: &Sources<'_>,
     ) -> Result<Vec<Vec<u8>>, Failure> {
-        // The target's history may be the one that the operator gives up.
+        // After `--discard`, keep no records from a target, which may hold the discarded history.
         inquiry.evidence.continuation =
             self.discarded().is_empty().then(|| Continuation::after(log.state.meta.audit_head));
         self.read_targets(inquiry, log, sources).await?;

@@ -1,5 +1,5 @@
-//! Evidence from a backup target: every intact segment and backup that has records which are not
-//! kept, also past a damaged or missing one.
+//! Evidence from a backup target. Every intact segment and backup with records that are not kept is
+//! read, even if an earlier segment is damaged or missing.
 //!
 //! A backup is fetched only for records that the archive lacks, so an intact target costs little
 //! more than its listings.
@@ -28,14 +28,14 @@ pub(super) struct TargetHistory<'a> {
     pub(super) observer: &'a dyn Observer,
 }
 
-/// The state of one reading.
+/// The progress of one pass over a target.
 #[derive(Default)]
 struct Reading {
-    /// Those that have not been fetched, oldest first.
+    /// The backups that have not been fetched yet, oldest first.
     backups: Vec<Backup>,
-    /// The index after the last record of the target that is known.
+    /// The index after the target's last record that is kept or is in the evidence.
     end: u64,
-    /// Each damaged segment, and why.
+    /// The last index of each damaged segment, and a description of the damage.
     damaged: Vec<(u64, String)>,
     problems: Vec<String>,
 }
@@ -44,7 +44,7 @@ impl TargetHistory<'_> {
     /// Adds the target's records to `evidence`, and returns what could not be read.
     ///
     /// # Errors
-    /// The target or the local disk failed. Damage is no error.
+    /// The target or the local disk failed. Damaged objects are listed in the result instead.
     pub(super) async fn read(&self, evidence: &mut Evidence) -> Result<Vec<String>, Failure> {
         let mut reading = Reading::default();
         let segments = archive::segments(self.target).await?;
@@ -59,7 +59,8 @@ impl TargetHistory<'_> {
         evidence.know_last_index(&self.owner.cluster_id, last_index.unwrap_or_default());
         for segment in self.segments_to_read(segments, &mut reading).await? {
             let read = segment.read(self.target, &self.owner.cluster_id).await;
-            // A segment for earlier recipients needs no key if another source has its records.
+            // A segment may be encrypted to a former key. It can be skipped if another source has
+            // supplied its records.
             if read.as_ref().is_err_and(|failure| failure.code == Code::Denied)
                 && let Some(hash) = segment.last_hash(self.target).await?
                 && evidence.knows(self.kept, segment.last_index, hash)?
@@ -76,7 +77,8 @@ impl TargetHistory<'_> {
         while let Some(backup) = reading.backups.pop() {
             self.note_backup(evidence, &mut reading, &backup).await?;
         }
-        // Damage before the end has left a gap, unless another segment or a backup has the records.
+        // Report only the damaged segments that reach beyond `end`. For an earlier one, either
+        // another source had the records, or `note_segment` has reported the gap.
         let Reading { end, damaged, mut problems, .. } = reading;
         problems.extend(
             damaged
@@ -87,8 +89,9 @@ impl TargetHistory<'_> {
         Ok(problems)
     }
 
-    /// Returns the segments that may have records which are not kept, oldest first. A writer
-    /// continues the segment before its own, so one that ends where a kept one starts is kept too.
+    /// Returns the segments that may have records which are not kept, oldest first. Each segment
+    /// continues its predecessor's history. So a segment directly before a kept segment is kept
+    /// too, and need not be fetched.
     async fn segments_to_read(
         &self,
         segments: Vec<Segment>,
@@ -210,7 +213,7 @@ fn offset(segment: &Segment, index: u64) -> usize {
     usize::try_from(index - segment.first_index).expect("the segment is in memory")
 }
 
-/// Separates damage, with its cause, from a failure that says nothing about the data.
+/// Returns damage as the inner error. Any other failure, such as an outage, is the outer error.
 fn unless_damaged<T>(result: Result<T, Failure>) -> Result<Result<T, String>, Failure> {
     match result {
         Err(failure) if failure.code != Code::VerificationFailed => Err(failure),

@@ -1,7 +1,8 @@
-//! Audit trails: reading one in order, and finding where two of them part.
+//! Audit trails: reading a trail in order, and finding where two trails begin to differ.
 //!
-//! Equal terms and indexes prove nothing after a fork. But each record has the hash of the one
-//! before it, so trails that share a record share all earlier ones, and a bisection finds the last.
+//! After a fork, two different entries can have the same term and index, so hashes are compared.
+//! Each record contains the hash of its predecessor. Trails that share a record therefore share all
+//! earlier records, and a binary search finds the last shared record.
 
 use std::ops::Range;
 
@@ -42,7 +43,7 @@ impl<'a> Trail<'a> {
         )
     }
 
-    /// Returns at least one record, from an index before the end.
+    /// Returns one or more records, starting at `from`, which must be less than `end`.
     pub(super) fn page(&self, from: u64) -> Result<Vec<Vec<u8>>, Failure> {
         let mut page = (self.read)(from).map_err(&self.failure)?;
         page.truncate(usize::try_from(self.end - from).unwrap_or(usize::MAX));
@@ -67,7 +68,8 @@ impl<'a> Trail<'a> {
         Ok(index < self.end && self.hash_at(index)? == hash)
     }
 
-    /// Returns the first of `indexes` at which this trail lacks another's record, or their end.
+    /// Returns the first of `indexes` at which this trail lacks the record that `their_hash_at`
+    /// identifies. Returns `indexes.end` if this trail has all those records.
     pub(super) fn first_lacked(
         &self,
         indexes: Range<u64>,
@@ -95,18 +97,19 @@ impl<'a> Trail<'a> {
 /// The relation of two trails, from the best to the worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Relation {
-    /// One may lag, or end in entries that a later leader replaced.
+    /// The trails agree, although one may lag or end in entries that a later leader replaced.
     OneHistory,
-    /// The same entries had other outcomes.
+    /// The trails have the same entries, but applying them gave different outcomes.
     Divergence,
-    /// Other entries were committed, or were written in one term.
+    /// The trails have different entries at one index, both committed or both of the same term.
     Fork,
 }
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Overlap {
     pub(super) relation: Relation,
-    /// The number of records that both have, committed or not: the first index that they do not.
+    /// The number of records that both trails share, committed or not. This is also the first index
+    /// that they do not share.
     pub(super) shared: u64,
 }
 

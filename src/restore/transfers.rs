@@ -13,7 +13,7 @@ use stampede_domain::{
 pub(super) struct Transfers(BTreeMap<PaymentName, Vec<(Rupiah, SettlementReference)>>);
 
 impl Transfers {
-    /// Takes a command that was executed.
+    /// Adds or removes the transfer that an executed command recorded or undid.
     pub(super) fn add(&mut self, command: &Command, outcome: &Outcome) {
         let is_automatic = matches!(command, Command::Refund(_));
         if let Some((payment, amount, reference)) = command.as_settlement()
@@ -61,7 +61,7 @@ impl Transfers {
         }
     }
 
-    /// Two histories may have recorded one transfer.
+    /// Adds a transfer unless it is known, because two histories may have recorded the same one.
     fn paid(&mut self, payment: &PaymentName, amount: Rupiah, reference: &SettlementReference) {
         let transfers = self.0.entry(payment.clone()).or_default();
         if transfers.iter().all(|(_, known)| known != reference) {

@@ -113,8 +113,8 @@ fn per_drill<N: LedgerNode, S>(
     PerDrill::new(move |drill| service_of(handler.for_ledger(Some(drill)), &calls))
 }
 
-/// Returns the function that serves a call for events. Such a call may wait, so it has a limiter of
-/// its own, and holds nothing that orders need.
+/// Returns the function that serves a call for events. Such a call may wait a long time, so it has
+/// its own limiter and cannot use up the capacity for orders.
 fn event_service<N: LedgerNode>(
     handler: &Handler<N>,
     feed: Arc<Feed>,

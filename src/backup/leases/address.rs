@@ -1,9 +1,9 @@
 //! Address of a lease log: a target's location, and the identity that tells it from a copy.
 //!
-//! A mark in a copy does not reach the cluster that renews its lease in the original. A folder is
-//! identified by its inode and birth time, which a move or another mount keeps and a copy does not.
-//! A bucket is identified by a hash of its endpoint. That is written in the form of an inode, which
-//! release 0.3.0 accepts and ignores.
+//! A restore must recognise a copy, because the old cluster reads only the original and would never
+//! see a restore record in the copy. A folder is identified by its inode and birth time, which
+//! survive a move or a remount but differ in a copy. A bucket is identified by a hash of its
+//! endpoint. The hash is written like an inode, so release 0.3.0 accepts and ignores it.
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt as _;
@@ -23,12 +23,13 @@ pub(super) struct Address {
     /// A folder's inode, or the hash of a bucket's endpoint. It is unknown for a folder that could
     /// not be read, and for a bucket in a lease of release 0.3.0.
     id: Option<u64>,
-    /// Unix time. Some file systems do not report it, and NFS does only to some clients.
+    /// The folder's birth time since the Unix epoch. Some file systems do not report it, and NFS
+    /// reports it only to some clients.
     born_at_ns: Option<u128>,
 }
 
 impl Address {
-    /// Looks at what is at `location` now.
+    /// Returns the address of the folder or bucket that is at `location` now.
     pub(super) async fn of(location: &Location) -> Self {
         let Location::Folder(path) = location else {
             return Self { location: location.clone(), id: s3::endpoint_id(), born_at_ns: None };
@@ -48,7 +49,7 @@ impl Address {
         matches!(self.location, Location::S3 { .. })
     }
 
-    /// Whether this names a bucket in a way that fits its mirrors too.
+    /// Whether this names a bucket without its endpoint, and so matches the bucket's mirrors too.
     pub(super) const fn lacks_endpoint(&self) -> bool {
         self.is_bucket() && self.id.is_none()
     }
@@ -62,7 +63,8 @@ impl Address {
     pub(super) fn is_same(&self, other: &Self) -> bool {
         match (self.id.zip(other.id), self.born_at_ns.zip(other.born_at_ns)) {
             (Some((a, b)), Some((born_a, born_b))) => a == b && born_a == born_b,
-            // An inode repeats across file systems, and an endpoint has many buckets.
+            // The id alone is not enough: inodes repeat across file systems, and one endpoint
+            // serves many buckets.
             (Some((a, b)), None) => a == b && self.location == other.location,
             (None, _) => self.location == other.location,
         }

@@ -1,5 +1,6 @@
-//! Chain of lease logs, as a restore reads it: from the targets that it knows to those in which the
-//! lease went on. Reading writes nothing, so a plan and a rehearsal can use it too.
+//! Chain of lease logs. A restore starts at the targets that it knows, and follows each log to the
+//! target in which the lease continued. Reading the chain writes nothing, so plans and rehearsals
+//! can read it too.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -21,7 +22,7 @@ pub struct Search {
     pub cluster_id: String,
     /// The source of the restore, and other targets of that cluster.
     pub targets: Vec<Location>,
-    /// The leases of that cluster with the highest revision in any surviving record, kept or not.
+    /// The newest state of that cluster's leases in any surviving record, kept or discarded.
     pub known: SerialLeases,
     /// `backup.target` of the new cluster.
     pub own_target: Option<Location>,
@@ -60,27 +61,29 @@ pub enum Doubt {
 /// A log of the chain.
 pub(super) struct Link {
     pub(super) log: Log,
-    /// The result of the probe, once there was one.
+    /// How the target can be written. It is `None` until [`Chain::probe`] has run.
     pub(super) writes: Option<Result<Writes, String>>,
 }
 
 pub struct Chain {
     pub(super) search: Search,
     pub(super) links: Vec<Link>,
-    /// The new cluster's target, unless it has none or that is another cluster's.
+    /// The new cluster's target. It is `None` if none is set, or if an unrelated cluster owns it.
     pub(super) own: Option<Address>,
     /// Warnings for the operator, such as the targets that were left out.
     pub notes: Vec<String>,
 }
 
 impl Chain {
-    /// Reads every log that can be reached. One that cannot is a note, and may be a [`Doubt`].
+    /// Reads every log that can be reached. An unreachable log adds a warning to `notes`, and may
+    /// cause a [`Doubt`].
     pub async fn read(search: Search) -> Self {
         let mut lineage = BTreeSet::from([search.cluster_id.clone()]);
         let known = search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
         let mut queue: VecDeque<_> =
             search.targets.iter().cloned().chain(known.map(|known| known.location)).collect();
-        // It is read last, when the lineage is known.
+        // The new cluster's target is read last. Only the complete lineage shows whether that
+        // target belongs to an unrelated cluster.
         let mut own_target = search.own_target.clone();
         let mut chain = Self { search, links: Vec::new(), own: None, notes: Vec::new() };
         let mut visited: Vec<Address> = Vec::new();
@@ -140,8 +143,8 @@ impl Chain {
         chain
     }
 
-    /// Returns why the ceilings are not proven. Before [`Self::probe`], it assumes that every
-    /// target can be marked.
+    /// Succeeds if the ceilings are proven. Until [`Self::probe`] has run, this assumes that the
+    /// restore record can be written to every target.
     pub fn proof(&self) -> Result<(), Doubt> {
         if let Some(damage) = self.links.iter().find_map(|link| link.log.damage.clone()) {
             return Err(Doubt::Damaged(damage));
@@ -199,8 +202,9 @@ impl Chain {
         if !record.is_bounded && !self.is_unused(record) {
             return Err(Doubt::Unbounded { target, holder: record.holder.clone() });
         }
-        // Each change of the ledger's leases follows a record that names the revision before it.
-        // That change keeps the ledger in this log, unless an operator has abandoned it.
+        // A lease record names the ledger's revision before the change that the record announces.
+        // So the ledger may be one revision ahead, but only if it still names this log. If it names
+        // another log or none, an operator has abandoned this one.
         let newest_revision =
             record.revision.saturating_add(u64::from(self.known_number(&link.log) > 0));
         let is_outdated =
@@ -215,7 +219,7 @@ impl Chain {
         }
     }
 
-    /// Whether `record` is the mark of a proven restore whose cluster has issued nothing.
+    /// Whether the holder of `record` was made by a proven restore, and has issued nothing.
     fn is_unused(&self, record: &Record) -> bool {
         let is_proven =
             |restore: &RestoreRecord| restore.cluster_id == record.holder && restore.was_proven;
@@ -223,7 +227,7 @@ impl Chain {
             && record.restores.iter().any(is_proven)
     }
 
-    /// Returns the highest number in `log` that the surviving history knows, or 0.
+    /// Returns the highest record number of `log` that the surviving history knows, or 0.
     pub(super) fn known_number(&self, log: &Log) -> u64 {
         let known =
             self.search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
@@ -246,7 +250,7 @@ impl Chain {
         series
     }
 
-    /// Whether the ceilings are proven, and no history before theirs can have had other series.
+    /// Whether the ceilings are proven, and no lost history can have opened an unlisted series.
     pub fn knows_all_series(&self) -> bool {
         self.proof().is_ok() && self.records().all(|record| record.knows_all_series)
     }
@@ -275,7 +279,7 @@ pub(super) fn next_of(log: &Log) -> Option<&Address> {
     record.continued_in.as_ref().or_else(|| log.is_copy().then_some(&record.target))
 }
 
-/// Returns the cluster that `log` or its target belongs to, if that is none of `lineage`.
+/// Returns the id of the cluster that owns `log` or its target, if it is unrelated to `lineage`.
 pub(super) async fn stranger(log: &Log, lineage: &BTreeSet<String>) -> Option<String> {
     match &log.newest {
         Some(record) => {

@@ -1,10 +1,10 @@
 //! History guard: compares the cluster with the evidence in its backup target, and halts it on a
 //! contradiction. It works at every feature level, with or without leases.
 //!
-//! A node proposes nothing until it has compared once, or has found the target unavailable. It does
-//! so as a follower too, so a change of leader waits for nothing. The target is read before the
-//! ledger, and has only committed entries. So a linearizable read sees all that the target showed,
-//! unless the cluster has lost it.
+//! A node holds its proposals until it has made one comparison, or has found the target
+//! unavailable. Followers compare too, so a new leader need not wait. The target has only committed
+//! entries, and is read before the ledger. So a linearizable read of the ledger sees every entry
+//! that the target had, unless the cluster has lost that entry.
 
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -25,11 +25,13 @@ use crate::target::BACKUPS;
 #[derive(Default)]
 struct Guard {
     compared_at: Option<Instant>,
-    /// The target's history, while it waits for a leader to be compared with.
+    /// The history that was read from the target. It is kept until the comparison succeeds, which
+    /// needs a leader.
     known: Option<Known>,
-    /// Since when this node has had a leader, and still could not compare.
+    /// When the comparison first failed although this node had a leader.
     undecided_since: Option<Instant>,
-    /// The target contradicts this follower. Its absence then excuses nothing.
+    /// Whether the target has contradicted this follower. If so, an outage of the target no longer
+    /// releases the node's proposals.
     is_contradicted: bool,
 }
 
@@ -49,7 +51,7 @@ impl Task {
             if !guard.is_contradicted && !self.node.is_halted() {
                 self.conclude(checked, &guard);
             }
-            // Evidence that waits for a leader is compared as soon as there is one.
+            // If the comparison only waits for a leader, end the pause as soon as there is one.
             let is_ready = || {
                 if guard.is_contradicted {
                     self.node.leader_term().is_some()
@@ -68,7 +70,8 @@ impl Task {
         }
     }
 
-    /// Succeeds without a comparison while there is no leader.
+    /// Reads the lease log, and compares the histories if a comparison is due. While there is no
+    /// leader, it succeeds without comparing.
     async fn check(&self, location: &Location, guard: &mut Guard) -> Result<(), Failure> {
         let log = self.read_or_release(location, guard).await?;
         self.check_mark(&log)?;
@@ -108,7 +111,7 @@ impl Task {
         match async { self.compare(known, &log).await.and(self.check_record(&log).await) }.await {
             Ok(()) => *guard = Guard { compared_at: Some(Instant::now()), ..Guard::default() },
             Err(failure) if failure.code == Code::RefusedForSafety => guard.is_contradicted = true,
-            // The leader has just changed, or the members' ledgers disagree.
+            // Retry for a while: the leader may just have changed, or the ledgers may disagree.
             Err(_)
                 if guard.undecided_since.get_or_insert_with(Instant::now).elapsed()
                     < HISTORY_FIRST_RESPONSE_WAIT => {}
@@ -117,7 +120,8 @@ impl Task {
         Ok(())
     }
 
-    /// Notes the serial keys in another cluster's backups, unless its lease lists all its series.
+    /// Remembers the serial keys in the backups of the other cluster that owns the target. The keys
+    /// are not needed if that cluster's lease record lists all its series.
     async fn note_foreign_keys(&self, log: &Log) -> Result<(), Failure> {
         let mut keys = BTreeSet::new();
         if !log.newest.as_ref().is_some_and(|record| record.is_bounded && record.knows_all_series) {
@@ -132,7 +136,8 @@ impl Task {
         Ok(())
     }
 
-    /// Reads the lease log. A target that hangs holds the node up only briefly.
+    /// Reads the lease log. If the target is slow to respond, the node's proposals are released
+    /// while the read continues, unless the target has already contradicted this node.
     async fn read_or_release(&self, location: &Location, guard: &Guard) -> Result<Log, Failure> {
         let mut read = pin!(self.read_own_target(location));
         if let Ok(log) = timeout(HISTORY_FIRST_RESPONSE_WAIT, &mut read).await {
@@ -148,7 +153,8 @@ impl Task {
         read.await
     }
 
-    /// Publishes the result of a check, and ends the hold unless the comparison is still to come.
+    /// Publishes the result of a check. Releases the node's proposals if the check failed or a
+    /// comparison has succeeded.
     fn conclude(&self, checked: Result<(), Failure>, guard: &Guard) {
         let ends_hold = checked.is_err() || guard.compared_at.is_some();
         let before =

@@ -1,9 +1,10 @@
-//! Heartbeat: an object that the leader keeps rewriting, so that its target shows a running cluster
-//! even if that is idle.
+//! Heartbeat: an object in the backup target that the leader keeps rewriting, so that a restore can
+//! tell that even an idle cluster is running.
 //!
-//! Only a change of the object shows a running cluster. A reader waits for one until the object is
-//! overdue by the target's own clock, so no two clocks are compared. Silence proves nothing: the
-//! cluster may be cut off from its target, or be of a release that has no heartbeat.
+//! A reader waits for the object to change, and gives up when the change is overdue. The object's
+//! age is measured by the target's own clock, so no two clocks are compared. An unchanged object
+//! proves nothing: the cluster may be cut off from its target, or may run a release that has no
+//! heartbeat.
 
 use std::time::Duration;
 
@@ -31,13 +32,13 @@ pub struct Heartbeat {
     version: u32,
     pub cluster_id: String,
     pub node_id: u64,
-    /// By the node's clock. Unlike the object's own time, it stays the same in a copy.
+    /// The time by the node's clock. Unlike the object's modification time, it survives a copy.
     pub written_at_ms: u64,
     interval_ms: u64,
 }
 
 impl Heartbeat {
-    /// A damaged heartbeat counts as none, because it must not stop a restore.
+    /// Returns `None` if the heartbeat is missing or damaged. Damage must not stop a restore.
     pub async fn read(target: &Target) -> Result<Option<Self>, Failure> {
         let bytes = target.get_up_to(HEARTBEAT, BACKUP_MANIFEST_BYTES_MAX).await?;
         Ok(bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()))
@@ -49,7 +50,7 @@ impl Heartbeat {
         observer: &dyn Observer,
     ) -> Result<Option<Self>, Failure> {
         let Some(last) = Self::read(target).await? else { return Ok(None) };
-        // A target that cannot be written does not show its time, so the whole wait applies.
+        // Reading the target's clock takes a write. If that fails, treat the heartbeat as new.
         let age = in_time(target.location(), age_in(target)).await.unwrap_or_default();
         let wait = last.lifetime().saturating_sub(age);
         if wait >= HEARTBEAT_SILENT_WAIT_MAX {
@@ -112,11 +113,12 @@ impl Task {
         }
     }
 
-    /// Returns false if the target is not this cluster's.
+    /// Writes one heartbeat. Returns false without writing if the target is not this cluster's.
     async fn send_heartbeat(&self, location: &Location) -> Result<bool, Failure> {
         let log = Log::at(location).await?;
         let identity = self.source.identity();
-        // A restored cluster may hold the lease beside the backups of its predecessor.
+        // The lease holder takes precedence over the owner, because a restored cluster may hold the
+        // lease in a target that has its predecessor's backups.
         let holder = match log.newest {
             Some(record) => Some(record.holder),
             None => catalog::read_owner(&log.target).await?.map(|owner| owner.cluster_id),
@@ -187,7 +189,8 @@ mod tests {
 
             File::open(&file).unwrap().set_modified(UNIX_EPOCH).unwrap();
             assert_eq!(next().await, Ok(None));
-            // A folder in the marker's place fails its write, as a read-only target does.
+            // A folder at the clock marker's path makes the write fail, as a read-only target
+            // would.
             fs::create_dir(folder.path().join("clock")).unwrap();
             assert!(next().await.unwrap().is_some());
 

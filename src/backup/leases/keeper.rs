@@ -1,5 +1,5 @@
-//! Lease keeper: decides on the leader when the lease needs attention, and how large it should be.
-//! `renewal` then brings the target and the ledger in line.
+//! Lease keeper: decides on the leader when to renew or check the lease, and how large the lease
+//! should be. `renewal` then updates the target and the ledger.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -21,12 +21,12 @@ pub(super) struct Keeper<'a> {
     sales: Sales,
     /// The largest refused order of each series.
     demands: BTreeMap<SeriesCode, Demand>,
-    /// The term and the revision in which the lease was last found in order, and when.
+    /// The Raft term, lease revision and time of the last check that found nothing to change.
     settled: Option<(u64, u64, Instant)>,
     retry_at: Instant,
 }
 
-/// An order that was refused for lack of a lease, or whose late payment was.
+/// An order that was refused, or whose late payment was refused, because the lease was too small.
 struct Demand {
     order: OrderId,
     quantity: u64,
@@ -42,7 +42,7 @@ impl<'a> Keeper<'a> {
     pub(super) async fn run(mut self) {
         loop {
             let term = self.task.node.leader_term().filter(|_| !self.task.stats.is_held());
-            // A read error stops the node elsewhere.
+            // A read error can be ignored here, because other code stops the node on such errors.
             let pause = match (self.observe().ok().flatten(), term) {
                 (Some((leases, series)), Some(term)) => {
                     self.lead(term, &leases, &series).await;
@@ -58,8 +58,8 @@ impl<'a> Keeper<'a> {
         }
     }
 
-    /// Reads this node's ledger. Returns `None` if there is no lease to keep. Followers observe
-    /// too, so that a new leader knows the rates.
+    /// Reads this node's ledger. Returns `None` if there is no lease to keep. Followers run this
+    /// too, so that a new leader already knows the sales rates.
     fn observe(&mut self) -> Result<Option<(SerialLeases, Vec<Series>)>, StorageError> {
         let view = self.task.node.ledger().view();
         let recovery = view.totals()?.recovery;
@@ -90,7 +90,8 @@ impl<'a> Keeper<'a> {
                     let Some(placed) = view.order(*order)? else { continue };
                     (*order, placed.series, placed.quantity)
                 }
-                // A replacement needs one serial, which any renewal provides.
+                // Other commands need at most one serial, for a replacement code. Any renewal
+                // provides that much.
                 Command::OpenSeries(_)
                 | Command::CancelOrder { .. }
                 | Command::VoidOrder { .. }
@@ -166,7 +167,8 @@ impl<'a> Keeper<'a> {
         }
     }
 
-    /// Returns the stock of `series` with its refused order, and the size of its next lease.
+    /// Returns the stock of `series`, in which its largest refused order counts as reserved, and
+    /// the wanted size of its next lease.
     fn need(&self, series: &Series) -> (Stock, u64) {
         let stock = Stock::of(series)
             .with_order(self.demands.get(&series.code).map_or(0, |demand| demand.quantity));

@@ -1,7 +1,7 @@
 //! Lease log of one target: numbered records, of which only the newest counts.
 //!
 //! A record is created only if its name is free, so writing the next number is a compare-and-set.
-//! Every request has a timeout, since a hung folder has none of its own.
+//! Every request gets a timeout, because a request to a hung mount would never return.
 
 use std::path::PathBuf;
 
@@ -22,7 +22,7 @@ const PROBE: &str = "leases/probe";
 pub(super) struct Log {
     pub(super) target: Target,
     pub(super) address: Address,
-    /// The highest number that is taken, or 0.
+    /// The highest record number in use, or 0 if the log is empty.
     pub(super) last_number: u64,
     /// The newest record that can be read.
     pub(super) newest: Option<Record>,
@@ -34,7 +34,7 @@ pub(super) struct Log {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Writes {
     Conditional,
-    /// It ignores or refuses the condition, so one writer may overwrite another.
+    /// The target ignores or refuses conditional writes, so one writer may overwrite another.
     Plain,
 }
 
@@ -60,7 +60,7 @@ pub(super) async fn in_time<T>(
     })
 }
 
-/// Opens a target off the runtime's thread, which a hung mount would block.
+/// Opens a target on a blocking thread, so that a hung mount cannot block the runtime.
 async fn open_with(
     location: &Location,
     open: impl FnOnce() -> Result<Target, Failure> + Send + 'static,
@@ -90,8 +90,9 @@ impl Log {
     async fn read(target: Target, location: &Location) -> Result<Self, Failure> {
         let read = async {
             let address = Address::of(location).await;
-            // The folder would pass for the leased one with an empty log. A renewal would then
-            // leave an unbounded record in the mount point, and a restore would seal every series.
+            // Without an inode, a bare mount point would match the leased folder and seem to have
+            // an empty log. A renewal would then write an unbounded record there, and a restore
+            // would retire every series.
             if address.lacks_inode() {
                 let message = format!("the folder {location} can no longer be read");
                 let next = "check that its volume is mounted";
@@ -101,7 +102,7 @@ impl Log {
             let names = objects.iter().filter_map(|object| {
                 object.name.strip_suffix(".json").filter(|name| name.len() == 20)
             });
-            // No record could follow the highest number.
+            // Ignore `u64::MAX`, because no record could be appended after it.
             let numbers: Vec<u64> = names
                 .filter_map(|name| name.parse().ok())
                 .filter(|number| *number < u64::MAX)
@@ -154,14 +155,15 @@ impl Log {
             Err(failure) if failure.code == Code::TimedOut => return Err(failure),
             Err(_) => {}
         }
-        // Stores report a condition that they lack in many ways. A plain write tells it from an
-        // outage.
+        // Stores without conditional writes fail with many different errors. If a plain write
+        // succeeds, the cause was not an outage.
         in_time(location, self.target.put(PROBE, content())).await?;
         Ok(if create().await == Ok(false) { Writes::Conditional } else { Writes::Plain })
     }
 
-    /// Writes `record` after the last one, and after number `known`, which may be lost. Returns the
-    /// record's number, or `None` if another writer was first.
+    /// Appends `record`, and returns its number, or `None` if another writer was first. The number
+    /// is also above `known`, the last number that the ledger knows, in case the target has lost
+    /// that record.
     ///
     /// # Errors
     /// The write failed. The record may exist all the same.
@@ -180,7 +182,8 @@ impl Log {
                 Writes::Plain if self.target.head(&key).await?.is_some() => {}
                 Writes::Plain => self.target.put(&key, bytes.clone()).await?,
             }
-            // A request that is repeated after a lost response finds its own object.
+            // Read the object back to see who wrote it. A request that is retried after a lost
+            // response reports a conflict with its own first attempt.
             let stored = self.target.get_up_to(&key, BACKUP_MANIFEST_BYTES_MAX).await?;
             // A volume may have been mounted or unmounted since the log was read.
             let is_in_place = Address::of(&self.address.location).await == self.address;

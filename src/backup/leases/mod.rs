@@ -2,7 +2,8 @@
 //! up to them, so that a restore can continue above every serial that was issued.
 //!
 //! `docs/operate/serial-leases.md` has the format and the rules. A restore relies on one invariant:
-//! while a target's newest record is *bounded*, its holder issues nothing at or above its ceilings.
+//! while a target's newest record is *bounded*, the cluster that holds the lease issues no serial
+//! at or above that record's ceilings.
 //!
 //! `log` and `record` are the stored form. A restore uses `chain` and `takeover`. A node runs the
 //! `task`: the `keeper` with its `renewal`, the `withdrawal` of abandoned leases, the `heartbeat`,

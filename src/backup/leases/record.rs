@@ -14,35 +14,35 @@ use crate::manifest::{Member, decode_versioned, has_control_character};
 
 /// Version of a record. Readers ignore unknown keys, so an addition needs no new version.
 const VERSION: u32 = 1;
-/// Stands for the checksum while it is computed.
+/// Placeholder in the `checksum` field while the checksum is computed.
 const NO_CHECKSUM: &str = "none";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     pub(super) checksum: String,
     pub(super) version: u32,
-    /// As in the object's name.
+    /// The record's number in the log. It must match the object's name.
     pub(super) number: u64,
-    /// Differs between writers, so that one can tell whether the stored record is its own.
+    /// A unique id, by which a writer can tell whether the stored record is its own.
     pub(super) write_id: String,
     pub(super) written_at_ms: u64,
     /// The id of the only cluster that may renew the lease.
     pub(super) holder: String,
-    /// The holder issues only below the ceilings.
+    /// Whether the holder promises to issue serials only below the ceilings.
     pub(super) is_bounded: bool,
-    /// No lost history before the holder's can have issued a series that is not listed.
+    /// Whether `series` is complete: no earlier, lost history can have issued another series.
     pub(super) knows_all_series: bool,
     /// The target that the record was written to.
     pub(super) target: Address,
-    /// The target in which the holder goes on.
+    /// The target to which the lease has moved, if it has left this one.
     pub(super) continued_in: Option<Address>,
     /// The revision of the leases in the holder's ledger before this record.
     pub(super) revision: u64,
-    /// An entry that the holder had committed. A restore's record has none.
+    /// An entry that the holder had committed. It is `None` in a record that a restore wrote.
     pub(super) history: Option<HistoryPoint>,
-    /// In the order in which they were opened. A ceiling never falls.
+    /// The series, in the order in which they were opened. A ceiling never falls.
     pub(super) series: Vec<LeasedSeries>,
-    /// Oldest first.
+    /// The restores that have taken over this lease, oldest first.
     pub(super) restores: Vec<RestoreRecord>,
 }
 
@@ -55,13 +55,13 @@ pub(super) struct HistoryPoint {
 /// A restore that took the lease.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreRecord {
-    /// The cluster that it made.
+    /// The cluster that the restore made.
     pub cluster_id: String,
     pub cluster_name: String,
-    /// The cluster whose history it continues.
+    /// The cluster whose history was restored.
     pub(crate) from_cluster_id: String,
     pub at_ms: u64,
-    /// Its floors were proven ceilings.
+    /// Whether the lease logs proved the restore's floors.
     pub was_proven: bool,
     /// The first number to issue, by series.
     pub floors: BTreeMap<String, u64>,
@@ -79,7 +79,7 @@ impl RestoreRecord {
 #[serde(into = "StoredSeries", try_from = "StoredSeries")]
 pub(super) struct LeasedSeries {
     pub(super) terms: SeriesTerms,
-    /// Exclusive.
+    /// The first serial number that the lease does not cover.
     pub(super) ceiling: u64,
 }
 
@@ -143,7 +143,7 @@ pub fn terms_of(series: &Series) -> SeriesTerms {
     .expect("the series was opened with these terms")
 }
 
-/// Adds `more` to `series`. Of two with one code, the one with the higher ceiling stays.
+/// Merges `more` into `series`. If both list a series, the higher ceiling is kept.
 pub(super) fn raise(series: &mut Vec<LeasedSeries>, more: impl IntoIterator<Item = LeasedSeries>) {
     for next in more {
         match series.iter_mut().find(|known| known.terms.code() == next.terms.code()) {
@@ -154,8 +154,8 @@ pub(super) fn raise(series: &mut Vec<LeasedSeries>, more: impl IntoIterator<Item
     }
 }
 
-/// Adds those of `more` that `restores` lack. The order is that of the logs, which no clock
-/// changes.
+/// Appends the records in `more` that `restores` lacks. They stay in the order of the logs, which a
+/// wrong clock cannot change.
 pub(super) fn add_restores(restores: &mut Vec<RestoreRecord>, more: &[RestoreRecord]) {
     for restore in more {
         if restores.iter().all(|known| known.cluster_id != restore.cluster_id) {
@@ -165,7 +165,7 @@ pub(super) fn add_restores(restores: &mut Vec<RestoreRecord>, more: &[RestoreRec
 }
 
 impl Record {
-    /// Returns a record that promises nothing. The log gives it its number.
+    /// Returns an empty, unbounded record. The log assigns the number when it appends the record.
     pub(super) fn new(holder: &str, target: &Address) -> Self {
         Self {
             checksum: NO_CHECKSUM.to_owned(),
@@ -194,7 +194,8 @@ impl Record {
         restored.chain([&self.holder])
     }
 
-    /// The checksum is the first value, and covers the text with a placeholder in its place.
+    /// Encodes the record as JSON. The checksum covers the text with [`NO_CHECKSUM`] in the
+    /// checksum field. That field comes first, so replacing the first match fills it in.
     pub(super) fn encode(&self) -> Vec<u8> {
         let blank = Self { checksum: NO_CHECKSUM.to_owned(), ..self.clone() };
         let text =

@@ -1,11 +1,13 @@
-//! Renewal of the lease: one step towards a ledger and a target that agree with the settings.
+//! Renewal of the lease, in steps that bring the ledger and the target in line with the settings.
 //!
-//! A step reads the logs, then the ledger, appends a record, and only then changes the ledger. The
-//! append is a compare-and-set on the log, and the change is one on the ledger's revision.
+//! A step reads the logs, then the ledger, appends a record, and only then changes the ledger. Both
+//! writes are compare-and-set operations: the first on the log's record number, and the second on
+//! the ledger's lease revision.
 //!
-//! A record is bounded only if the one before it is, or the ledger has taken that one in. Either
-//! shows that no earlier leader can still lead the ledger out of this target: it would have written
-//! an unbounded record first, and its change names a revision that has passed since.
+//! A new record is bounded only if the previous record is bounded or is committed in the ledger. In
+//! both cases, no earlier leader can still move the ledger's lease out of this target. Such a
+//! leader would have written an unbounded record first, which rules out the first case. In the
+//! second case, its change names an outdated revision, and is refused.
 
 use std::collections::BTreeSet;
 
@@ -38,7 +40,7 @@ struct Ledger {
 }
 
 impl Keeper<'_> {
-    /// `leases` are those of this node's ledger.
+    /// Takes one step of the renewal. `leases` is the state in this node's ledger.
     pub(super) async fn reconcile(&self, leases: &SerialLeases) -> Result<Progress, Failure> {
         let old = match leases.target.as_deref() {
             Some(target) => Some(self.read_leased(target, leases.record).await?),
@@ -53,11 +55,13 @@ impl Keeper<'_> {
             let is_bounded =
                 old.damage.is_none() && old.newest.as_ref().is_some_and(|record| record.is_bounded);
             let is_taken_in = old.last_number == leases.record;
-            // A restore recognises a bucket only at the endpoint in its newest record.
+            // A restore recognises a bucket only at the endpoint that the newest record names, so a
+            // change of endpoint needs a new record.
             let names_endpoint = !old.address.is_bucket()
                 || old.newest.as_ref().is_some_and(|record| record.target == old.address);
             let is_complete = is_bounded && is_taken_in && names_endpoint;
-            // While the new target fails, the lease goes on in the old one.
+            // A lease that runs short is renewed in the old target even if it should move. Sales
+            // then continue while the new target is failing.
             if self.is_short(&ledger.series) || stays && !is_complete {
                 let is_bounded = is_taken_in || is_bounded && old.last_number > leases.record;
                 return self.renew(old, &ledger, is_bounded).await;
@@ -77,7 +81,8 @@ impl Keeper<'_> {
         self.relocate(old.as_ref(), new.as_ref(), &ledger).await
     }
 
-    /// Reads the log that the ledger names as `target`, at the place where this node has it.
+    /// Reads the log that the ledger names as `target`. If this node mounts that target at another
+    /// path, its own path is used.
     async fn read_leased(&self, target: &str, known: u64) -> Result<Log, Failure> {
         let gone = |message: String| {
             let next = format!(
@@ -94,7 +99,8 @@ impl Keeper<'_> {
         let log = Log::at(location).await.map_err(|failure| gone(failure.message))?;
         let is_elsewhere = !log.address.is_same(&leased);
         if is_elsewhere && leased.is_bucket() {
-            // One store may have several names. A mirror that lacks the lease is not that store.
+            // The endpoint differs, but may be another name of the same store. It counts as the
+            // same store only if it has the lease record that the ledger knows.
             if !log.has_record(known, &leased).await? {
                 return Err(gone(format!(
                     "the lease in {location} was taken at another S3 endpoint, and this node's \
@@ -111,7 +117,8 @@ impl Keeper<'_> {
         Ok(log)
     }
 
-    /// Checks that this cluster may append to `log`, of which its ledger knows record `known`.
+    /// Checks that this cluster may append to `log`. `known` is the number of the last record of
+    /// `log` that the ledger knows, or 0.
     async fn check_holder(&self, log: &Log, known: u64) -> Result<(), Failure> {
         self.task.check_mark(log)?;
         if let Some(damage) = log.damage.clone().filter(|_| log.last_number > known) {
@@ -119,7 +126,8 @@ impl Keeper<'_> {
                         remove that object";
             return Err(Failure::new(Code::VerificationFailed, damage, next));
         }
-        // A restored cluster may hold the lease beside the backups of its predecessor.
+        // If the leased log has lost its records, the target's owner proves nothing: a restored
+        // cluster may hold the lease in a target that has its predecessor's backups.
         if (log.newest.is_some() || known == 0)
             && let Some(other) = stranger(log, &BTreeSet::from([self.task.cluster_id()])).await
         {
@@ -167,7 +175,7 @@ impl Keeper<'_> {
         new: Option<&Log>,
         ledger: &Ledger,
     ) -> Result<Progress, Failure> {
-        // An unbounded record promises nothing, so any write will do for it.
+        // The old target needs no conditional writes, because its last record promises nothing.
         let old_writes = match old {
             Some(old) => Some((old, old.probe().await?)),
             None => None,
@@ -195,8 +203,8 @@ impl Keeper<'_> {
         self.commit(ledger, target, ceilings).await
     }
 
-    /// Returns the next record of `log`, not bounded, and the ledger's new ceilings. The record
-    /// keeps all that `log` and the `earlier` one knew.
+    /// Returns the next record for `log`, still unbounded, and the ledger's new ceilings. The
+    /// record carries over the series and restores of both `log` and `earlier`.
     fn record(
         &self,
         log: &Log,
@@ -257,8 +265,9 @@ impl Keeper<'_> {
     }
 }
 
-/// A mirror that is up to date looks like another name of its original, which then keeps ceilings
-/// that no longer hold.
+/// Warns if the lease has moved to another S3 endpoint. An up-to-date mirror cannot be told from
+/// another name of the same store. If the new endpoint is a mirror, the original store still shows
+/// ceilings that the cluster no longer obeys.
 async fn warn_of_other_endpoint(before: &SerialLeases) {
     let former = before.target.as_deref().and_then(|text| text.parse::<Address>().ok());
     let Some(former) = former.filter(Address::is_bucket) else { return };

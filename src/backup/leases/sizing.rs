@@ -1,4 +1,4 @@
-//! Size of a lease: the sales that are expected, within a share of the free stock.
+//! Size of a lease: enough for the expected sales, but at most half of the free stock.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -43,8 +43,9 @@ impl Stock {
         self.end_number - self.promised()
     }
 
-    /// Returns the ceiling for `wanted` more stamps. A restore skips them, so they are at most half
-    /// of the free stock. That half is rounded up, so that the last serial can be leased too.
+    /// Returns the ceiling for `wanted` more stamps. A restore skips all leased serials, so a lease
+    /// covers at most half of the free stock. The half is rounded up, so that the last serial can
+    /// be leased too.
     pub(super) fn ceiling(self, wanted: u64) -> u64 {
         self.promised() + wanted.min(self.free().div_ceil(2))
     }
@@ -61,11 +62,12 @@ impl Stock {
 pub(super) struct Sales {
     /// `backup.lease_ahead`
     window: Duration,
-    /// Serials that were used up, oldest first.
+    /// Samples of how many serials each series had used, oldest first.
     samples: VecDeque<(Instant, BTreeMap<SeriesCode, u64>)>,
 }
 
-/// Serials that went to orders or onto documents. Those that a receipt put back are in a gap.
+/// Counts the serials that went to orders or onto documents. Serials that a recovery receipt put
+/// back lie in a gap, and do not count.
 fn used(series: &Series) -> u64 {
     series.next_number() - series.first_number.get() - series.skipped()
 }
@@ -76,7 +78,8 @@ impl Sales {
     }
 
     pub(super) fn observe(&mut self, series: &[Series], now: Instant) {
-        // A node that has not received its ledger yet would count all of it as new.
+        // Take no sample of an empty ledger. A node that receives its ledger later would count all
+        // past sales as recent.
         let is_due =
             self.samples.back().is_none_or(|(at, _)| now - *at >= self.window / LEASE_RATE_SAMPLES);
         if is_due && !series.is_empty() {
@@ -90,7 +93,7 @@ impl Sales {
         }
     }
 
-    /// Returns the stamps that `series` sells within the window, at its recent rate.
+    /// Returns how many stamps `series` would sell in one window at its recent rate.
     pub(super) fn expected(&self, series: &Series, now: Instant) -> u64 {
         let Some((since, before)) = self.samples.front() else { return 0 };
         let sold = used(series).saturating_sub(before.get(&series.code).copied().unwrap_or(0));

@@ -11,19 +11,20 @@ use stampede_base::exit::Failure;
 use stampede_domain::SeriesCode;
 use stampede_proto::admin::Problem;
 
-/// The cause of a problem that will stop orders, or has left the cluster without a lease.
+/// The `cause` of the problem that a leader reports when it cannot obtain or renew the lease.
 pub const LEASE_FAILING: &str = "lease";
 
-/// The cause of the problem of a node that could not serve as the leader yet.
+/// The `cause` of the problem that a node reports until it has compared its history with the
+/// target.
 pub const HISTORY_PENDING: &str = "history_pending";
 
 #[derive(Debug)]
 pub struct LeaseStats {
     pub hints: Arc<LeaseHints>,
     pub(super) failures: Counter,
-    /// Stamps per second.
+    /// The recent sales rate of each series, in stamps per second.
     pub(super) rates: Mutex<BTreeMap<SeriesCode, f64>>,
-    /// On the leader: the leases cannot start at the cluster's feature level.
+    /// Whether this node leads, and the cluster's feature level is too low for leases.
     pub(super) awaits_upgrade: AtomicBool,
     /// On the leader: why the last attempt to keep the lease failed.
     pub(super) lease_failure: Mutex<Option<Failure>>,

@@ -1,8 +1,8 @@
-//! Takeover of the lease by a restore: a mark in every log of the chain, and the new cluster's
-//! first lease in its own target.
+//! Takeover of the lease by a restore. It writes a restore record to every log of the chain, and
+//! the new cluster's first lease to that cluster's own target.
 //!
-//! The logs in which a holder renews are marked first. A restore that is interrupted after that
-//! leaves a chain that ends in a target without a log, which proves nothing.
+//! The logs in which an old cluster renews its lease are written first. If the restore is then
+//! interrupted, the chain ends in a target without a log, and so proves no ceiling.
 
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
@@ -24,11 +24,11 @@ pub struct Successor {
     pub members: Vec<Member>,
     /// Every series of its ledger, oldest first.
     pub series: Vec<SuccessorSeries>,
-    /// As in its `RecoveryTerms`.
+    /// The value of the same field in the new cluster's `RecoveryTerms`.
     pub knows_all_series: bool,
     /// The revision of the leases in its ledger after `Begin`.
     pub revision: u64,
-    /// `backup.lease_stamps_min`, if it has serial leases.
+    /// The value of `backup.lease_stamps_min`, or `None` if serial leases are off.
     pub lease_stamps: Option<u64>,
 }
 
@@ -42,12 +42,12 @@ pub struct SuccessorSeries {
 
 #[derive(Debug, Clone, Default)]
 pub struct Takeover {
-    /// The new cluster's first lease. Its ledger must have it before it can start, because its
-    /// target now says that it is bounded.
+    /// The new cluster's first lease. The caller must add it to the ledger before the cluster
+    /// starts, because the target already promises that the cluster obeys these ceilings.
     pub lease: Option<LeaseChange>,
-    /// The targets that have the mark.
+    /// The targets to which the restore record was written.
     pub recorded_in: Vec<String>,
-    /// The targets that do not, and why, for the operator.
+    /// Warnings for the operator, such as why a target has no restore record.
     pub notes: Vec<String>,
 }
 
@@ -59,7 +59,8 @@ impl Chain {
             && self.own_link().is_none()
         {
             match Log::create_at(&location, None).await {
-                // A log that the chain has not seen may be any cluster's.
+                // Adopt only an empty log. Records that the chain has not read may be any
+                // cluster's.
                 Ok(log) if log.last_number == 0 => {
                     self.own = Some(log.address.clone());
                     self.links.push(Link { log, writes: None });
@@ -75,7 +76,7 @@ impl Chain {
         }
     }
 
-    /// Marks every target that [`Self::probe`] could write.
+    /// Writes the restore record to every target that [`Self::probe`] found writable.
     ///
     /// # Errors
     /// A log has changed since it was read, or a write failed on which the proof or the first lease

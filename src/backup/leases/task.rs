@@ -41,7 +41,8 @@ pub struct Task {
 }
 
 impl Task {
-    /// Runs until it is dropped. With a target, the node's proposals must be held already.
+    /// Runs until it is dropped. If a target is set, the caller must have put the node's proposals
+    /// on hold. The history guard releases them.
     pub async fn run(&self) {
         tokio::join!(
             self.guard_history(),
@@ -51,7 +52,8 @@ impl Task {
         );
     }
 
-    /// Makes the status and the schedule wait for the guard. Call it before either starts.
+    /// Tells the node's status and the backup schedule that the history guard has yet to run. Call
+    /// it before either of them starts.
     pub fn prepare(&self) {
         self.stats.hints.is_held.store(self.settings.location.is_some(), Ordering::Release);
         self.stats.hints.is_enabled.store(self.lease_location().is_some(), Ordering::Relaxed);
@@ -71,8 +73,9 @@ impl Task {
         Log::create_at(location, Some(self.settings.data_dir.clone())).await
     }
 
-    /// Halts the cluster if a restore has continued it, or has superseded the restore that made it.
-    /// That needs no ledger, so any node can tell.
+    /// Halts this cluster if a restore has given its lease to another cluster. That restore either
+    /// continued this cluster, or superseded the restore that made it. The check reads no ledger,
+    /// so any node can make it.
     pub(super) fn check_mark(&self, log: &Log) -> Result<(), Failure> {
         let cluster_id = self.cluster_id();
         let location = &log.address.location;
@@ -89,8 +92,8 @@ impl Task {
         Err(Failure::new(Code::RefusedForSafety, message, "see `stampede status`"))
     }
 
-    /// Checks that the ledger has the entry that the newest record's writer had committed. A record
-    /// that was written but never taken into the ledger passes.
+    /// Checks that the ledger has the committed entry that the newest lease record names. The lease
+    /// record itself need not have reached the ledger.
     ///
     /// # Errors
     /// As [`Self::compare`].
@@ -102,7 +105,7 @@ impl Task {
             return Ok(());
         };
         let mut audit_hash = AuditHash::GENESIS;
-        // The checksum has passed, so the text is what a node wrote.
+        // Decoding cannot fail: the record's checksum has passed, so a node wrote this text.
         let _valid = hex::decode_to_slice(&point.audit_head, &mut audit_hash.0);
         let points = vec![Point {
             log_index: point.log_index,

@@ -1,8 +1,9 @@
 //! Withdrawal of abandoned leases, whose target still says that the cluster obeys its ceilings.
 //!
 //! The ledger forgets an abandoned target, so each node lists the targets of its leases in its data
-//! directory. The first node that reaches a former one again appends an unbounded record there. A
-//! restore from that target then follows the record to the present lease, or proves no ceiling.
+//! directory. The first node that can reach an abandoned target again appends an unbounded record
+//! there. A restore from that target then follows the record to the current lease. If there is no
+//! current lease, the restore proves no ceiling.
 
 use std::path::Path;
 use std::{fs, io};
@@ -72,7 +73,8 @@ impl Task {
         }
     }
 
-    /// Returns whether the target at `former` no longer claims to bind this cluster.
+    /// Withdraws the lease in `former`. Returns true once that target no longer promises that this
+    /// cluster obeys its ceilings.
     async fn withdraw(&self, former: &Address) -> Result<bool, Failure> {
         // This has no timeout, because each attempt at a hung mount would block one more thread.
         if !Address::of(&former.location).await.is_same(former) {
@@ -87,7 +89,8 @@ impl Task {
         if !newest.is_bounded || newest.holder != self.cluster_id() || log.is_copy() {
             return Ok(true);
         }
-        // The lease may have returned to this target, and this node's ledger may lag behind.
+        // Catch up first, because the lease may have returned to this target in an entry that this
+        // node has not applied yet.
         let caught_up = self.source.catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT);
         caught_up.await.map_err(of_node)?;
         let present = leased_target(&self.node.ledger().view());
@@ -124,7 +127,8 @@ fn read_targets(file: &Path) -> io::Result<Vec<Address>> {
     }
 }
 
-/// A read error stops the node elsewhere.
+/// Returns the target of the ledger's lease. A read error gives `None`, because other code stops
+/// the node on such errors.
 fn leased_target(view: &RocksView) -> Option<Address> {
     let leases = view.totals().ok()?.recovery.leases;
     leases.target?.parse().ok()

@@ -26,7 +26,7 @@ impl Tasks<'_> {
         let mut is_failing = false;
         loop {
             sleep(self.stats.archive_interval).await;
-            // The end of the archive is looked up again after a failure or another leader's turn.
+            // Look up the archive's end again after a failure, or after another node has led.
             let known = open.take().filter(|_| self.last_survey().is_some());
             if !self.leads() {
                 self.archived_through.set(None);
@@ -53,8 +53,8 @@ impl Tasks<'_> {
         }
     }
 
-    /// Returns the target and the last index that it has, or `None` while there is no backup. A new
-    /// archive starts after the oldest backup, so that it continues all of them.
+    /// Returns the target and the log index after which to archive, or `None` while there is no
+    /// backup. A new archive starts after the oldest backup, so that it continues every backup.
     async fn find_end(&self) -> Result<Option<(Target, u64)>, Failure> {
         let (target, owner) = self.claim().await?;
         let backups: Vec<_> = catalog::entries(&target, &owner)
@@ -127,12 +127,14 @@ impl Tasks<'_> {
         }
         let segment =
             Segment::write(target, &owner.cluster_id, records, &self.settings.recipients).await?;
-        // Without encryption, the same records have the same name, so this replaced a damaged copy.
+        // Unencrypted segments with the same records have the same name, so this write may have
+        // replaced a damaged segment.
         self.damaged.borrow_mut().remove(&segment.key());
         Ok(segment.last_index)
     }
 
-    /// Archives the records of `gaps` again, which the last check found in this ledger's history.
+    /// Archives the records in `gaps` again. The last check has confirmed that the target holds
+    /// this ledger's history.
     pub(super) async fn fill_gaps(&self, gaps: &[RangeInclusive<u64>]) {
         let Some(survey) = self.last_survey().filter(|_| !gaps.is_empty()) else { return };
         let mut throttle = Throttle::new(self.schedule.bytes_per_second);

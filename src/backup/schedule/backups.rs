@@ -23,7 +23,7 @@ impl Tasks<'_> {
                 self.settings.problems.set(Task::Backup, None);
                 continue;
             }
-            // A target that loses whatever is written must not be filled with backups.
+            // Back off exponentially, in case the target keeps losing what is written to it.
             let pause = BACKUP_POLL_INTERVAL
                 .saturating_mul(2_u32.saturating_pow(self.repairs_in_a_row.get()) - 1);
             if last_attempt.elapsed() < pause.min(self.stats.interval) {
@@ -42,7 +42,8 @@ impl Tasks<'_> {
                     next,
                     "a scheduled backup failed"
                 );
-                // If the target has just gone, the check reports it, and says when it is back.
+                // A missing target needs no pause here. The periodic check reports it, and no
+                // backup is tried until that check finds the target again.
                 if code != Code::NotFound {
                     sleep(BACKUP_RETRY_DELAY.min(self.stats.interval)).await;
                 }
@@ -50,7 +51,7 @@ impl Tasks<'_> {
         }
     }
 
-    /// The time for which the leader leaves a backup that is due to the node that made the last.
+    /// How long the leader waits for the node that made the last backup to make the next one.
     pub(super) fn takeover_delay(&self) -> Duration {
         (self.stats.interval / 2).clamp(BACKUP_TAKEOVER_DELAY_MIN, BACKUP_TAKEOVER_DELAY_MAX)
     }

@@ -51,13 +51,13 @@ pub(super) struct Survey {
 #[derive(Default)]
 struct Finding {
     problem: Option<Failure>,
-    /// Set if a restore would work.
+    /// When the newest complete backup was taken. It is set only if a restore would work.
     backup_at_ms: Option<u64>,
     /// Records to archive again, the most urgent first.
     gaps: Vec<RangeInclusive<u64>>,
 }
 
-/// The last index in a follower's folder, and since when the follower has expected more.
+/// The last log index in a follower's backup folder, and since when the folder has lagged there.
 type Lag = Option<(Option<u64>, Instant)>;
 
 impl Tasks<'_> {
@@ -161,7 +161,7 @@ impl Tasks<'_> {
         let Some(Failure { message, next, code }) = problem else {
             return self.last_survey().is_some();
         };
-        // The leader takes no backup while it cannot use the target.
+        // An unusable target counts as a failed backup, because the leader does not even try one.
         if leads && found.is_err() && *code != Code::Unhealthy {
             self.stats.backup_failures.add(1);
             if is_new {
@@ -184,7 +184,8 @@ impl Tasks<'_> {
     }
 
     async fn check_as_leader(&self) -> Result<Finding, Failure> {
-        // Read first, so that the listing must have every segment up to it.
+        // Read this index before listing the target, so that a segment that is written meanwhile is
+        // not taken for a gap.
         let archived = self.archived_through.get();
         let (target, owner) = self.claim().await?;
         let mut survey = self.survey(target, owner).await?;
@@ -227,8 +228,8 @@ impl Tasks<'_> {
         Ok(Finding { problem, backup_at_ms, gaps })
     }
 
-    /// Returns the records up to `end` that the archive lacks: those after the newest backup, and
-    /// then those that continue only the older ones.
+    /// Returns the ranges of records up to `end` that the archive lacks. The ranges after the
+    /// newest backup come first, followed by the ranges that only older backups need.
     fn gaps(
         &self,
         survey: &Survey,
@@ -247,8 +248,8 @@ impl Tasks<'_> {
                 .iter()
                 .filter(|segment| damaged.is_empty() || !damaged.contains(&segment.key()))
         };
-        // After a change of recipients, one identity must still do for a backup and what follows
-        // it.
+        // One private key must decrypt both the newest backup and the segments after it. So once
+        // that backup has the current recipients, segments for other recipients count as missing.
         let is_current = newest.key_set() == key_set.as_deref();
         let fits = |segment: &&Segment| {
             !is_current || segment.key_set.is_none() || segment.key_set == key_set
@@ -300,7 +301,8 @@ impl Tasks<'_> {
         Ok(Finding { problem, ..Finding::default() })
     }
 
-    /// Returns whether the folder lacks something that the leader writes, and its last log index.
+    /// Returns whether this node's folder lags behind the leader's writes, and the last log index
+    /// in the folder.
     async fn compare_folder(
         &self,
         survey: Option<&Survey>,

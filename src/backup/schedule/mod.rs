@@ -4,7 +4,7 @@
 //! that made the newest backup also makes the next, because the target has its table files. If two
 //! nodes work at once, the result is a spare backup or overlapping segments. Nodes never delete.
 //!
-//! Only the leader reports timestamps, and only while its last check found the target whole.
+//! Only the leader reports timestamps, and only if its last check found that a restore would work.
 
 mod archiving;
 mod backups;
@@ -60,14 +60,14 @@ pub struct Schedule {
 pub struct Settings {
     pub recipients: Recipients,
     pub check_interval: Duration,
-    /// Where the node remembers a folder target.
+    /// The data directory, in which the node records the identity of a folder target.
     pub data_dir: Option<PathBuf>,
     /// While this returns true, nothing is written to the target.
     pub is_halted: Box<dyn Fn() -> bool + Send>,
     pub problems: Arc<TargetProblems>,
 }
 
-/// In the order in which their problems explain each other.
+/// The tasks that report problems. An earlier task's problem is shown first, as the likely cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Task {
     Check,
@@ -88,7 +88,8 @@ impl TargetProblems {
         self.of_tasks.lock().values().next().cloned()
     }
 
-    /// Returns true if the task had no problem before. A failure of the node itself is none.
+    /// Sets or clears a task's problem, and returns true if the task had none before. A failure of
+    /// the node itself is ignored, because it says nothing about the target.
     fn set(&self, task: Task, problem: Option<&Failure>) -> bool {
         let mut problems = self.of_tasks.lock();
         match problem {
@@ -143,16 +144,17 @@ struct Tasks<'a> {
     stats: &'a BackupStats,
     settings: &'a Settings,
     volume: Volume,
-    /// The result of the last check, unless it found the target unavailable or not this ledger's.
+    /// The result of the last check. It is `None` if the target was unavailable, or held another
+    /// cluster or history.
     survey: RefCell<Option<Rc<Survey>>>,
-    /// The last check, as leader, found that a restore would work.
+    /// Whether this node leads, and its last check found that a restore would work.
     is_whole: Cell<bool>,
     is_check_due: Cell<bool>,
     /// Keys of the objects whose content was found wrong.
     damaged: RefCell<BTreeSet<String>>,
     /// The end of the archive, while this node leads.
     archived_through: Cell<Option<u64>>,
-    /// Backups that were taken to repair the target since it was last whole.
+    /// The number of backups taken to repair the target since a check last found it intact.
     repairs_in_a_row: Cell<u32>,
 }
 

@@ -15,7 +15,7 @@ use crate::limits::{BACKUP_POLL_INTERVAL, BACKUP_SCRUB_BYTES, BACKUP_SCRUB_OBJEC
 
 impl Tasks<'_> {
     pub(super) async fn keep_scrubbing(&self) {
-        // An arbitrary start, so that a node that restarts often does not always read the same.
+        // Start at an arbitrary object, so that frequent restarts do not leave some objects unread.
         let start = usize::try_from(clock::unix_ms()).unwrap_or(0);
         let mut cursors = [start; 2];
         loop {

@@ -12,7 +12,7 @@ use super::{Config, ConfigError, GatewayApi};
 /// An election must not start because one heartbeat was late.
 const HEARTBEATS_PER_ELECTION_MIN: u32 = 2;
 
-/// Returns warnings.
+/// Checks the configuration, and returns its warnings if it has no errors.
 pub(super) fn check(config: &Config) -> Result<Vec<String>, ConfigError> {
     let mut problems = Vec::new();
     check_raft_times(config, &mut problems);
@@ -198,8 +198,8 @@ fn check_listeners(config: &Config, problems: &mut Vec<String>) -> Vec<String> {
 /// A listener whose port is not the one in this node's entry of `cluster.members`.
 pub(super) struct PortMismatch {
     pub(super) message: String,
-    /// Peers would call another port of the very IP address that the node listens on. NAT and a
-    /// container's port mapping, which explain other mismatches, change the IP address too.
+    /// Whether the ports differ although the IP address is the same, so that peers cannot connect.
+    /// NAT or a container's port mapping cannot explain this, because both change the address too.
     pub(super) is_mistake: bool,
 }
 

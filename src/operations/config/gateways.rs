@@ -4,14 +4,14 @@ use std::path::Path;
 
 use super::Gateways;
 
-/// The keys that say how one gateway's API is called, each with its name.
+/// The settings for one gateway's API. Each pair holds a configuration key and its value.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct GatewayApi<'a> {
     pub(crate) url: (&'static str, &'a str),
     pub(crate) address: (&'static str, &'a str),
     pub(crate) ca_file: (&'static str, Option<&'a Path>),
     pub(crate) key_file: (&'static str, Option<&'a Path>),
-    /// The gateway's term for what that file holds.
+    /// The gateway's own term for the secret in `key_file`, for use in messages.
     pub(crate) secret: &'static str,
 }
 

@@ -18,7 +18,7 @@ use super::value::{LogFormat, LogLevel, MemberAddresses, Value};
 
 /// Prefix of configuration variables: `STAMPEDE_RAFT__HEARTBEAT` sets `raft.heartbeat`.
 const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
-/// Between section and field.
+/// Separator between the section and the field in a variable's name.
 const ENVIRONMENT_SEPARATOR: &str = "__";
 /// Variables with the same prefix that are not configuration keys. The CLI, the Compose file, the
 /// build and the tests use them.
@@ -112,8 +112,8 @@ impl Values {
         self.by_key.values().filter_map(of).collect()
     }
 
-    /// Gives each timing key that no source has set its value in `raft.profile`. Returns a warning
-    /// for each key that is set to less, because one left over from before defeats the profile.
+    /// Fills in each unset timing key from `raft.profile`. Returns a warning for each key that is
+    /// set below the profile's value, because such a leftover setting defeats the profile.
     pub(super) fn apply_profile(&mut self) -> Vec<String> {
         let Some((profile, _)) = self.by_key.get("raft.profile") else { return Vec::new() };
         let profile = Profile::from_value(profile);
@@ -234,7 +234,8 @@ fn read_variable(
         return;
     };
     let name = format!("{section}.{field}").to_ascii_lowercase();
-    // Templates leave a variable empty to mean unset. Where empty is a value, it clears the key.
+    // Deployment templates leave a variable empty to mean unset, so an empty variable is ignored.
+    // The exception is a key that accepts an empty value, which is then cleared.
     if is_empty && find(&name).is_some_and(|key| key.kind.read_text("").is_err()) {
         return;
     }

@@ -51,8 +51,8 @@ pub struct LoadedConfig {
     values: layers::Values,
     /// Settings that are allowed but should be logged as warnings.
     pub warnings: Vec<String>,
-    /// Those of the warnings that are almost certainly mistakes. `config validate` fails on them,
-    /// but a node starts, because it may have been running with them.
+    /// The warnings that are almost certainly mistakes. `config validate` fails on them. A node
+    /// still starts, because it may already have been running with these settings.
     pub mistakes: Vec<String>,
 }
 

@@ -41,7 +41,8 @@ impl Profile {
         Self::ALL.into_iter().find(|profile| profile.name() == name).unwrap_or(Self::Local)
     }
 
-    /// The range of the election timeout is several round trips wide, or votes would be split.
+    /// Returns the profile's timing. The range of the election timeout is several round trips wide,
+    /// to avoid split votes.
     #[must_use]
     pub const fn timing(self) -> Timing {
         let (heartbeat, min, max) = match self {

@@ -73,7 +73,6 @@ const fn bytes(default: u64, min: u64, max: u64) -> Kind {
     Kind::Size { default: Size::of(default), min: Size::of(min), max: Size::of(max) }
 }
 
-/// Milliseconds.
 const MINUTE_MS: u64 = 60_000;
 
 sections! {

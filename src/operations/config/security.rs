@@ -38,7 +38,7 @@ impl Config {
         self.listen.local_socket.clone().or_else(default)
     }
 
-    /// Describes what the listener `name` lets through, unless it requires TLS and credentials.
+    /// Describes how the listener `name` is unprotected, or returns `None` if it is protected.
     pub(super) fn exposure_of(&self, name: &str) -> Option<&'static str> {
         let security = &self.security;
         if name == "webhook" && self.gateways.tls && self.gateways.tls_dir.is_some() {

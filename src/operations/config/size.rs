@@ -41,7 +41,7 @@ impl FromStr for Size {
         }
         let size: bytesize::ByteSize =
             text.replace(char::is_whitespace, " ").parse().map_err(drop)?;
-        // The library saturates.
+        // The library returns `u64::MAX` on overflow instead of an error.
         if size.as_u64() == u64::MAX { Err(()) } else { Ok(Self(size.as_u64())) }
     }
 }

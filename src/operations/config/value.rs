@@ -29,7 +29,8 @@ pub(super) enum Kind {
         min: Size,
         max: Size,
     },
-    /// 1 to `chars_max` of a-z 0-9 -; the default alone may be empty.
+    /// A name of 1 to `chars_max` characters from a-z, 0-9 and `-`. It may be empty only if the
+    /// default is empty.
     Name {
         default: &'static str,
         chars_max: usize,
@@ -343,7 +344,7 @@ fn read_recipients(texts: Option<Vec<String>>) -> Result<Value, String> {
     Recipients::parse(&texts).map(|_| Value::Texts(texts))
 }
 
-/// The error does not repeat the text, which may contain a password.
+/// Parses an HTTPS URL. The error does not quote the text, which may contain a password.
 pub fn https_url(text: &str) -> Result<String, String> {
     let has_extras = |url: &reqwest::Url| {
         !url.username().is_empty()

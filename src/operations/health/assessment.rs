@@ -11,8 +11,8 @@ use super::waiting::has_stores;
 use super::{backups, diagnosis, repairs};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 
-/// Determines the exit code of `status`: the worst condition that the responses show. There
-/// is at least one.
+/// Determines the exit code of `status` from the worst condition that the responses show. `answers`
+/// must not be empty.
 pub fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
     backups::add_to(assess_members(answers, asked), answers)
 }
@@ -54,7 +54,7 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
         || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
     let mut reasons: Vec<(String, String)> =
         of_voters().filter_map(|status| unhealthy_reason(status, answers)).collect();
-    // The first reason gives the next step, and a repair needs none.
+    // The advice comes from the first reason, so repairs, which need no action, go last.
     reasons.sort_by_key(|(_, next)| next == repairs::WAIT);
     // If all voters respond, a silent address belongs to a learner or a removed node.
     let absent: Vec<u64> = voters
@@ -109,7 +109,8 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
     Err(Failure::new(Code::Degraded, message, next))
 }
 
-/// Empty nodes look the same on a cluster's first day and after the loss of its disks.
+/// Builds the error for an uninitialised cluster. The advice covers both a new cluster and one that
+/// lost its disks, because their empty nodes look the same.
 fn not_initialized(answers: &[GetStatusResponse]) -> Failure {
     let next = match answers.iter().find(|status| is_restored_and_waiting(status)) {
         Some(restored) => format!(
@@ -124,13 +125,13 @@ fn not_initialized(answers: &[GetStatusResponse]) -> Failure {
     Failure::new(Code::Unhealthy, "the cluster is not initialised", next)
 }
 
-/// Whether the node holds a restored ledger, around which `init` has not formed a cluster yet.
+/// Whether the node holds a restored ledger and is still waiting for `init`.
 pub fn is_restored_and_waiting(status: &GetStatusResponse) -> bool {
     is_uninitialized(status) && status.applied_index > 0
 }
 
-/// Returns the warning for a cluster with a node that has no backup target. It does not change the
-/// verdict, because the nodes cannot see a job that takes backups for them.
+/// Returns a warning if a node has no backup target. The cluster still counts as healthy, because
+/// an external job, which the nodes cannot see, may be taking the backups.
 pub fn backup_warning(answers: &[GetStatusResponse]) -> Option<String> {
     let lacks_target = |status: &&GetStatusResponse| {
         let is_rehearsal = status.recovery.as_ref().is_some_and(|recovery| recovery.rehearsal);
@@ -160,12 +161,13 @@ fn no_leader(answers: &[GetStatusResponse], voters: &BTreeSet<u64>, asked: usize
     Failure::new(Code::Unhealthy, message, next)
 }
 
-/// A node that rebuilds its stores is as empty as a new one, but belongs to its cluster.
+/// Whether the node belongs to no cluster yet. A node that is rebuilding its stores reports the
+/// same role, but is still a member.
 pub fn is_uninitialized(status: &GetStatusResponse) -> bool {
     status.role() == NodeRole::Uninitialized && status.repair.is_none()
 }
 
-/// Returns the one-word verdict for exit codes 0, 11, 3 and 10.
+/// Returns the word that sums up the cluster's health.
 pub fn health_word(verdict: &Result<(), Failure>) -> &'static str {
     match verdict.as_ref().map_err(|failure| failure.code) {
         Ok(()) => "healthy",
@@ -176,7 +178,7 @@ pub fn health_word(verdict: &Result<(), Failure>) -> &'static str {
     }
 }
 
-/// Puts the verdict before the message.
+/// Prefixes a failure's message with its [`health_word`].
 pub fn prefix_health_word(verdict: Result<(), Failure>) -> Result<(), Failure> {
     let word = health_word(&verdict);
     verdict

@@ -1,4 +1,4 @@
-//! Backup problems in a node's status, and their effect on the cluster's verdict.
+//! Backup problems in a node's status, and their effect on the cluster's health.
 
 use stampede_backup::leases::LEASE_FAILING;
 use stampede_base::exit::{Code, Failure};
@@ -11,8 +11,9 @@ pub(crate) fn problem(node_id: u64, failure: Failure) -> Problem {
     Problem { cause: CAUSE.to_owned(), peer_id: node_id, description, next_step: failure.next }
 }
 
-/// Degrades a healthy verdict if a node has a backup problem. A problem of the cluster itself comes
-/// first. The leader's report is preferred, because a follower may see only its consequence.
+/// Reports a healthy cluster as degraded if a node has a backup problem. A problem of the cluster
+/// itself takes precedence. The leader's report is preferred, because a follower may see only a
+/// consequence of the problem.
 pub(super) fn add_to(
     verdict: Result<(), Failure>,
     answers: &[GetStatusResponse],

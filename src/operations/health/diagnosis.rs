@@ -19,8 +19,8 @@ pub fn distinct_problems(answers: &[GetStatusResponse]) -> Vec<&Problem> {
         .collect()
 }
 
-/// A node without stores speaks for itself. The others see only its closed peer port, and would
-/// advise starting it.
+/// Returns the reported problems, except refused connections to a node without stores. Such a node
+/// reports its own problem. Its peers see only a closed port, and would wrongly advise starting it.
 fn problems(answers: &[GetStatusResponse]) -> impl Iterator<Item = &Problem> {
     let is_explained = move |problem: &Problem| {
         problem.cause == Cause::Refused.name()
@@ -61,7 +61,8 @@ pub(crate) fn cause_of_no_leader<'a>(
         .find_map(|voter| cause_at(answers, *voter))
 }
 
-/// Returns the members according to the most up-to-date node. One that rebuilds may know none.
+/// Returns the members according to the most up-to-date node. Nodes that know no members, as during
+/// a rebuild, are ignored.
 pub(super) fn members(answers: &[GetStatusResponse]) -> &[Member] {
     let informed = answers.iter().filter(|status| !status.members.is_empty());
     informed
@@ -77,8 +78,8 @@ fn takes_part(answers: &[GetStatusResponse], node: u64) -> bool {
     answers.iter().any(|status| status.node_id == node && has_stores(status))
 }
 
-/// Returns the id of the member at an admin `address` that does not respond, if the others can
-/// tell. `silent` is the number of such addresses.
+/// Returns the id of the member behind an admin `address` that did not respond, if the other nodes'
+/// responses identify it. `silent` is the number of addresses that did not respond.
 pub fn silent_node(answers: &[GetStatusResponse], address: &str, silent: usize) -> Option<u64> {
     let members = members(answers);
     let absent: Vec<&Member> =
@@ -90,7 +91,8 @@ pub fn silent_node(answers: &[GetStatusResponse], address: &str, silent: usize) 
     {
         return Some(known.node_id);
     }
-    // A node that joined with a token is in no configuration. Guess only among those that are down.
+    // No configuration lists a node that joined with a token, so its id must be inferred. Only
+    // members that are reported as down are candidates.
     let is_down = |member: &&&Member| cause_at(answers, member.node_id).is_some();
     let on_host: Vec<&Member> = members
         .iter()

@@ -45,7 +45,8 @@ pub fn compare(replicas: &[Replica], index: Option<u64>, asked: usize) -> Result
             "pass only the nodes of one cluster to --admin",
         ));
     }
-    // In a fork the digests differ too, and the minority may hold the true history.
+    // Check for a fork first. Its digests differ too, but blaming the minority would be wrong,
+    // because the minority may hold the true history.
     if let Some(fork) = replicas.iter().find_map(|replica| replica.fork.as_ref()) {
         return Err(repairs::fork_failure(Code::VerificationFailed, fork));
     }

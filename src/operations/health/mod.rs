@@ -35,9 +35,11 @@ pub struct Lifecycle {
     is_stopping: AtomicBool,
     /// Series that were opened with a different serial key from the one this process has.
     series_of_other_keys: Mutex<Vec<String>>,
-    /// Check values of the ledger's keys that this process lacks. A new key has no series yet.
+    /// Check values of the ledger's keys that this process lacks. They are tracked apart from the
+    /// series, because a new key has no series yet.
     missing_serial_keys: Mutex<String>,
-    /// They degrade the cluster's health, but leave the node ready.
+    /// Problems with the backup target. They degrade the cluster's health, but the node stays
+    /// ready.
     backup_problems: Arc<TargetProblems>,
     pub(crate) tasks: TaskMetrics,
 }
@@ -109,13 +111,13 @@ pub const READINESS: [&str; 10] = [
     "serving",
 ];
 
-/// In the order of [`READINESS`], for a node that is not in repair and knows of no fork.
+/// Runs the [`READINESS`] checks in order, assuming that there is no repair and no fork.
 #[must_use]
 pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
     readiness_with(status, &RepairReport::default(), lifecycle)
 }
 
-/// In the order of [`READINESS`]. A repair or a fork fails the check `ledger`.
+/// Runs the [`READINESS`] checks in order. A repair or a fork fails the check `ledger`.
 pub(crate) fn readiness_with(
     status: &NodeStatus,
     report: &RepairReport,
@@ -123,7 +125,8 @@ pub(crate) fn readiness_with(
 ) -> Vec<Check> {
     // A node that rebuilds its stores looks like a new learner, but needs no `init` or promotion.
     let is_in_repair = report.current.is_some();
-    // A rolling restart must wait for it, because it would commit nothing as the leader.
+    // A rolling restart must wait until this node has compared its history with the backup target.
+    // If the node became leader before then, it would propose nothing.
     let is_comparing = status.hears_leader && lifecycle.leases().is_held();
     let comparing = is_comparing
         .then(|| "this node is comparing its history with the backup target".to_owned());

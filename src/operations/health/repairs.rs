@@ -1,7 +1,8 @@
-//! Verdicts on forks and on nodes in repair, for `status` and `health`.
+//! Assessment of forks and of nodes in repair, for `status` and `health`.
 //!
 //! A node in repair can look uninitialised, partitioned or diverged, and so can the nodes of a
-//! fork. The advice for those conditions would discard data, so these verdicts come first.
+//! fork. The advice for those conditions would discard data, so repairs and forks are checked
+//! first.
 
 use std::collections::BTreeSet;
 
@@ -77,15 +78,15 @@ pub(super) fn check_history(answers: &[GetStatusResponse]) -> Result<(), Failure
     Ok(())
 }
 
-/// Returns for example "nodes 1, 2 are in repair", if any is.
+/// Returns a phrase such as "nodes 1, 2 are in repair", or `None` if no node is in repair.
 pub(super) fn in_repair(answers: &[GetStatusResponse]) -> Option<String> {
     let ids = ids_where(answers, |status| status.repair.is_some());
     (!ids.is_empty())
         .then(|| format!("{} {} in repair", nodes(&ids), if ids.len() == 1 { "is" } else { "are" }))
 }
 
-/// Returns the cause of a missing leader and the next step, if repairs are that cause. `has_silent`
-/// is whether an address that was asked did not respond.
+/// If repairs explain why there is no leader, returns that explanation and the next step.
+/// `has_silent` says whether any queried address failed to respond.
 pub(super) fn cause_of_no_leader(
     answers: &[GetStatusResponse],
     voters: &BTreeSet<u64>,
@@ -219,7 +220,7 @@ mod tests {
         Status { repair: Some(repair), ..leaderless(node_id) }
     }
 
-    /// It has set its stores aside.
+    /// Returns the status of a node that has set its stores aside.
     fn rebuilding(node_id: u64) -> Status {
         let repair = Some(repair("catching_up", "corruption"));
         Status {
@@ -290,7 +291,7 @@ mod tests {
                 "corruption",
             ),
             (Status { ledger_differs: true, ..rebuilding(3) }, "corruption"),
-            // It has heard the leader's commit position, and has no members yet.
+            // This node knows the leader's commit position, but no members yet.
             (Status { committed_index: 6, ..rebuilding(3) }, "corruption"),
         ] {
             let all = [cannot_reach(3, follower(1)), follower(2), third];

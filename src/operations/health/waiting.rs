@@ -5,9 +5,9 @@ use stampede_transport::wire::waiting::{NO_STORES, WaitingNode};
 
 use super::Check;
 
-/// The cause of the node's problem, if it starts once its files are whole.
+/// The `cause` that a node reports if it will start once its files are put back.
 const FILES_DAMAGED: &str = "files_damaged";
-/// The cause of the node's problem, if only a rebuild helps.
+/// The `cause` that a node reports if only a rebuild can help it.
 const REBUILD_NEEDED: &str = "rebuild_needed";
 
 fn problem(node: &WaitingNode) -> Problem {
@@ -28,8 +28,8 @@ pub(crate) fn readiness(node: &WaitingNode) -> Vec<Check> {
     vec![Check { name: "started", is_ok: false, detail: format!("{description}; {next_step}") }]
 }
 
-/// Returns the status that stands for the node in an assessment. Only its id, its repair and its
-/// problem have a meaning.
+/// Builds a status for a waiting node, so that it can be assessed with the other nodes. Only
+/// `node_id`, `repair` and `problems` are filled in.
 pub fn status(node: &WaitingNode) -> GetStatusResponse {
     let repair = RepairStatus {
         state: NO_STORES.to_owned(),

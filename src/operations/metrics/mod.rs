@@ -47,7 +47,7 @@ pub trait Observed: Send + Sync + 'static {
     fn counters(&self) -> &stampede_consensus::Metrics;
     /// Returns how many other voters this node, as leader, cannot reach.
     fn unheard_voters(&self) -> usize;
-    /// Reads the ledger: blocks.
+    /// Reads the ledger's statistics. This blocks the thread.
     ///
     /// # Errors
     /// The ledger could not be read.
@@ -62,8 +62,8 @@ pub trait Observed: Send + Sync + 'static {
     fn access(&self) -> Arc<AccessState> {
         Arc::default()
     }
-    /// Reads the default quota, those of `portals`, and the first of the others: blocks. The
-    /// compatibility promise does not cover this method.
+    /// Reads the default quota, the quotas of `portals`, and a limited number of other portals'
+    /// quotas. This blocks the thread. The compatibility promise does not cover this method.
     #[doc(hidden)]
     fn quotas(&self, _portals: &[PortalName]) -> Result<Vec<Quota>, StorageError> {
         Ok(Vec::new())
@@ -116,7 +116,7 @@ pub struct Metrics<O> {
 }
 
 impl<O: Observed> Metrics<O> {
-    /// Reads the ledger: blocks.
+    /// Renders the metrics page. This reads the ledger, and so blocks the thread.
     ///
     /// # Errors
     /// The ledger could not be read, which is also reported to the node.

@@ -1,7 +1,7 @@
 //! Metrics by portal: its new orders at this node, and its unpaid stamps in the ledger.
 //!
-//! Without roles, any prefix of an account id has a quota record. So a record alone earns no label;
-//! `transport::methods::by_portal` says what does.
+//! Without roles, any prefix of an account id gets a quota record, so a label for each record would
+//! be unbounded. `transport::methods::by_portal` says which portals get a label.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use stampede_transport::methods::by_portal::{OTHER, OrderCounts, PortalCounters}
 
 use super::Observed;
 
-/// The unpaid stamps of each portal that has a label, with its limit, and those of all others.
+/// The unpaid stamps and the limit of each labelled portal, and the total of all other portals.
 #[derive(Debug, Default)]
 pub(super) struct Unpaid {
     labelled: Vec<(PortalName, u64, Option<u64>)>,
@@ -20,7 +20,7 @@ pub(super) struct Unpaid {
 }
 
 impl Unpaid {
-    /// Reads the ledger: blocks.
+    /// Reads the quotas from the ledger. This blocks the thread.
     pub(super) fn read(
         observed: &impl Observed,
         counters: &PortalCounters,

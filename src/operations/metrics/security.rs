@@ -28,7 +28,7 @@ impl Reloaded {
     }
 }
 
-/// The certificates in use, and what was refused.
+/// The certificates in use, the denied calls, and the reloads that are failing.
 #[derive(Default)]
 pub struct SecurityStats {
     pub node: Option<Tls>,

@@ -38,7 +38,7 @@ impl Observed for Fresh {
         self.ledger.clone()
     }
 
-    /// With a series come a default limit, and unpaid orders of a portal without a label.
+    /// A fixture with a series also has a default limit, and unpaid orders of an unlabelled portal.
     fn quotas(&self, _portals: &[PortalName]) -> Result<Vec<Quota>, StorageError> {
         use stampede_domain::portal::{Limit, QuotaHolder, QuotaSetting, QuotaTerms};
         let terms = QuotaTerms { portal: Limit::Stamps(9), ..QuotaTerms::default() };
@@ -58,7 +58,7 @@ impl Observed for Fresh {
         Ok(self.ledger()?.series.into_iter().flat_map(of_series).collect())
     }
 
-    /// With a series comes a key of each role that expires.
+    /// A fixture with a series also has an expiring key of each role.
     fn access(&self) -> Arc<AccessState> {
         use stampede_domain::{Caller, Credential, Role};
         use stampede_storage::access::life_cycle::LifeCycleChange::CreateExpiringKey;
@@ -106,7 +106,7 @@ fn render_with(
         cluster_name: "c".into(),
     };
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-    // With a series comes a portal's webhook endpoint.
+    // A fixture with a series also has a portal's webhook endpoint.
     let lifecycle = Arc::<Lifecycle>::default();
     lifecycle.tasks.deliveries.0.lock().extend(
         ledger.iter().flat_map(|it| &it.series).map(|_| (PortalName::NONE, Default::default())),
@@ -328,8 +328,7 @@ fn prefix_of_an_account_earns_no_label() {
     assert_eq!(series(&page, "stampede_portal_unpaid_stamps_limit"), [r#"{portal="_none"} 9"#]);
 }
 
-/// Gauges that a node has from its start on without having done anything: who it is, how it stands,
-/// and the machine's own.
+/// Gauges that are not zero on a fresh node. They describe its identity, its state and its machine.
 const NOT_ZERO: [&str; 18] = [
     "stampede_build_info",
     "stampede_node_info",
@@ -377,7 +376,7 @@ fn fresh_node_exports_every_counter_at_zero() {
     }
 }
 
-/// They come when a series is opened.
+/// Metrics that appear only once a series is opened.
 const OF_A_SERIES: [&str; 7] = [
     "stampede_lease_free_serials",
     "stampede_lease_left_seconds",
@@ -478,13 +477,13 @@ fn a_series() -> Series {
     }
 }
 
-/// What comes of the ledger, alone, at the ledger's own time.
+/// Renders only the ledger's metrics, with the ledger's time as the current time.
 fn ledger_page(stats: LedgerStats, survey: RefundSurvey) -> String {
     let unpaid = portals::Unpaid::default();
     Registry::default().render(|| publish_ledger(&stats, &unpaid, &survey, LedgerTime(0)))
 }
 
-/// The name says it.
+/// Returns the unit that a metric's name implies.
 fn unit(name: &str) -> &'static str {
     let table = [
         ("_seconds", "seconds"),
@@ -508,7 +507,7 @@ fn unit(name: &str) -> &'static str {
     table.into_iter().find(|(end, _)| name.ends_with(end)).map_or("count", |(_, unit)| unit)
 }
 
-/// Names, with their values where those are few and known.
+/// Lists a metric's label names, with their values if the values are few and known.
 fn labels(page: &str, name: &str) -> String {
     const OPEN: [&str; 13] = [
         "key_id",

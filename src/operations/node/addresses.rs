@@ -103,8 +103,8 @@ fn configured_addresses(config: &Config, node_id: u64) -> Result<Vec<MemberNode>
     Ok(nodes)
 }
 
-/// Puts the addresses that were set offline in force and returns them, or removes them if the
-/// applied membership supersedes them.
+/// Loads the addresses that were set offline, and starts using them. If the applied membership has
+/// superseded them, removes their file instead and returns `None`.
 pub(super) fn load(
     identity: &ClusterIdentity,
     known: &LedgerMeta,
@@ -155,8 +155,9 @@ async fn wait_until_superseded(
 ) {
     let mut logged = None;
     loop {
-        // A member without overrides whose membership is no newer may just have been left out of
-        // the change. If it leads, the cluster works without the change.
+        // Look for a member that uses the addresses in its log. Its membership supersedes the
+        // offline change if it is newer, or if the member leads, since the cluster then works
+        // without the change. Any other such member may simply have been left out of the change.
         let members = named.survey(identity, &node.ledger().meta()).await.into_iter();
         let superseding =
             members.filter(|member| !member.overrides_addresses).filter_map(|member| {
@@ -182,7 +183,7 @@ async fn wait_until_superseded(
     }
 }
 
-/// Returns to the addresses in the log, which `known` has applied.
+/// Switches back to the addresses in the log. `known` is the ledger state that has applied them.
 async fn retire(
     change: AddressChange,
     known: &LedgerMeta,

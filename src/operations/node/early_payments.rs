@@ -1,7 +1,8 @@
 //! Leader task that issues the orders whose payments arrived ahead of them after a restore.
 //!
-//! A gateway may retry before the portal has placed a lost order again. The payment is then a
-//! refund due, which the open recovery holds. The task only proposes; the ledger decides again.
+//! A gateway may repeat a notification before the portal has placed the lost order again. The
+//! ledger then records a refund due, which is held while the recovery is open. Once the order
+//! exists, this task proposes to apply the payment. The ledger checks the proposal again.
 
 use stampede_base::planted::RestoreBug;
 use stampede_domain as domain;
@@ -31,13 +32,13 @@ pub(super) async fn run(
             continue;
         }
         let index = view.index();
-        // A panic was reported where it happened.
+        // The panic hook has already logged any panic.
         let Ok(found) = tokio::task::spawn_blocking(move || commands_for(&view)).await else {
             return;
         };
         match found {
             Ok(commands) if commands.is_empty() => searched = index,
-            // Whatever the result, the next search shows what is left.
+            // The result can be ignored, because the next search finds any payment that is left.
             Ok(commands) => {
                 drop(node.submit(commands, stampede_consensus::limits::CALL_DEADLINE_DEFAULT).await)
             }

@@ -26,7 +26,7 @@ use crate::config::Config;
 const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member, and start the \
                            node with `stampede node --join TOKEN`; for a cluster that `stampede \
                            init` creates, set node.id to this node's id in cluster.members";
-/// A node that exits cannot know whether its directory holds the last copy of the ledger.
+/// The advice keeps the directory, because the node cannot know whether it holds the last copy.
 const KEEP_DATA: &str = "keep this data directory until `stampede health` reports a healthy \
                          cluster without it; to add this machine as a new node, create a token \
                          with `stampede member add`, and start it on another, new directory with \
@@ -101,7 +101,7 @@ pub(super) async fn resolve_identity(
     }
 }
 
-/// A bare mount point would be taken for the directory of a new or a wiped node.
+/// Fails if the data volume is not mounted. A bare mount point would look like a new or wiped node.
 fn check_mounted(path: &Path) -> Result<(), Failure> {
     let Some(point) = missing_mount(path) else { return Ok(()) };
     let message = format!(
@@ -113,7 +113,7 @@ fn check_mounted(path: &Path) -> Result<(), Failure> {
     Err(Failure::new(Code::StorageIo, message, next))
 }
 
-/// Names the owner of a directory that another user wrote, for example by a restore under `sudo`.
+/// Fails with the owner's id if another user owns the directory, as after a restore under `sudo`.
 fn check_owner(path: &Path) -> Result<(), Failure> {
     let lock = path.join("LOCK");
     let is_denied = OpenOptions::new()
@@ -244,8 +244,8 @@ pub(super) fn banned(ban: Ban) -> Failure {
     }
 }
 
-/// Like [`banned`]. A restored node that meets another cluster before `init` was not the only one
-/// to be restored.
+/// Like [`banned`], with special advice for a restored node that awaits `init`. If its peers belong
+/// to another cluster, the restore was run on more than one node.
 pub(super) fn banned_at(ban: Ban, awaits_init: bool) -> Failure {
     match ban {
         Ban::Foreign(message) if awaits_init => {

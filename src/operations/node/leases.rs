@@ -18,7 +18,8 @@ pub(super) fn hold(config: &Config, node: &ClusterNode) {
     node.hold_proposals(!config.backup.target.is_empty());
 }
 
-/// Runs them until `closed`, and returns `admin` with what they know.
+/// Runs the lease keeper and the history guard until `closed`. Returns `admin` with access to their
+/// state.
 pub(super) fn start(
     config: &Config,
     running: &RunningNode,
@@ -28,7 +29,7 @@ pub(super) fn start(
     let backup = &config.backup;
     let archive_interval = Some(backup.archive_interval).filter(|interval| !interval.is_zero());
     let settings = Settings {
-        // The configuration was validated, so only an empty text is no location.
+        // The configuration is validated, so parsing fails only if no target is set.
         location: backup.target.parse().ok(),
         data_dir: config.node.data_dir.clone(),
         has_leases: backup.serial_leases,

@@ -136,13 +136,13 @@ pub async fn run_once(
     }
     let (running, repairs_before) = tokio::select! {
         started = start(config, join, secrets.serial_keys.checks(), &secrets.protection) => started?,
-        // Joining a cluster can take a long time.
+        // Joining a cluster can take a long time, so a stop request interrupts it.
         _reason = requests.next() => return Ok(()),
     };
     let opened = tokio::select! {
         biased;
         opened = Ports::open(loaded, log, &running, secrets, features, clients) => opened,
-        // So can a replay.
+        // Replaying the log can take a long time, so a stop request interrupts it.
         _reason = requests.next(), if running.node.is_replaying() => {
             let within = config.node.shutdown_timeout;
             return tokio::time::timeout(within, running.node.shutdown()).await.map_err(|_| not_stopped(within).into());
@@ -157,7 +157,8 @@ pub async fn run_once(
         Err(failure) if running.first_storage_error().is_some() => Err(failure),
         Err(failure) => return Err(failure.into()),
     };
-    // Closing the stores would delete files of a volume that was mounted over them.
+    // If a volume was mounted over the data directory, closing the stores would delete files on
+    // that volume. Turn this case into a failure, which exits without closing them.
     let served = match served {
         Ok(()) => running.repairer.check_in_place().await,
         failed => failed,
@@ -214,7 +215,7 @@ async fn serve_and_stop(
 }
 
 /// # Errors
-/// A file cannot be read, or holds no key of its own.
+/// A key file cannot be read, holds no valid key, or repeats another file's key.
 pub fn read_keys(config: &Config) -> Result<KeyRing, Failure> {
     let (keys, has_development_key) = serial_key::read_all(&config.serials).map_err(|problem| {
         Failure::new(
@@ -242,7 +243,7 @@ struct Secrets {
 }
 
 /// # Errors
-/// Names the file and the key.
+/// A file of secrets is unusable. The error names the file and its configuration key.
 pub fn read_gateway_secrets(config: &Config) -> Result<gateways::Secrets, Failure> {
     gateway_secrets::read(&config.gateways).map_err(|problem| {
         Failure::new(
@@ -265,7 +266,8 @@ pub fn midtrans_status(config: &Config) -> Result<Option<gateways::StatusClient>
     })
 }
 
-/// Also returns the number of repairs that were recorded before consensus started.
+/// Opens the stores and starts consensus. Also returns the number of repairs that were recorded
+/// before consensus started.
 async fn start(
     config: &Config,
     join: Option<&str>,

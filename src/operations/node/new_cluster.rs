@@ -1,7 +1,7 @@
 //! Search for another cluster in the backup target, for as long as the node's ledger is new.
 //!
-//! It runs beside the lease keeper, so that a hung target blocks no call. The admin service acts on
-//! the result: see [`stampede_admin::new_cluster`].
+//! The search runs on the lease keeper's thread, so that a hung target blocks no call. The admin
+//! service acts on the result: see [`stampede_admin::new_cluster`].
 
 use stampede_admin::new_cluster::{TargetState, is_new};
 use stampede_backup::catalog;
@@ -12,7 +12,7 @@ use stampede_storage::LedgerStore as _;
 
 use crate::limits::{NEW_TARGET_POLL_INTERVAL, NEW_TARGET_RETRY_DELAY};
 
-/// Makes `init` wait for the first read. Call it before the admin port is served.
+/// Makes `init` wait until the target has been read once. Call it before the admin port is served.
 pub(super) fn prepare(task: &Task) {
     if task.settings.location.is_some() {
         *task.stats.hints.target_state.lock() = TargetState::Unread;
@@ -21,7 +21,7 @@ pub(super) fn prepare(task: &Task) {
 
 pub(super) async fn watch_target(task: &Task) {
     let Some(location) = &task.settings.location else { return };
-    // A storage error is reported by the call that would need the result.
+    // Keep watching after a storage error. The admin call that needs the result reports the error.
     while is_new(&task.node.ledger().view()).unwrap_or(true) {
         let (state, pause) = match find_other_cluster(task, location).await {
             Ok(None) => (TargetState::Usable, NEW_TARGET_POLL_INTERVAL),

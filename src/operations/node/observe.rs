@@ -129,7 +129,7 @@ pub(super) fn start_refund_survey(
             match RefundSurvey::take(|| node.ledger().view(), last_index).await {
                 Some(Ok(survey)) => stats.refunds.store(Arc::new(survey)),
                 Some(Err(error)) => on_storage_error(&error),
-                // A panic was reported where it happened.
+                // The survey panicked, and the panic hook has logged that.
                 None => {}
             }
             tokio::time::sleep(REFUND_SURVEY_PAUSE).await;

@@ -46,7 +46,7 @@ use crate::telemetry::LogControl;
 type Ended = (&'static str, Result<(), String>);
 
 pub(super) struct Ports {
-    /// Clients, gateways, operators, metrics.
+    /// The tasks of the client, webhook, admin and metrics ports.
     outer: JoinSet<Ended>,
     peers: JoinSet<Ended>,
     close_outer: watch::Sender<bool>,
@@ -97,7 +97,8 @@ impl Ports {
             &inside,
             &close_peers,
         );
-        // The node votes and appends meanwhile. All else needs its ledger as it was.
+        // During the replay, the node already votes and appends through the peer port. The other
+        // ports must wait until the ledger is back at its state before the restart.
         if !running.node.replayed().await {
             return Err(running.fatal(&running.node.status()));
         }
@@ -261,7 +262,8 @@ async fn start_handler(
     Ok(handler)
 }
 
-/// Runs the portals' webhooks among the clients. Returns the feed that they share with the port.
+/// Delivers the portals' webhooks on the client runtime. Returns the event feed, which the
+/// deliveries share with the client port.
 fn start_deliveries(
     edge: &Handler<ClusterNode>,
     running: &RunningNode,
@@ -474,7 +476,7 @@ async fn watch_storage_stats(
         loop {
             ticks.tick().await;
             let ask = ask.clone();
-            // A panic was reported where it happened.
+            // The panic hook has already logged any panic.
             if let Ok(answer) = tokio::task::spawn_blocking(move || ask()).await {
                 stats.take(answer);
             }

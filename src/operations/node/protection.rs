@@ -35,7 +35,7 @@ pub fn read_certificates(config: &Config) -> Result<SecurityStats, Failure> {
     check_certificates(config).map(|(stats, _)| stats)
 }
 
-/// Like [`read_certificates`], with what is wrong in the files that could be loaded.
+/// Like [`read_certificates`], but also returns the problems that did not prevent loading.
 pub fn check_certificates(config: &Config) -> Result<(SecurityStats, Findings), Failure> {
     let refused =
         |key: &'static str| move |problem| certificate_failure(format!("{key}: {problem}"));
@@ -82,7 +82,8 @@ fn log_findings(findings: &Findings) {
     }
 }
 
-/// Logs a reload. Clients that use a name which `previous` had will now fail.
+/// Logs a reload. Warns of each name in `previous` that the new certificate lacks, because clients
+/// that use that name will now fail.
 fn log_reload(files: Reloaded, previous: &[String], own: &Certificate, mut findings: Findings) {
     let names = own.hosts.join(",");
     let expires_at = format_time(own.not_after);
@@ -226,7 +227,7 @@ impl Protection {
         Ok(Self { gateway_secrets, xendit_api_key, snap_keys, stats })
     }
 
-    /// Records the members' keys and enforces the refused ones, until `closed`.
+    /// Records the members' TLS keys and refuses the keys of removed nodes, until `closed`.
     pub(super) fn lock_out_removed_nodes(
         &self,
         running: &RunningNode,
@@ -328,7 +329,7 @@ fn bind_socket(path: &Path) -> io::Result<(UnixListener, u32)> {
 
 impl Drop for SocketFile {
     fn drop(&mut self) {
-        // The next start removes what is left.
+        // If the removal fails, the next start removes the file.
         let _ = std::fs::remove_file(&self.0);
     }
 }

@@ -14,7 +14,7 @@ use super::{RunningNode, Secrets};
 use crate::config::Config;
 use crate::gateway_secrets;
 
-/// Reads the gateways' files that no other check of a configuration reads.
+/// Checks the gateway files that no other check reads: Xendit's API key and CAs, and the SNAP keys.
 pub fn check_gateway_files(config: &Config) -> Result<(), Failure> {
     read_gateway_keys(config).and_then(|_| xendit_api(config)).map(drop)
 }
@@ -43,8 +43,8 @@ pub(super) fn apis(secrets: &Secrets) -> Apis {
     }
 }
 
-/// Runs the leader's task until `closed` completes. It runs among the clients, so that a rush of
-/// refunds does not take the threads of consensus.
+/// Runs the leader's refund task until `closed` completes. The task uses the client runtime, so
+/// that a rush of refunds does not take threads from consensus.
 pub(super) fn start(
     config: &Config,
     running: &RunningNode,

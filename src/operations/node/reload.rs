@@ -1,7 +1,7 @@
 //! Reload of certificates and gateway secrets, when their files change and on SIGHUP.
 //!
 //! The files' contents are polled, which also notices a swapped symbolic link and works on any
-//! filesystem. What cannot be loaded leaves the previous version in use.
+//! filesystem. If the new files cannot be loaded, the previous version stays in use.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -58,7 +58,7 @@ pub fn hangups() -> Result<Signal, Failure> {
 pub enum Attempt {
     Loaded,
     Refused,
-    /// The files are those of the last refusal.
+    /// The files were refused again, and have not changed since the last refusal.
     StillRefused,
 }
 
@@ -76,7 +76,8 @@ pub(super) fn watch(
     watch_files(what.name(), files, hangups, report, load);
 }
 
-/// Runs `load` after each change, for as long as the runtime lives. It logs its own success.
+/// Runs `load` after each change, for as long as the runtime lives. Only failures are logged here,
+/// so `load` must log its success.
 pub fn watch_files(
     name: &'static str,
     files: Files,
@@ -93,7 +94,7 @@ pub fn watch_files(
                 _ = ticks.tick() => false,
                 Some(()) = hangups.recv() => true,
             };
-            // A panic was reported where it happened.
+            // The panic hook has already logged any panic.
             let Ok(polled) = tokio::task::spawn_blocking(move || watch.poll(is_forced)).await
             else {
                 return;
@@ -116,7 +117,7 @@ impl<R: Fn(Attempt), L: Fn() -> Result<(), String>> Watch<R, L> {
         let contents = hash_contents(&self.files.paths);
         let is_settled = std::mem::replace(&mut self.files.seen, contents) == contents;
         let is_news = is_forced || is_settled && contents != self.files.tried;
-        // A refused certificate may only be waiting for its first valid second.
+        // Retry refused files even if they are unchanged: a certificate may not be valid yet.
         if is_news || is_settled && self.is_failing {
             self.files.tried = contents;
             let loaded = (self.load)();

@@ -1,7 +1,7 @@
 //! The process's part in a repair: opening damaged stores, and restarting for a rebuild.
 //!
-//! A repair always begins at a start. A node that finds a fault later records it, and the command
-//! line replaces the process with a new one, which closes every file and connection.
+//! A repair always begins at startup. A running node that finds a fault records it, and `cli` then
+//! replaces the process with a new one. That closes every file and connection.
 //!
 //! A node whose stores are unusable waits for whichever comes first: a leader's permit to discard
 //! them, or the return of its files.
@@ -31,7 +31,7 @@ use crate::limits;
 /// The end of a node's run, other than a requested stop.
 pub struct Ended {
     pub failure: Failure,
-    /// A new process can go on, for example by carrying out a recorded repair.
+    /// Whether the process should restart, for example to carry out a recorded repair.
     pub restarts: bool,
 }
 
@@ -159,10 +159,11 @@ impl Repairer {
         }
     }
 
-    /// The rebuild that this process was started for. It is put to the leader before the stores are
-    /// verified, or else damage that only a running node finds would never be repaired.
+    /// Returns the rebuild for which this process was restarted, if any. The node then asks for a
+    /// permit without opening its stores first. They might open cleanly, and damage that only a
+    /// running node finds would never be repaired.
     fn rebuild_just_recorded(&self) -> Option<Repair> {
-        // Opening the stores reports a refusal.
+        // If the repair is refused, opening the stores reports why.
         let Ok(Some(repair)) = self.0.due() else { return None };
         let age = Duration::from_millis(clock::unix_ms().abs_diff(repair.started_at_ms));
         (repair.must_set_aside && age < limits::REBUILD_RESTART_MAX).then_some(repair)
@@ -196,7 +197,8 @@ impl Repairer {
         Ok(())
     }
 
-    /// Asks for a permit, for as long as the directory matches `files`.
+    /// Asks the members for a rebuild permit until it is granted, the data directory no longer
+    /// matches `files`, or `timeout` passes.
     async fn wait(
         &self,
         config: &Config,
@@ -234,7 +236,7 @@ impl Repairer {
         Ok(WaitEnd::TimedOut)
     }
 
-    /// A log that is still being copied back would look as if it had lost its end.
+    /// Waits until the files stop changing. A log that is still being copied would look truncated.
     async fn until_files_settle(&self) -> Result<(), Failure> {
         loop {
             let before = self.blocking(SelfRepair::listing).await?;
@@ -254,7 +256,7 @@ impl Repairer {
                 fatal::from_open_error(OpenError::NotRepaired { error: error.clone(), obstacle })
                     .into()
             }
-            // The disk does not even take the record.
+            // The rebuild could not even be recorded, so a restart would not help.
             Ok(Err(_)) | Err(_) => fatal::of_storage(error).into(),
         }
     }
@@ -271,8 +273,8 @@ impl Repairer {
         self.0.record().repairs.last().map_or(0, |repair| repair.number)
     }
 
-    /// Decides how a running node ends after `failure`. It had started after `count` repairs, and
-    /// `error` is its first storage error.
+    /// Decides whether a running node restarts after `failure`. `count` is the number of repairs
+    /// that were recorded when the node started, and `error` is its first storage error.
     pub(super) async fn after_failure(
         &self,
         failure: Failure,
@@ -280,7 +282,7 @@ impl Repairer {
         error: Option<StorageError>,
     ) -> Ended {
         match error {
-            // Consensus has recorded one.
+            // Consensus has already recorded a new repair.
             Some(_) if self.count() > count => match self.0.due() {
                 Ok(due) => Ended { failure, restarts: due.is_some() },
                 Err(refusal) => fatal::from_open_error(refusal).into(),

@@ -6,8 +6,8 @@ use stampede_storage::ledger::snapshot::Scrubber;
 use stampede_storage::{StorageError, limits};
 use stampede_transport::OnStorageError;
 
-/// Runs until `closed` completes. A corrupt ledger stops the node. An I/O error may pass, and does
-/// not.
+/// Runs until `closed` completes. A corrupt ledger stops the node. An I/O error is only logged,
+/// because it may be temporary.
 pub(super) async fn run(
     mut scrubber: Scrubber,
     on_storage_error: OnStorageError,
@@ -21,7 +21,7 @@ pub(super) async fn run(
             next_index_scrub = Instant::now() + limits::INDEX_SCRUB_PASS_INTERVAL;
         }
         let step = move || (scrubber.step(limits::SCRUB_STEP_CHUNKS, Instant::now()), scrubber);
-        // A panic was reported where it happened.
+        // The panic hook has already logged any panic.
         let Ok((result, advanced)) = tokio::task::spawn_blocking(step).await else { return };
         scrubber = advanced;
         match result {

@@ -223,7 +223,7 @@ mod tests {
             hears_a_majority: false,
             ..Scripted::leader(3, &[Err(TransferError::Deadline)])
         };
-        // It would wait a minute.
+        // The deadline is a minute away, so the transfer must end for another reason.
         let deadline = in_a_while();
         assert!(!hand_over(&node, deadline).await);
         assert!(Instant::now() < deadline);
@@ -231,7 +231,7 @@ mod tests {
 
     #[tokio::test]
     async fn follower_and_single_voter_do_not_wait() {
-        // It would wait a minute.
+        // The deadline is a minute away, so the transfer must end for another reason.
         let deadline = in_a_while();
         let node = Scripted::leader(1, &[Err(TransferError::Deadline)]);
         assert!(!hand_over(&node, deadline).await, "alone");

@@ -1,7 +1,8 @@
 //! Ports of a node that waits without stores: it is live but not ready, and says what it waits for.
 //!
 //! Only the metrics and admin ports open. The peer port stays closed, because the node cannot vouch
-//! for its log. To the other members it is absent, so an operator can give it up.
+//! for its log. The other members therefore see the node as down, which lets an operator run
+//! `stampede member give-up` for it.
 
 use std::path::PathBuf;
 use std::pin::pin;
@@ -66,7 +67,7 @@ impl Waiting {
 
     /// Shows `wait` in place of the previous one. The first report opens the ports.
     pub(super) fn report(&self, wait: Wait) {
-        // Some errors name a file only within the data directory.
+        // Add the data directory, because some errors give only a relative path.
         let detail = format!("{} (in {})", wait.detail, self.data_dir.display());
         self.node.send_modify(|node| {
             node.cause = wait.cause.name().to_owned();
@@ -76,8 +77,8 @@ impl Waiting {
         self.reported.notify_one();
     }
 
-    /// Runs `opening`, and serves the ports from its first report on. They are free again when this
-    /// returns.
+    /// Runs `opening`, and serves the admin and metrics ports from the first [`Self::report`] on.
+    /// The ports are free again when this function returns.
     ///
     /// # Errors
     /// A port could not be opened, or failed.

@@ -30,7 +30,8 @@ pub const TIMING: &str = "timing";
 pub struct Findings {
     /// Median round trip to each peer that responds.
     pub round_trips: BTreeMap<u64, Duration>,
-    /// Share of the timing that round trips and syncs use. Above 1 they do not fit.
+    /// Round trip and sync time as a share of what the Raft timing allows. Above 1, the timing is
+    /// too short.
     pub timing_usage: f64,
     pub problems: Vec<Problem>,
 }

@@ -1,8 +1,8 @@
 //! Comparison of measured round trips and sync times with the node's Raft timing.
 //!
-//! A heartbeat must be answered within three quarters of `raft.heartbeat`, and a vote, which the
-//! voter first syncs, within three quarters of `raft.election_timeout_min`. A median above half of
-//! either setting leaves too little for the slower calls.
+//! A heartbeat must be answered within three quarters of `raft.heartbeat`. A vote, which includes a
+//! disk sync, must be answered within three quarters of `raft.election_timeout_min`. If the median
+//! delay exceeds half of either setting, slower calls are likely to time out.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -54,7 +54,7 @@ pub(super) struct Delays {
     /// The farthest peer.
     pub(super) peer: u64,
     pub(super) round_trip: Duration,
-    /// A sync of this node's log; zero if there was none lately.
+    /// The time to sync this node's log, or zero if there was no recent sync.
     pub(super) sync: Duration,
 }
 

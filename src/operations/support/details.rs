@@ -9,7 +9,7 @@ use stampede_transport::{ClusterNode, wire};
 use crate::metrics::Metrics;
 use crate::telemetry::notable_events;
 
-/// Reads memory only.
+/// Collects the details from memory, without touching the disk.
 pub(super) fn of(metrics: &Metrics<ClusterNode>) -> NodeDetails {
     let disk = metrics.figures.last().disk;
     let floor_bytes = metrics.disk_floor_bytes;

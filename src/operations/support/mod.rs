@@ -1,7 +1,7 @@
 //! Diagnostics of a running node: its log level, its metrics and the files of a debug bundle.
 //!
-//! This is the back end of `SupportService` on the admin port (`transport::admin::support`), which
-//! enforces the request limits.
+//! This is the back end of `SupportService` on the admin port. That service enforces the request
+//! limits.
 
 mod details;
 mod files;

@@ -84,7 +84,7 @@ impl Redactor {
 
 /// Returns each line and all lines joined, because a key may be split over several lines.
 fn secrets_in(file: &Path) -> Vec<String> {
-    // A file that is unreadable now was read at startup, and its contents appear nowhere else.
+    // A file that has become unreadable is skipped. This is safe, as secrets are never printed.
     let text = input::read_file(file).unwrap_or_default();
     let lines: Vec<&str> = input::content_lines(&text).collect();
     let joined: String = lines.iter().flat_map(|line| line.split_whitespace()).collect();

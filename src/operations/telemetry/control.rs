@@ -24,7 +24,7 @@ struct Inner {
     configured: LogFilter,
     recent: Arc<RecentLines>,
     apply: Apply,
-    /// None: the log is as configured.
+    /// The temporary filter, or `None` while the configured filter applies.
     changed: Mutex<Option<Changed>>,
 }
 

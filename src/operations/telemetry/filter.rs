@@ -34,7 +34,7 @@ const LEVELS: [(&str, LevelFilter); 6] = [
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogFilter {
     ours: LevelFilter,
-    /// By target, without ours.
+    /// The levels of the targets that the filter names, other than stampede itself.
     others: BTreeMap<String, LevelFilter>,
 }
 
@@ -57,7 +57,7 @@ impl LogFilter {
         let quiet =
             NOISY_LIBRARIES.map(|target| (target.to_owned(), self.ours.min(LevelFilter::ERROR)));
         let others = self.others.iter().map(|(target, level)| (target.clone(), *level));
-        // They are sorted, so a module comes after its parent.
+        // The map is sorted, so a module's level comes after its parent's level and overrides it.
         let translated = self.others.iter().flat_map(|(target, level)| {
             released_targets::translate(target).into_iter().map(|target| (target, *level))
         });

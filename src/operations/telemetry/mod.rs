@@ -143,7 +143,7 @@ impl<'a> MakeWriter<'a> for Lines {
 struct LineWriter<'a>(Option<&'a RecentLines>);
 
 impl io::Write for LineWriter<'_> {
-    /// The subscriber gives each line whole.
+    /// Writes one whole line. The subscriber never splits a line across calls.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(line.strip_suffix(b"\n").unwrap_or(line));
         let escaped = format!("{}\n", escape(&text));

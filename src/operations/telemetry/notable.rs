@@ -1,7 +1,7 @@
 //! In-memory list of the log's notable events, for the console.
 //!
-//! Clerks and operators read it, and an operator may not learn of orders. So an event keeps only
-//! its name and the fields that describe the cluster, never its message.
+//! Clerks and operators both read the list, and operators are not allowed to see orders. So only an
+//! event's name and the fields that describe the cluster are kept, never its message.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -15,7 +15,7 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-/// Events at level info that are kept. All warnings and errors are.
+/// The events at level info that are kept. Warnings and errors are always kept.
 const NOTABLE: [&str; 21] = [
     "admitted",
     "archive_repaired",
@@ -54,7 +54,8 @@ const KEPT_FIELDS: [&str; 13] = [
     "term",
     "to",
 ];
-/// Fields that only the events of a portal's endpoint keep. Another `problem` could name an order.
+/// Fields that are kept only for events about a portal's webhook endpoint. In other events,
+/// `problem` could name an order.
 const ENDPOINT_FIELDS: [&str; 2] = ["portal", "problem"];
 
 /// A process has one log, so it has one list.
@@ -70,7 +71,7 @@ pub(super) struct NotableEvents;
 impl<S: Subscriber> Layer<S> for NotableEvents {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let level = *event.metadata().level();
-        // A less severe level is a greater one.
+        // In `tracing`, less severe levels compare as greater.
         if level > Level::INFO {
             return;
         }
@@ -87,7 +88,8 @@ impl<S: Subscriber> Layer<S> for NotableEvents {
     }
 }
 
-/// A repeat replaces its earlier event, so that one frequent warning cannot evict all others.
+/// Adds an event. It replaces an identical earlier event, so that one frequent warning cannot evict
+/// all other events.
 fn keep(events: &mut VecDeque<NodeEvent>, mut event: NodeEvent) {
     let earlier = events.iter().position(|it| it.name == event.name && it.fields == event.fields);
     event.times +=

@@ -1,8 +1,9 @@
 //! Bounded queue between the threads that log and the one thread that writes to standard error.
 //!
-//! A write to a pipe that is not read blocks, so no other thread may make one. A full queue drops
-//! its oldest lines, because the newest explain an exit. `tracing-appender` does not fit: it drops
-//! the newest, and reports a stuck writer on standard output, which is often the same pipe.
+//! Writing to a pipe blocks if nothing reads the pipe, so only the writer thread may write. A full
+//! queue drops its oldest lines, because the newest lines explain an exit. `tracing-appender` does
+//! not fit: it drops the newest lines, and reports a stuck writer on standard output, which is
+//! often the same pipe.
 
 use std::collections::VecDeque;
 use std::io::Write;

@@ -25,7 +25,7 @@ const MODULES: [(&str, &str); 19] = [
     ("stampede::transport::server::client", "stampede_server::client"),
 ];
 
-/// Returns today's targets that a released one stands for. A target covers all that begin with it.
+/// Returns the current log targets that correspond to a released target. Targets match by prefix.
 pub(super) fn translate(target: &str) -> Vec<String> {
     if !target.starts_with("stampede::") {
         return Vec::new();

@@ -82,7 +82,7 @@ pub(super) fn open_issuer(
 }
 
 impl Authority {
-    /// Returns the path of its certificate. An existing CA is never replaced.
+    /// Creates a CA, and returns the path of its certificate. An existing CA is never replaced.
     pub fn create(folder: &Path, cluster: &str, valid_for: Duration) -> Result<PathBuf, Failure> {
         let [certificate_file, key_file] =
             [AUTHORITIES, AUTHORITY_KEY].map(|name| folder.join(name));
@@ -165,7 +165,7 @@ impl Authority {
         Ok(previous)
     }
 
-    /// Returns the unexpired CAs that `folder` trusts, and would not after [`Self::issue`].
+    /// Returns the unexpired CAs that [`Self::issue`] would remove from the `ca.crt` in `folder`.
     pub fn would_distrust(&self, folder: &Path) -> Vec<Certificate> {
         let kept = read_certificates(&self.trusted).unwrap_or_default();
         let trusted = tls_dir::certificates(&folder.join(AUTHORITIES)).unwrap_or_default();
@@ -194,7 +194,8 @@ pub fn hosts_of(folder: &Path) -> Result<Vec<String>, Failure> {
     )
 }
 
-/// A certificate stays valid when it is renewed, and can be revoked only from a copy.
+/// Saves a copy of the certificate that is being replaced. It stays valid after the renewal, and
+/// revoking it requires the file.
 fn keep_for_revocation(folder: &Path) -> Result<PathBuf, Failure> {
     let previous = tls_dir::read_pem(&folder.join(CERTIFICATE))
         .map_err(|problem| Failure::new(Code::Failed, problem, "remove it"))?;

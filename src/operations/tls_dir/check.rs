@@ -9,10 +9,11 @@ use stampede_transport::security::{Findings, KeyPair, NodeCertificates};
 
 use crate::tls_dir::{self, AUTHORITIES, CERTIFICATE, KEY, client};
 
-/// Only this permission counts as a leak, because Kubernetes shares a secret through its group.
+/// A key counts as exposed only if all users can read it. Group access is normal, because
+/// Kubernetes shares a secret through its group.
 const READ_BY_OTHERS: u32 = 0o004;
 
-/// `hosts` are those at which clients are known to call the node.
+/// Loads and checks a node's folder. `hosts` are the names by which clients call the node.
 pub fn node(folder: &Path, hosts: &[String]) -> Result<(NodeCertificates, Findings), String> {
     let certificates = tls_dir::of_node(folder)?;
     let findings = complete(folder, Ok(certificates.findings(hosts)))?;

@@ -71,7 +71,7 @@ impl Peers {
         Self { node, identity, calls, on_storage_error, snapshots, diagnostics: None, stop }
     }
 
-    /// Lets the process complete the summaries that peers ask for.
+    /// Sets the source of the process details, such as readiness, in the summaries sent to peers.
     #[must_use]
     pub fn with_diagnostics(self, diagnostics: Arc<dyn Diagnostics>) -> Self {
         Self { diagnostics: Some(diagnostics), ..self }
@@ -127,7 +127,8 @@ impl Peers {
                 let peer_address = leader.map(|leader| leader.peer_address).unwrap_or_default();
                 admit_response::Result::AskLeader(AskLeader { peer_address })
             }
-            // A program of level 0 would retry a reason that it does not know forever.
+            // A joining program of level 0 does not know this reason, and would retry forever. So
+            // it gets a reason that it knows.
             Err(MemberError::LevelUnsupported(message)) if supported == FeatureLevel::BASE => {
                 return Err(Failure::new(
                     Reason::TokenRefused,
@@ -199,7 +200,8 @@ impl PeerService for Peers {
                     made,
                     restored: self.node.restored_members().is_some(),
                     serial_key_checks: self.identity.serial_key_checks.to_vec(),
-                    // Read before the membership, so that `false` is never sent with an older one.
+                    // Read this before the membership. Otherwise the response could say that the
+                    // overrides have ended, and still carry the membership from before they ended.
                     overrides_addresses: self.identity.addresses().is_overriding(),
                     membership: self.node.ledger().meta().membership,
                     leads: self.node.hears_a_majority(),
@@ -283,7 +285,8 @@ impl PeerService for Peers {
         self.check_member(request.metadata())?;
         let (reports, progress) = mpsc::channel(1);
         let snapshots = self.snapshots.clone();
-        // In its own task, a complete snapshot is installed even if the connection breaks.
+        // The transfer has its own task, so that a complete snapshot is installed even if the
+        // connection breaks.
         tokio::spawn(async move {
             let last = snapshots.resume(request.into_inner(), &reports).await;
             call.end(last.as_ref().map_or_else(Status::code, |_| Code::Ok));

@@ -1,8 +1,9 @@
 //! Server side of a snapshot transfer: receives the files, verifies them, and passes the snapshot
 //! to consensus.
 //!
-//! openraft answers no vote and no heartbeat during an install, and stops if one fails. The scan of
-//! the records therefore runs before it, where a bad snapshot only fails the call.
+//! During an install, openraft answers no vote and no heartbeat, and a failed install stops it. The
+//! snapshot's records are therefore verified before the install, when a bad snapshot only fails the
+//! call.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -31,7 +32,8 @@ type Reports = mpsc::Sender<Result<SnapshotProgress, Status>>;
 pub(super) struct SnapshotIntake {
     node: ClusterNode,
     stop: watch::Receiver<bool>,
-    /// Held during each step that may read a whole ledger, so that retries do not multiply them.
+    /// Held during each step that may read a whole ledger, so that retries cannot run several such
+    /// reads at once.
     reading: Arc<Mutex<()>>,
 }
 
@@ -106,7 +108,7 @@ impl SnapshotIntake {
         .await
     }
 
-    /// The inner error says why the snapshot failed verification.
+    /// Verifies and installs a snapshot. The inner error says why the verification failed.
     async fn install(
         &self,
         vote: Option<Vote>,
@@ -116,7 +118,8 @@ impl SnapshotIntake {
         let ledger = self.node.ledger();
         let meta = snapshot.meta().clone();
         let index = |meta: &LedgerMeta| meta.applied.map(|applied| applied.index);
-        // openraft ignores a snapshot that is not ahead, such as a retry after a lost response.
+        // Verify only a snapshot that is ahead of the ledger. openraft ignores any other snapshot,
+        // such as one that is sent again after a lost response.
         if index(&meta) > index(&ledger.meta())
             && let Err(error) = ledger.verify_received(snapshot.clone()).await
         {
@@ -132,7 +135,7 @@ impl SnapshotIntake {
     ) -> Result<T, Status> {
         tokio::select! {
             result = transfer => result,
-            // Not a refusal, because the install may have begun.
+            // `refused` would promise that nothing changed, but the install may have begun.
             () = stopped(self.stop.clone()) => Err(Status::unavailable("the node is stopping")),
         }
     }
