@@ -28,6 +28,7 @@ pub struct ExportFile<'a> {
     unconfirmed: Option<AuditHash>,
     /// The byte offset at which the last complete line ends.
     end: u64,
+    /// A line break if the last complete line lacks one, and otherwise empty.
     separator: &'static str,
     written: u64,
 }
@@ -173,9 +174,9 @@ const LINE_PREFIX: &[u8] = b"{\"commands\":[";
 /// Finds the point at which to resume. It does not modify the file, which may be unrelated.
 fn find_resume_point(file: &mut File) -> io::Result<ResumePoint> {
     let length = file.metadata()?.len();
-    let mut mark = Vec::new();
-    Read::by_ref(file).take(2).read_to_end(&mut mark)?;
-    if matches!(mark[..], [0xff, 0xfe] | [0xfe, 0xff]) {
+    let mut first_bytes = Vec::new();
+    Read::by_ref(file).take(2).read_to_end(&mut first_bytes)?;
+    if matches!(first_bytes[..], [0xff, 0xfe] | [0xfe, 0xff]) {
         return Ok(ResumePoint::Utf16);
     }
     // Room for a complete entry and a truncated one.

@@ -65,11 +65,11 @@ pub(super) fn outcome(outcome: &RecoveryOutcome) -> (&'static str, Value) {
             ("VOIDED_AND_SETTLED", json!({"order_id": order.to_string()}))
         }
         RecoveryOutcome::Sold(sale) => {
-            let of_payment = sale
+            let payment_outcome = sale
                 .recorded
                 .as_ref()
                 .map(|(.., outcome)| outcome_fields(&Outcome::PaymentRecorded(outcome.clone())));
-            let (name, fields) = of_payment.unwrap_or(("ORDER_PLACED", Map::new()));
+            let (name, fields) = payment_outcome.unwrap_or(("ORDER_PLACED", Map::new()));
             let mut fields = Value::Object(fields);
             fields["order_id"] = json!(sale.order.to_string());
             fields["placed_idr"] = json!(sale.placed.map(Rupiah::as_idr));

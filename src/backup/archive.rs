@@ -48,9 +48,8 @@ pub(super) struct Links {
 
 impl Links {
     pub(super) fn at(&self, log_index: u64) -> Option<AuditHash> {
-        self.hashes
-            .get(usize::try_from(log_index.checked_add(1)?.checked_sub(self.first_index)?).ok()?)
-            .copied()
+        let offset = log_index.checked_add(1)?.checked_sub(self.first_index)?;
+        self.hashes.get(usize::try_from(offset).ok()?).copied()
     }
 }
 
@@ -177,7 +176,7 @@ impl Segment {
         Ok((content, links))
     }
 
-    async fn load_of(
+    async fn load_for_cluster(
         &self,
         target: &Target,
         cluster_id: &str,
@@ -190,9 +189,9 @@ impl Segment {
             )));
         }
         let records = links.hashes.len().saturating_sub(1) as u64;
-        if self.last_index.checked_sub(self.first_index).and_then(|span| span.checked_add(1))
-            != Some(records)
-        {
+        let span = self.last_index.checked_sub(self.first_index);
+        let records_in_name = span.and_then(|span| span.checked_add(1));
+        if records_in_name != Some(records) {
             return Err(
                 self.refused(format_args!("has {records} records, which its name contradicts"))
             );
@@ -202,7 +201,7 @@ impl Segment {
 
     /// Checks the stored bytes. It needs no key.
     pub(super) async fn check(&self, target: &Target, cluster_id: &str) -> Result<(), Failure> {
-        self.load_of(target, cluster_id).await.map(drop)
+        self.load_for_cluster(target, cluster_id).await.map(drop)
     }
 
     /// Returns `None` if the segment is gone or damaged.
@@ -223,7 +222,7 @@ impl Segment {
     /// Returns the segment's records. Fails with [`Code::VerificationFailed`] if the segment is
     /// damaged or belongs to another cluster, and with [`Code::Denied`] if no private key fits.
     pub async fn read(&self, target: &Target, cluster_id: &str) -> Result<Vec<Vec<u8>>, Failure> {
-        let (content, links) = self.load_of(target, cluster_id).await?;
+        let (content, links) = self.load_for_cluster(target, cluster_id).await?;
         if content.version != ENCRYPTED_VERSION {
             return Ok(content.records);
         }

@@ -119,7 +119,7 @@ pub(super) async fn claim(
                 .into_iter()
                 .filter_map(|(_, backup)| backup.ok())
             {
-                Owner::of(backup).admit(target, cluster_id, cluster_name, recipients)?;
+                Owner::from_backup(backup).admit(target, cluster_id, cluster_name, recipients)?;
             }
             target.put_if_absent(OWNER, encoded.clone()).await?;
             // Another cluster may have won the race.
@@ -149,7 +149,7 @@ pub(super) async fn read_manifests(target: &Target, folder: &str) -> Result<Vec<
 }
 
 impl Owner {
-    fn of(Backup { manifest, .. }: Backup) -> Self {
+    fn from_backup(Backup { manifest, .. }: Backup) -> Self {
         Self {
             version: manifest.version,
             cluster_id: manifest.cluster_id,
@@ -288,9 +288,9 @@ impl StoredFiles {
 
     pub(super) fn has(&self, backup: &Backup, file: &LedgerFile) -> bool {
         let least = backup.stored_bytes_min(file);
-        self.0
-            .get(&backup.file_name(file))
-            .is_some_and(|size| *size == least || *size > least && backup.key_set().is_some())
+        let Some(&size) = self.0.get(&backup.file_name(file)) else { return false };
+        let is_encrypted = backup.key_set().is_some();
+        if is_encrypted { size >= least } else { size == least }
     }
 
     /// Checks that each file of a backup exists and has its size.

@@ -72,13 +72,13 @@ pub async fn create_with(
     &Plan { options, recipients, known, damaged }: &Plan<'_>,
     observer: &dyn Observer,
 ) -> Result<Created, Failure> {
-    let (backup, encoded) = Backup::of_header(header, recipients)?;
+    let (backup, encoded) = Backup::from_header(header, recipients)?;
     let manifest = &backup.manifest;
     if known.cluster_id == manifest.cluster_id {
         known.check_new(target, &backup).await?;
     }
     catalog::claim(target, &manifest.cluster_id, &manifest.cluster_name, recipients).await?;
-    let mut marker = Marker::of_backup(target, &backup.id, encoded.clone());
+    let mut marker = Marker::for_backup(target, &backup.id, encoded.clone());
     marker.exclude_prunes(observer).await?;
 
     let stored = StoredFiles::list(target).await?;

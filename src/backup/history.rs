@@ -33,7 +33,7 @@ pub struct Point {
 }
 
 impl Point {
-    fn of_backup(backup: &Backup) -> Option<Self> {
+    fn from_backup(backup: &Backup) -> Option<Self> {
         let state = &backup.manifest.state;
         Some(Self {
             log_index: state.log_index,
@@ -92,7 +92,7 @@ impl Known {
         backups: &[Backup],
     ) -> Result<Self, Failure> {
         let segments = archive::segments(target).await?;
-        let mut points: Vec<Point> = backups.iter().filter_map(Point::of_backup).collect();
+        let mut points: Vec<Point> = backups.iter().filter_map(Point::from_backup).collect();
         let mut newest_first: Vec<&Segment> = segments.iter().collect();
         newest_first.sort_by_key(|segment| Reverse(segment.last_index));
         // Only the last segment of each run is read, because its hash covers the earlier segments.
@@ -102,18 +102,14 @@ impl Known {
         let mut archived_index = None;
         let mut reads = 0;
         for segment in newest_first {
-            if starts.remove(&segment.last_index.saturating_add(1))
-                || reads == BACKUP_HISTORY_POINTS_MAX
-            {
+            let is_continued = starts.remove(&segment.last_index.saturating_add(1));
+            if is_continued || reads == BACKUP_HISTORY_POINTS_MAX {
                 continue;
             }
             reads += 1;
             let links = segment.links(target).await?;
-            match links
-                .as_ref()
-                .filter(|links| links.cluster_id == cluster_id)
-                .and_then(|it| it.at(segment.last_index))
-            {
+            let own_links = links.as_ref().filter(|links| links.cluster_id == cluster_id);
+            match own_links.and_then(|links| links.at(segment.last_index)) {
                 Some(audit_hash) => points.push(Point {
                     log_index: segment.last_index,
                     audit_hash,
@@ -143,10 +139,10 @@ impl Known {
         let end = source
             .catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT)
             .await
-            .map_err(of_node)?;
+            .map_err(node_failure)?;
         self.check_end(target, end)?;
         for point in &self.points {
-            let hash = source.audit_hash(point.log_index).await.map_err(of_node)?;
+            let hash = source.audit_hash(point.log_index).await.map_err(node_failure)?;
             self.check_hashes(target, hash.map(|hash| (point.log_index, hash)).as_slice())?;
         }
         Ok(())
@@ -185,7 +181,7 @@ impl Known {
 
     /// Checks that the target does not contradict the last record of a new backup.
     pub(super) async fn check_new(&self, target: &Target, backup: &Backup) -> Result<(), Failure> {
-        let Some(point) = Point::of_backup(backup) else { return Ok(()) };
+        let Some(point) = Point::from_backup(backup) else { return Ok(()) };
         self.contradiction(target, &point).await?.map_or(Ok(()), |source| {
             Err(not_continued(
                 target,
@@ -204,9 +200,8 @@ impl Known {
         for point in
             self.points.iter().filter(|point| point.log_index <= backup.manifest.state.log_index)
         {
-            if ledger.audit_hash(point.log_index).map_err(|error| refused(backup, error))?
-                != Some(point.audit_hash)
-            {
+            let hash = ledger.audit_hash(point.log_index).map_err(|error| refused(backup, error))?;
+            if hash != Some(point.audit_hash) {
                 return Err(two_histories(
                     target,
                     &format!("backup {}", backup.id),
@@ -273,7 +268,7 @@ const KEEP_BOTH: &str = "keep the target as it is, and find out whether the node
 
 /// Converts a failure of the node itself. [`Code::Unhealthy`] distinguishes it from a failure of
 /// the target.
-pub(super) fn of_node(failure: errors::Failure) -> Failure {
+pub(super) fn node_failure(failure: errors::Failure) -> Failure {
     Failure::new(
         Code::Unhealthy,
         format!("cannot read the ledger: {}", failure.status().message()),

@@ -148,7 +148,7 @@ impl Backup {
     }
 
     /// Returns the backup of a pinned state, and its manifest as it is stored.
-    pub(super) fn of_header(
+    pub(super) fn from_header(
         header: BackupHeader,
         recipients: &Recipients,
     ) -> Result<(Self, Vec<u8>), Failure> {

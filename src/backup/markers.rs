@@ -29,11 +29,11 @@ impl Object {
 }
 
 impl<'a> Marker<'a> {
-    pub(super) fn of_backup(target: &'a Target, id: &str, manifest: Vec<u8>) -> Self {
+    pub(super) fn for_backup(target: &'a Target, id: &str, manifest: Vec<u8>) -> Self {
         Self { target, key: manifest_key(PENDING, id), content: manifest, written: Instant::now() }
     }
 
-    pub(super) fn of_prune(target: &'a Target) -> Self {
+    pub(super) fn for_prune(target: &'a Target) -> Self {
         Self {
             target,
             key: format!("{PRUNING}/{}", uuid::Uuid::now_v7()),
@@ -43,7 +43,7 @@ impl<'a> Marker<'a> {
     }
 
     /// A marker that excludes nothing, and only serves to read the target's clock.
-    pub(super) fn of_clock(target: &'a Target) -> Self {
+    pub(super) fn for_clock(target: &'a Target) -> Self {
         Self { target, key: "clock".to_owned(), content: b"\n".to_vec(), written: Instant::now() }
     }
 
@@ -76,13 +76,8 @@ impl<'a> Marker<'a> {
         let mut has_waited = false;
         loop {
             let now_ms = self.write().await?;
-            if self
-                .target
-                .list(PRUNING)
-                .await?
-                .iter()
-                .all(|prune| prune.is_older_than(BACKUP_PRUNE_LEASE, now_ms))
-            {
+            let prunes = self.target.list(PRUNING).await?;
+            if prunes.iter().all(|prune| prune.is_older_than(BACKUP_PRUNE_LEASE, now_ms)) {
                 return Ok(());
             }
             if Instant::now() >= deadline {

@@ -105,12 +105,12 @@ pub async fn prune_with(
         plan(target, &owner, now_ms, &contained, &mut pruned).await?;
         return Ok(pruned);
     }
-    let mut marker = Marker::of_prune(target);
+    let mut marker = Marker::for_prune(target);
     let swept = sweep(target, &owner, &mut marker, &contained, &mut pruned, observer).await;
     marker.remove().await;
     swept?;
     for id in &pruned.removed {
-        verified::unmark(target, id).await;
+        verified::remove_record(target, id).await;
     }
     Ok(pruned)
 }
@@ -165,9 +165,8 @@ async fn contained_segments(
     let mut contained = Vec::new();
     let mut unreadable = Vec::new();
     for batch in old.chunks(BACKUP_SMALL_REQUESTS_MAX) {
-        for (&segment, links) in
-            batch.iter().zip(join_all(batch.iter().map(|segment| segment.links(target))).await)
-        {
+        let all_links = join_all(batch.iter().map(|segment| segment.links(target))).await;
+        for (&segment, links) in batch.iter().zip(all_links) {
             let ours = copy
                 .ledger
                 .audit_hash(segment.last_index)
@@ -320,11 +319,8 @@ async fn plan(
         .iter()
         .flat_map(|backup| backup.manifest.files.iter().map(|file| backup.file_name(file)))
         .collect();
-    let files = StoredFiles::list(target)
-        .await?
-        .0
-        .into_iter()
-        .filter(|(name, _)| is_file_name(name) && !names.contains(name));
+    let StoredFiles(sizes) = StoredFiles::list(target).await?;
+    let files = sizes.into_iter().filter(|(name, _)| is_file_name(name) && !names.contains(name));
     let mut second: Vec<(String, u64)> =
         files.map(|(name, size)| (format!("{FILES}/{name}"), size)).collect();
     pruned.files_removed = second.len();

@@ -86,10 +86,10 @@ fn configure(
         builder = builder.with_config(key, value);
     }
     // Without configured credentials, the library would query the instance metadata address.
-    if !CREDENTIALS
+    let has_credentials = CREDENTIALS
         .iter()
-        .any(|keys| keys.iter().all(|key| builder.get_config_value(key).is_some()))
-    {
+        .any(|keys| keys.iter().all(|key| builder.get_config_value(key).is_some()));
+    if !has_credentials {
         let next = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; docs/operate/backup.md lists \
                     the other sources";
         return Err(Failure::new(

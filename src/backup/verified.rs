@@ -19,7 +19,7 @@ pub async fn ids(target: &Target) -> Result<BTreeSet<String>, Failure> {
         .list(VERIFIED)
         .await?
         .iter()
-        .filter_map(|mark| catalog::id_of(&mark.name))
+        .filter_map(|record| catalog::id_of(&record.name))
         .map(str::to_owned)
         .collect())
 }
@@ -37,22 +37,22 @@ pub async fn backups(target: &Target) -> Result<Vec<Backup>, Failure> {
 
 /// Writes a backup's verification record. `started_from` is the verified backup at which the replay
 /// began, or `None` if it began at entry 0.
-pub(super) async fn mark(
+pub(super) async fn write_record(
     target: &Target,
     backup: &Backup,
     started_from: Option<&str>,
 ) -> Result<(), Failure> {
-    let mark = json!({
+    let record = json!({
         "version": VERSION,
         "program_version": env!("CARGO_PKG_VERSION"),
         "verified_at_ms": clock::unix_ms(),
         "started_from": started_from,
     });
-    target.put(&manifest_key(VERIFIED, &backup.id), format!("{mark:#}").into_bytes()).await
+    target.put(&manifest_key(VERIFIED, &backup.id), format!("{record:#}").into_bytes()).await
 }
 
 /// Removes a verification record. A failure is ignored, because the caller need not have the right
 /// to delete.
-pub(super) async fn unmark(target: &Target, id: &str) {
+pub(super) async fn remove_record(target: &Target, id: &str) {
     let _ = target.delete(&manifest_key(VERIFIED, id)).await;
 }

@@ -122,12 +122,12 @@ impl<'a> Fetched<'a> {
         if is_recorded
             && result.as_ref().is_err_and(|failure| failure.code == Code::VerificationFailed)
         {
-            verified::unmark(target, &backup.id).await;
+            verified::remove_record(target, &backup.id).await;
         }
         let (verifier, replayed) = result?;
         if is_recorded
             && started_from.as_ref() != Some(&backup.id)
-            && let Err(failure) = verified::mark(target, backup, started_from.as_deref()).await
+            && let Err(failure) = verified::write_record(target, backup, started_from.as_deref()).await
         {
             observer.note(&format!(
                 "warning: the verification record was not written, so a restore replays this \

@@ -28,7 +28,7 @@ pub(crate) struct FolderId {
 }
 
 impl FolderId {
-    pub(crate) fn of(folder: &Path) -> io::Result<Self> {
+    pub(crate) fn read(folder: &Path) -> io::Result<Self> {
         let found = fs::metadata(folder)?;
         Ok(Self {
             inode: found.ino(),
@@ -82,7 +82,7 @@ impl Volume {
             return Ok(());
         }
         let remembered = self.memory()?.filter(|memory| memory.path == *folder);
-        if remembered.is_none_or(|memory| FolderId::of(folder).is_ok_and(|id| id == memory.id)) {
+        if remembered.is_none_or(|memory| FolderId::read(folder).is_ok_and(|id| id == memory.id)) {
             return Ok(());
         }
         let folder = folder.display();
@@ -129,7 +129,7 @@ impl Volume {
             return Ok(());
         };
         let write = || {
-            let memory = Memory { path: folder.clone(), id: FolderId::of(folder)? };
+            let memory = Memory { path: folder.clone(), id: FolderId::read(folder)? };
             let is_known = self.memory().is_ok_and(|known| known.as_ref() == Some(&memory));
             // Look for the owner file again, because the volume may have been unmounted meanwhile.
             if is_known || !folder.join(OWNER).exists() {

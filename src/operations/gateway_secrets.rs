@@ -12,11 +12,11 @@ use super::config::{GatewayApi, Gateways};
 /// # Errors
 /// The error names the key and the file, but never shows the file's contents.
 pub fn read(gateways: &Gateways) -> Result<Secrets, String> {
-    let of =
+    let read_optional =
         |key, file: &Option<_>| file.as_deref().map_or(Ok(Vec::new()), |path| read_file(key, path));
     Ok(Secrets {
-        midtrans: of("gateways.midtrans_keys_file", &gateways.midtrans_keys_file)?,
-        xendit: of("gateways.xendit_tokens_file", &gateways.xendit_tokens_file)?,
+        midtrans: read_optional("gateways.midtrans_keys_file", &gateways.midtrans_keys_file)?,
+        xendit: read_optional("gateways.xendit_tokens_file", &gateways.xendit_tokens_file)?,
     })
 }
 

@@ -114,7 +114,7 @@ fn probe_response(
             _ => {}
         }
     }
-    let (code, verdict) = if is_ok {
+    let (code, result) = if is_ok {
         (StatusCode::OK, "passed")
     } else {
         (StatusCode::SERVICE_UNAVAILABLE, "failed")
@@ -122,5 +122,5 @@ fn probe_response(
     if text.is_empty() {
         return (code, "ok\n").into_response();
     }
-    (code, format!("{text}{probe} check {verdict}\n")).into_response()
+    (code, format!("{text}{probe} check {result}\n")).into_response()
 }

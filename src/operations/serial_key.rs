@@ -13,7 +13,7 @@ use crate::limits::SERIAL_KEYS_MAX;
 /// Bytes of the key; two hexadecimal digits each in the file.
 const KEY_BYTES: usize = 32;
 /// A file with this word is for development: the node warns when it uses one.
-const DEVELOPMENT_MARK: &str = "DEVELOPMENT";
+const DEVELOPMENT_LABEL: &str = "DEVELOPMENT";
 
 #[derive(Debug, Clone)]
 pub struct KeyFile {
@@ -82,7 +82,7 @@ pub fn read_named(name: &str, path: &Path) -> Result<KeyFile, String> {
     })?;
     Ok(KeyFile {
         key: SerialKey::from_bytes(key),
-        is_for_development: text.contains(DEVELOPMENT_MARK),
+        is_for_development: text.contains(DEVELOPMENT_LABEL),
     })
 }
 

@@ -144,8 +144,8 @@ impl StatusWatcher {
 
 impl Reachability {
     fn observe(&mut self, now: &NodeStatus, answer_within: Duration, at: Instant) -> Vec<Change> {
-        let of_leader = self.observe_leader(now, answer_within, at);
-        of_leader.into_iter().chain(self.observe_followers(now, answer_within, at)).collect()
+        let leader_change = self.observe_leader(now, answer_within, at);
+        leader_change.into_iter().chain(self.observe_followers(now, answer_within, at)).collect()
     }
 
     fn observe_leader(

@@ -254,10 +254,9 @@ impl DiscardedWrites {
     }
 
     fn add_seal(&mut self, seal: SealedFile) {
-        self.seals.push((
-            seal,
-            self.latest_stampings.get(&(seal.series, seal.number, seal.document)).copied(),
-        ));
+        let key = (seal.series, seal.number, seal.document);
+        let stamping = self.latest_stampings.get(&key).copied();
+        self.seals.push((seal, stamping));
     }
 
     /// Completes the files. `restored` is the new ledger, which has the lost series too.

@@ -23,7 +23,7 @@ pub struct Serials {
 }
 
 impl Serials {
-    pub(super) fn of(range: SerialRange) -> Self {
+    pub(super) fn from_range(range: SerialRange) -> Self {
         Self {
             series: range.series,
             numbers: range.first.get()..range.first.get() + u64::from(range.quantity.get()),
@@ -76,7 +76,7 @@ impl Event {
         amount: &Rupiah,
         outcome: &PaymentOutcome,
     ) -> Self {
-        let serials = outcome.serials().map(Serials::of);
+        let serials = outcome.serials().map(Serials::from_range);
         let name = if serials.is_some() { ORDER_PAID } else { "refund_due" };
         Self { serials, ..Self::about_money(name, Some(order), payment, amount) }
     }
@@ -238,7 +238,7 @@ impl Event {
         }
         if let Some(order) = self.order.map(|id| node.order(id)).transpose()?.flatten() {
             if self.name == ORDER_VOIDED {
-                self.serials = order.serials().map(Serials::of);
+                self.serials = order.serials().map(Serials::from_range);
                 self.payment = order.issue().map(|issue| issue.paid_by.clone());
             }
             self.account = Some(order.account);

@@ -31,7 +31,7 @@ pub(super) struct RecordSource<'a> {
 
 impl<'a> RecordSource<'a> {
     /// Describes a backup target, which holds only committed records.
-    pub(super) const fn target_of(cluster_id: &'a str) -> Self {
+    pub(super) const fn backup_target(cluster_id: &'a str) -> Self {
         Self { cluster_id, committed_index: u64::MAX }
     }
 }
@@ -66,7 +66,7 @@ impl Continuation {
 }
 
 /// A discarded transfer to a buyer, or its failure, with the command that records it again.
-pub(super) struct Returned {
+pub(super) struct DiscardedTransfer {
     pub(super) payment: PaymentName,
     pub(super) reference: SettlementReference,
     /// The command is repeated only if exactly this amount is due. `None` allows any amount.
@@ -96,12 +96,12 @@ pub(super) struct Evidence {
     pub(super) revocations: Vec<ClusterCommand>,
     pub(super) node_keys: DiscardedKeyHistory,
     /// The committed `ReversePayment` commands, except those whose transfer failed later.
-    pub(super) reversals: Vec<Returned>,
+    pub(super) reversals: Vec<DiscardedTransfer>,
     /// The committed payouts that were not undone later. An automatic payout is repeated as
     /// `RecordPayout`, and a payout by hand as `RecordLostPayout`.
-    pub(super) payouts: Vec<Returned>,
+    pub(super) payouts: Vec<DiscardedTransfer>,
     /// The committed `FailTransfer` commands.
-    pub(super) failures: Vec<Returned>,
+    pub(super) failures: Vec<DiscardedTransfer>,
     /// The terms of each discarded restore. A restore before feature level 2 has the default terms.
     pub(super) restores: Vec<RecoveryTerms>,
     /// The old cluster's latest known leases.
@@ -133,13 +133,13 @@ impl Evidence {
         &mut self,
         kept: &Trail<'_>,
         trail: &Trail<'_>,
-        origin: RecordSource<'_>,
+        source: RecordSource<'_>,
     ) -> Result<(), Failure> {
         let mut next = trail.first_not_in(kept)?;
         let mut chain = Chain::from_anywhere();
         while next < trail.end {
             let page = trail.page(next)?;
-            self.note_all(&page, &mut chain, origin).map_err(|error| trail.failure(error))?;
+            self.note_all(&page, &mut chain, source).map_err(|error| trail.failure(error))?;
             next += page.len() as u64;
         }
         Ok(())
@@ -150,20 +150,20 @@ impl Evidence {
         &mut self,
         records: &[Vec<u8>],
         chain: &mut Chain,
-        origin: RecordSource<'_>,
+        source: RecordSource<'_>,
     ) -> Result<(), StorageError> {
         for bytes in records {
             let record = chain.follow(bytes)?;
             if self.seen.insert(chain.head().0) {
-                self.note(&record, bytes, chain.head(), origin);
+                self.note(&record, bytes, chain.head(), source);
             }
         }
         Ok(())
     }
 
-    fn note(&mut self, record: &AuditRecord, bytes: &[u8], hash: AuditHash, origin: RecordSource<'_>) {
-        let is_own = origin.cluster_id == self.cluster_id;
-        let is_committed = record.position.index <= origin.committed_index;
+    fn note(&mut self, record: &AuditRecord, bytes: &[u8], hash: AuditHash, source: RecordSource<'_>) {
+        let is_own = source.cluster_id == self.cluster_id;
+        let is_committed = record.position.index <= source.committed_index;
         let executed = || record.body.commands().iter().filter(|audited| is_executed(audited));
         if is_own {
             self.last_index = self.last_index.max(record.position.index);
@@ -180,14 +180,14 @@ impl Evidence {
             }
         }
         self.entries += 1;
-        self.node_keys.note(origin.cluster_id, record.position.index, &record.body);
+        self.node_keys.note(source.cluster_id, record.position.index, &record.body);
         executed().for_each(|audited| self.note_command(audited));
         if is_committed {
             executed().for_each(|audited| self.note_money_returned(audited));
         }
         match &record.body {
             AuditBody::Membership(membership) => {
-                self.members.extend(OldMember::all(origin.cluster_id, &membership.nodes))
+                self.members.extend(OldMember::all(source.cluster_id, &membership.nodes))
             }
             AuditBody::Commands { batch, cluster, .. } => {
                 if *cluster == Some(ClusterOutcome::Done) {
@@ -266,7 +266,7 @@ impl Evidence {
 
     fn note_money_returned(&mut self, audited: &AuditedCommand) {
         let (None, command) = audited.command.in_ledger() else { return };
-        let returned = |payment: &PaymentName, reference: &SettlementReference, amount| Returned {
+        let returned = |payment: &PaymentName, reference: &SettlementReference, amount| DiscardedTransfer {
             payment: payment.clone(),
             reference: reference.clone(),
             amount,
@@ -276,11 +276,11 @@ impl Evidence {
         if let Outcome::Refund(outcome) = outcome
             && let RefundOutcome::TransferFailed(failed) = &**outcome
         {
-            let stands = |it: &Returned| {
+            let is_other_transfer = |it: &DiscardedTransfer| {
                 it.payment != failed.payment || it.reference != failed.failure.reference
             };
-            self.reversals.retain(stands);
-            self.payouts.retain(stands);
+            self.reversals.retain(is_other_transfer);
+            self.payouts.retain(is_other_transfer);
             self.failures.push(returned(&failed.payment, &failed.failure.reference, None));
         }
         match command {
@@ -295,7 +295,7 @@ impl Evidence {
                     amount: *amount,
                     reference: reference.clone(),
                 };
-                self.payouts.push(Returned {
+                self.payouts.push(DiscardedTransfer {
                     command: payout.into(),
                     ..returned(payment, reference, Some(*amount))
                 });
@@ -366,7 +366,7 @@ impl Evidence {
         if let Command::Recovery(command) = command
             && let RecoveryCommand::SetLeases(change) = &**command
         {
-            self.know_leases(SerialLeases {
+            self.keep_newest_leases(SerialLeases {
                 revision: change.revision + 1,
                 target: change.target.clone(),
                 record: change.record,
@@ -374,13 +374,13 @@ impl Evidence {
         }
     }
 
-    pub(super) fn know_last_index(&mut self, cluster_id: &str, index: u64) {
+    pub(super) fn note_last_index(&mut self, cluster_id: &str, index: u64) {
         if cluster_id == self.cluster_id {
             self.last_index = self.last_index.max(index);
         }
     }
 
-    pub(super) fn know_leases(&mut self, leases: SerialLeases) {
+    pub(super) fn keep_newest_leases(&mut self, leases: SerialLeases) {
         if (leases.revision, leases.record) > (self.leases.revision, self.leases.record) {
             self.leases = leases;
         }

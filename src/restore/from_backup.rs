@@ -71,7 +71,7 @@ pub async fn restore_with(
     let survivors = open_survivors(&more.survivors, &manifest.cluster_id).await?;
     let mut inquiry = Inquiry::new(&manifest.cluster_id, options, observer);
     inquiry.watch(source.target).await?;
-    survivors.all.iter().for_each(|survivor| inquiry.read_marks(&survivor.dir));
+    survivors.all.iter().for_each(|survivor| inquiry.read_restore_records(&survivor.dir));
     inquiry.evidence.members = OldMember::listed(&manifest.cluster_id, &manifest.state.members);
     if !options.is_rehearsal {
         node.probe.check_stopped(&inquiry.evidence.members, &()).await?;
@@ -86,10 +86,9 @@ pub async fn restore_with(
     let kept = rebuild.trail();
     inquiry.read_given(source.target, &kept, &rebuild.dir.scratch()).await?;
     survivors.add_evidence(&mut inquiry, &kept, survivors.relation()?)?;
-    if let Some(ahead) = survivors
-        .all
-        .first()
-        .filter(|best| source.point == RestorePoint::End && best.committed_index() >= kept.end)
+    if let Some(ahead) = survivors.all.first()
+        && source.point == RestorePoint::End
+        && ahead.committed_index() >= kept.end
     {
         let dir = ahead.dir.display();
         observer.note(&format!(
@@ -139,19 +138,12 @@ async fn read_backup<'a>(
     let mut base = if is_full_replay {
         None
     } else {
-        newest_base(source, &Trail::of_backup(backup, &ledger)).await?
+        newest_base(source, &Trail::from_backup(backup, &ledger)).await?
     };
     if let Some(verified) = &base {
         let is_source = verified.id == backup.id;
-        match check_base(
-            source.target,
-            verified,
-            is_source,
-            if is_source { &files } else { &base_files },
-            observer,
-        )
-        .await
-        {
+        let base_dir = if is_source { &files } else { &base_files };
+        match check_base(source.target, verified, is_source, base_dir, observer).await {
             Ok(()) if is_source => {
                 drop(ledger);
                 return Ok((rebuild.start_from(&files)?, Some(backup.id.clone())));
@@ -169,7 +161,7 @@ async fn read_backup<'a>(
             Err(failure) => return Err(failure),
         }
     }
-    let trail = Trail::of_backup(backup, &ledger);
+    let trail = Trail::from_backup(backup, &ledger);
     rebuild.replay(&trail, observer).await?;
     if rebuild.end() == trail.end {
         verify::check_replayed(backup, &rebuild.meta())?;
@@ -177,7 +169,7 @@ async fn read_backup<'a>(
         inquiry.evidence.read_trail(
             &rebuild.trail(),
             &trail,
-            RecordSource::target_of(&backup.manifest.cluster_id),
+            RecordSource::backup_target(&backup.manifest.cluster_id),
         )?;
     }
     drop(trail);

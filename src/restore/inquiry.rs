@@ -33,6 +33,7 @@ pub(super) struct Inquiry<'a> {
     pub(super) unused_restores: Vec<String>,
     /// The old data directories that are read.
     survivors: Vec<PathBuf>,
+    /// The earlier restores that are recorded in the old data directories.
     survivor_restores: Vec<RestoreRecord>,
     /// The targets that the operator named, and the targets that `survivor_restores` name.
     given: Vec<Location>,
@@ -65,12 +66,12 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Reads the restore records in an old data directory. Call it before [`Self::follow_leases`].
-    pub(super) fn read_marks(&mut self, dir: &Path) {
+    pub(super) fn read_restore_records(&mut self, dir: &Path) {
         self.survivors.push(dir.to_owned());
         match survivor_restores::read(dir) {
-            Ok(marks) => {
-                self.given.extend(marks.iter().filter_map(RestoreRecord::backup_location).cloned());
-                self.survivor_restores.extend(marks);
+            Ok(restores) => {
+                self.given.extend(restores.iter().filter_map(RestoreRecord::backup_location).cloned());
+                self.survivor_restores.extend(restores);
             }
             Err(cause) => {
                 self.note_unreadable(&cause);
@@ -79,8 +80,8 @@ impl<'a> Inquiry<'a> {
         }
     }
 
-    pub(super) fn mark_survivors(&self, mark: &RestoreRecord) {
-        for problem in self.survivors.iter().filter_map(|dir| survivor_restores::add(dir, mark).err())
+    pub(super) fn record_in_survivors(&self, restore: &RestoreRecord) {
+        for problem in self.survivors.iter().filter_map(|dir| survivor_restores::add(dir, restore).err())
         {
             self.observer.note(&format!("warning: {problem}"));
         }
@@ -211,9 +212,9 @@ impl<'a> Inquiry<'a> {
             observer: self.observer,
         };
         if self.unused_restores.contains(&owner.cluster_id) {
-            let mut its_own = Evidence::about(&owner.cluster_id);
-            history.read(&mut its_own).await?;
-            return check_unused(&its_own, &history);
+            let mut own_evidence = Evidence::about(&owner.cluster_id);
+            history.read(&mut own_evidence).await?;
+            return check_unused(&own_evidence, &history);
         }
         // Skip the old cluster's predecessors. The restore that made the old cluster has already
         // accounted for their sales.
@@ -231,9 +232,9 @@ impl<'a> Inquiry<'a> {
     /// Returns every known restore, oldest first.
     fn restores(&self, chain: &Chain) -> Vec<RestoreRecord> {
         let mut restores = chain.restores();
-        for mark in &self.survivor_restores {
-            if restores.iter().all(|known| known.cluster_id != mark.cluster_id) {
-                restores.push(mark.clone());
+        for restore in &self.survivor_restores {
+            if restores.iter().all(|known| known.cluster_id != restore.cluster_id) {
+                restores.push(restore.clone());
             }
         }
         restores
@@ -263,7 +264,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Returns what the lease logs prove.
-    pub(super) fn weigh(&mut self, chain: &Chain) -> Leases {
+    pub(super) fn lease_findings(&mut self, chain: &Chain) -> Leases {
         chain.notes.iter().for_each(|note| self.observer.note(&format!("warning: {note}")));
         let restores = self.earlier_restores(chain);
         let is_unused = |it: &RestoreRecord| self.unused_restores.contains(&it.cluster_id);
@@ -315,8 +316,8 @@ impl<'a> Inquiry<'a> {
             }
             Ok(()) | Err(_) => {}
         }
-        if let Some((source, _)) =
-            self.archives.first().filter(|(source, _)| !chain.locations().contains(source))
+        if let Some((source, _)) = self.archives.first()
+            && !chain.locations().contains(source)
         {
             self.evidence.note_unreadable(&format!(
                 "the lease log in {source}, which lists earlier restores, was not read"
@@ -384,11 +385,8 @@ impl<'a> Inquiry<'a> {
 
     /// Warns if the new node reuses an old cluster's target or an earlier restore's members.
     pub(super) fn warn_of_configuration(&self, node: &NewNode, chain: &Chain) {
-        if let Some(own) = node
-            .backup_target
-            .as_ref()
-            .map(absolute)
-            .filter(|own| self.archives.iter().any(|(old, _)| old == own))
+        if let Some(own) = node.backup_target.as_ref().map(absolute)
+            && self.archives.iter().any(|(old, _)| *old == own)
         {
             self.observer.note(&format!(
                 "warning: backup.target is still {own}, which belongs to an old cluster, so the \
@@ -447,17 +445,16 @@ async fn archive_end(target: &Target) -> Result<Option<u64>, Failure> {
 fn until_overdue(written_at_ms: &[u64], now_ms: u64) -> Duration {
     let interval_ms =
         written_at_ms.windows(2).map(|pair| pair[0].abs_diff(pair[1])).min().unwrap_or_default();
-    let overdue_ms = written_at_ms
-        .iter()
-        .max()
-        .map_or(0, |last| last.saturating_add(interval_ms.saturating_mul(2)));
-    Duration::from_millis(overdue_ms.saturating_sub(now_ms).min(interval_ms.saturating_mul(2)))
-        .min(RESTORE_ARCHIVE_WAIT_MAX)
+    let two_intervals_ms = interval_ms.saturating_mul(2);
+    let last_written_ms = written_at_ms.iter().max();
+    let overdue_at_ms = last_written_ms.map_or(0, |last| last.saturating_add(two_intervals_ms));
+    let wait_ms = overdue_at_ms.saturating_sub(now_ms).min(two_intervals_ms);
+    Duration::from_millis(wait_ms).min(RESTORE_ARCHIVE_WAIT_MAX)
 }
 
 /// Refuses `--unused-restore` for a cluster whose own records show a sale or a stamping.
-fn check_unused(its_own: &Evidence, history: &TargetHistory<'_>) -> Result<(), Failure> {
-    if !its_own.has_issued_since_restore {
+fn check_unused(own_evidence: &Evidence, history: &TargetHistory<'_>) -> Result<(), Failure> {
+    if !own_evidence.has_issued_since_restore {
         return Ok(());
     }
     let target = history.target;

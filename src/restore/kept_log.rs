@@ -177,8 +177,8 @@ fn may_have_lost_later_term(integrity: &Integrity, term: u64) -> bool {
         .iter()
         .any(|earlier| earlier.finished_at_ms == Some(repair.started_at_ms));
     let is_only_torn = repair.cause() == RepairCause::TornWrite && !continues_another;
-    let had_a_mark = repair.synced.is_some();
-    !is_only_torn || !had_a_mark || repair.term > term
+    let had_log_mark = repair.synced.is_some();
+    !is_only_torn || !had_log_mark || repair.term > term
 }
 
 /// Whether `counts` is true for a majority of each set of voters.

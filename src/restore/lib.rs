@@ -110,7 +110,7 @@ impl NewNode {
             // The configuration is validated, so parsing fails only if no target is set.
             backup_target: config.backup.target.parse().ok(),
             lease_stamps: config.backup.serial_leases.then_some(config.backup.lease_stamps_min),
-            probe: MemberProbe::of(config),
+            probe: MemberProbe::from_config(config),
         })
     }
 

@@ -102,17 +102,18 @@ impl Loss {
         {
             discarded.note(&Command::OpenSeries(terms.clone()), &Outcome::SeriesOpened);
         }
-        let sealed = restore::gaps(&series, &discarded, &Floors::new()).map_err(wrong_floor)?;
+        // Without floors, each gap reaches the end of its series.
+        let full_gaps = restore::gaps(&series, &discarded, &Floors::new()).map_err(wrong_floor)?;
         leases.doubt =
-            leases.doubt.take().or_else(|| sale_above_ceiling(&sealed, &kept, evidence, &leases));
+            leases.doubt.take().or_else(|| sale_above_ceiling(&full_gaps, &kept, evidence, &leases));
         let floors = match leases.doubt {
-            None => leased_floors(&sealed, &discarded, &leases, &options.floors)?,
-            Some(_) => promised_floors(&sealed, evidence, &leases, &options.floors)?,
+            None => leased_floors(&full_gaps, &discarded, &leases, &options.floors)?,
+            Some(_) => promised_floors(&full_gaps, evidence, &leases, &options.floors)?,
         };
         let mut gaps = restore::gaps(&series, &discarded, &floors).map_err(wrong_floor)?;
         let kept_keys = serial_keys::of_records(&kept.totals, series.first());
         drop_series_of_replaced_keys(&mut gaps, &kept_keys, &options.floors)?;
-        leases.knows_all_series &= leases.doubt.is_none() && gaps.len() == sealed.len();
+        leases.knows_all_series &= leases.doubt.is_none() && gaps.len() == full_gaps.len();
         let last_known_index = evidence.last_index.max(kept.position().index);
         let mut revocations = evidence
             .node_keys
@@ -172,7 +173,7 @@ fn wrong_floor(error: FloorError) -> Failure {
 /// Describes a recorded sale above its series' ceiling, which would disprove the lease log.
 /// `full_gaps` has a gap for every series.
 fn sale_above_ceiling(
-    sealed: &[SeriesGap],
+    full_gaps: &[SeriesGap],
     kept: &Committed,
     evidence: &Evidence,
     leases: &Leases,
@@ -185,10 +186,9 @@ fn sale_above_ceiling(
             });
         if end > series.first_number.get() { end } else { 0 }
     };
-    let above = sealed.iter().find(|gap| {
-        let end = evidence
-            .issued
-            .lowest_floor(gap.series, kept.series.get(&gap.series).map_or(0, issued_end));
+    let above = full_gaps.iter().find(|gap| {
+        let kept_end = kept.series.get(&gap.series).map_or(0, issued_end);
+        let end = evidence.issued.lowest_floor(gap.series, kept_end);
         // `end` and the ceiling are both exclusive. A sold-out series is ignored, because it has
         // nothing left to sell twice.
         end > leases.ceiling(gap.series) && gap.gap.first < gap.gap.end
@@ -200,13 +200,13 @@ fn sale_above_ceiling(
 
 /// Returns the floors that follow from proven ceilings. The operator may only raise such a floor.
 fn leased_floors(
-    sealed: &[SeriesGap],
+    full_gaps: &[SeriesGap],
     discarded: &Discarded,
     leases: &Leases,
     given: &Floors,
 ) -> Result<Floors, Failure> {
     let mut floors = given.clone();
-    for SeriesGap { series, gap, .. } in sealed {
+    for SeriesGap { series, gap, .. } in full_gaps {
         let ceiling =
             if RestoreBug::RestoreBelowCeiling.is_active() { 0 } else { leases.ceiling(*series) };
         let lowest = discarded.lowest_floor(*series, gap.first).max(ceiling).min(gap.end);
@@ -233,28 +233,30 @@ fn leased_floors(
 /// Returns the operator's floors. Fails if some evidence is unreadable, or if a floor is not above
 /// the floor of an earlier restore.
 fn promised_floors(
-    sealed: &[SeriesGap],
+    full_gaps: &[SeriesGap],
     evidence: &Evidence,
     leases: &Leases,
     given: &Floors,
 ) -> Result<Floors, Failure> {
-    if let Some(refusal) = evidence.unreadable.first().filter(|_| !given.is_empty()) {
+    if !given.is_empty()
+        && let Some(refusal) = evidence.unreadable.first()
+    {
         return Err(refusal.clone());
     }
-    for SeriesGap { series, gap, .. } in sealed {
+    for SeriesGap { series, gap, .. } in full_gaps {
         let Some(floor) = given.get(series).filter(|floor| **floor < gap.end) else { continue };
-        let began_at = leases
+        let earlier_floors = leases
             .earlier
             .iter()
             .filter_map(|restore| Some((*restore.floors.get(series.as_str())?, restore)));
         // An equal floor is too low as well: it is the first number that the earlier cluster sold.
-        if let Some((theirs, restore)) =
-            began_at.max_by_key(|(theirs, _)| *theirs).filter(|(theirs, _)| floor <= theirs)
+        if let Some((earlier_floor, restore)) = earlier_floors.max_by_key(|(earlier_floor, _)| *earlier_floor)
+            && *floor <= earlier_floor
         {
             let id = &restore.cluster_id;
             let message = format!(
                 "the floor {floor} of series {series} is too low: the earlier restore {id} went \
-                 on from {theirs}"
+                 on from {earlier_floor}"
             );
             let next = format!(
                 "find out how far that cluster went, or retire the series; if it never ran, add \
@@ -306,12 +308,12 @@ fn terms(
         .key_rotations
         .last()
         .is_some_and(|rotation| rotation.place.log_index > recovery.began_at_index);
-    let of_kept = RecoveryTerms {
+    let kept_terms = RecoveryTerms {
         needs_new_key: recovery.terms.needs_new_key && !has_new_key,
         ..recovery.terms
     };
     let earlier =
-        || evidence.restores.iter().copied().chain(totals.is_restored().then_some(of_kept));
+        || evidence.restores.iter().copied().chain(totals.is_restored().then_some(kept_terms));
     let needs_new_key =
         !leases.unknown_restores.is_empty() || earlier().any(|terms| terms.needs_new_key);
     RecoveryTerms {

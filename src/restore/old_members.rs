@@ -52,7 +52,7 @@ pub(super) struct MemberProbe {
 
 impl MemberProbe {
     /// Builds the probe. It uses only plaintext if the node's certificates do not exist yet.
-    pub(super) fn of(config: &Config) -> Self {
+    pub(super) fn from_config(config: &Config) -> Self {
         let certificates =
             config.security.tls_dir.as_deref().and_then(|folder| tls_dir::of_node(folder).ok());
         let tls = certificates
@@ -78,9 +78,8 @@ impl MemberProbe {
         if RestoreBug::IgnoreLiveMembers.is_active() {
             return Ok(());
         }
-        for (member, answers) in
-            members.iter().zip(join_all(members.iter().map(|member| self.ask(member))).await)
-        {
+        let all_answers = join_all(members.iter().map(|member| self.ask(member))).await;
+        for (member, answers) in members.iter().zip(all_answers) {
             let OldMember { cluster_id, node_id, peer_address } = member;
             if answers.contains(&Ok(true)) {
                 let message = format!(
@@ -89,10 +88,8 @@ impl MemberProbe {
                 return Err(still_running(message));
             }
             let mut faults = answers.iter().filter_map(|answer| answer.as_ref().err());
-            if let Some(fault) = faults
-                .find(|fault| fault.cause == Cause::Tls)
-                .filter(|_| !answers.contains(&Ok(false)))
-            {
+            let is_identified = answers.contains(&Ok(false));
+            if !is_identified && let Some(fault) = faults.find(|fault| fault.cause == Cause::Tls) {
                 observer.note(&format!(
                     "warning: a server runs at {peer_address}, the address of old node {node_id}, \
                      but cannot be identified ({fault}); make sure that it is not that node"
@@ -108,7 +105,7 @@ impl MemberProbe {
             .iter()
             .find(|(peer, _)| *peer == member.peer_address)
             .map(|(_, dial)| dial.clone());
-        let address = stand_in().or(dialled).unwrap_or_else(|| member.peer_address.clone());
+        let address = address_override().or(dialled).unwrap_or_else(|| member.peer_address.clone());
         let ask = |dialer| {
             is_member_running(
                 &member.cluster_id,
@@ -130,7 +127,7 @@ pub(super) fn still_running(message: String) -> Failure {
 }
 
 /// The address that a test or a drill gives for every old member, so that they seem unreachable.
-fn stand_in() -> Option<String> {
+fn address_override() -> Option<String> {
     if cfg!(feature = "drill-controls") {
         std::env::var("STAMPEDE_OLD_MEMBERS_AT").ok()
     } else {

@@ -26,7 +26,7 @@ use stampede_storage::{
 use uuid::Uuid;
 
 use super::discarded::DiscardedWrites;
-use super::evidence::{Evidence, Returned};
+use super::evidence::{Evidence, DiscardedTransfer};
 use super::inquiry::Inquiry;
 use super::old_members::OldMember;
 use super::trail::Trail;
@@ -197,7 +197,7 @@ impl<'a> Rebuild<'a> {
             self.dir.note_attempt(&cluster_id).map_err(failure)?;
             let successor = self.successor(&cluster_id, &loss)?;
             let Takeover { lease, recorded_in, notes } = chain.take(&successor).await?;
-            inquiry.mark_survivors(&chain.restore_record(&successor, loss.doubt.is_none()));
+            inquiry.record_in_survivors(&chain.restore_record(&successor, loss.doubt.is_none()));
             notes.iter().for_each(|note| inquiry.observer.note(&format!("warning: {note}")));
             loss.recorded_in = recorded_in;
             if let Some(lease) = lease {
@@ -216,7 +216,7 @@ impl<'a> Rebuild<'a> {
     async fn decide(&self, inquiry: &mut Inquiry<'_>) -> Result<(Loss, Chain), Failure> {
         let kept = self.kept()?;
         inquiry.evidence.members.extend(OldMember::all(&inquiry.cluster_id, kept.meta.members()));
-        inquiry.evidence.know_leases(kept.totals.recovery.leases.clone());
+        inquiry.evidence.keep_newest_leases(kept.totals.recovery.leases.clone());
         let is_rehearsal = inquiry.options.is_rehearsal
             || kept.totals.recovery.terms.is_rehearsal
             || inquiry.evidence.restores.iter().any(|terms| terms.is_rehearsal);
@@ -230,7 +230,7 @@ impl<'a> Rebuild<'a> {
             }
             inquiry.warn_of_configuration(self.node, &chain);
         }
-        let mut leases = inquiry.weigh(&chain);
+        let mut leases = inquiry.lease_findings(&chain);
         if !has_recovery_rules() {
             leases.doubt = Some("this program lacks feature level 2".to_owned());
         }
@@ -251,12 +251,12 @@ impl<'a> Rebuild<'a> {
             let message = format!("the cluster id {:?} is invalid: {error}", loss.old_cluster_id);
             Failure::new(Code::VerificationFailed, message, "use another source")
         })?;
-        let of_cluster = |command| {
+        let cluster_entry = |command| {
             EntryBody::Commands(CommandBatch::of_cluster(loss.kept.totals.ledger_time, command))
         };
         let level = supported_level().max(FeatureLevel::ONE);
         if loss.kept.meta.cluster.level < level {
-            self.append(term, of_cluster(ClusterCommand::RaiseLevel { level })).await?;
+            self.append(term, cluster_entry(ClusterCommand::RaiseLevel { level })).await?;
         }
         let restored_at_index = self.end();
         let record = Command::RecordRestore {
@@ -282,7 +282,7 @@ impl<'a> Rebuild<'a> {
             }
         }
         for revocation in &loss.revocations {
-            self.append(term, of_cluster(*revocation)).await?;
+            self.append(term, cluster_entry(*revocation)).await?;
         }
         Ok(restored_at_index)
     }
@@ -290,12 +290,13 @@ impl<'a> Rebuild<'a> {
     /// Repeats a discarded transfer if the kept ledger shows its refund as due, so that the refund
     /// is not paid twice. If the ledger refuses the command, the transfer remains only in the lists
     /// of discarded writes.
-    async fn repeat_if_due(&self, term: u64, returned: &Returned) -> Result<(), Failure> {
-        let Returned { payment, amount, command, .. } = returned;
+    async fn repeat_if_due(&self, term: u64, returned: &DiscardedTransfer) -> Result<(), Failure> {
+        let DiscardedTransfer { payment, amount, command, .. } = returned;
         let refund = self.dir.ledger().view().refund(payment).map_err(failure)?;
-        if refund.is_some_and(|refund| {
+        let is_due = refund.is_some_and(|refund| {
             refund.settled.is_none() && amount.is_none_or(|amount| amount == refund.amount)
-        }) {
+        });
+        if is_due {
             self.repeat(term, command).await?;
         }
         Ok(())
@@ -303,7 +304,7 @@ impl<'a> Rebuild<'a> {
 
     /// Repeats the discarded failure of a transfer that the kept ledger counts as paid, so that its
     /// buyer is not left without the money.
-    async fn repeat_if_kept(&self, term: u64, failed: &Returned) -> Result<(), Failure> {
+    async fn repeat_if_kept(&self, term: u64, failed: &DiscardedTransfer) -> Result<(), Failure> {
         let view = self.dir.ledger().view();
         let Some(payment) = view.payment(&failed.payment).map_err(failure)? else { return Ok(()) };
         let by_hand = view
@@ -343,11 +344,9 @@ impl<'a> Rebuild<'a> {
             .apply(vec![CommittedEntry { position, body }])
             .await
             .map_err(failure)?;
-        let refusal = match replies
-            .iter()
-            .flatten()
-            .find(|reply| matches!(reply.outcome, Outcome::Refused(_)))
-        {
+        let first_refused =
+            replies.iter().flatten().find(|reply| matches!(reply.outcome, Outcome::Refused(_)));
+        let refusal = match first_refused {
             Some(refused) => format!("{:?}", refused.outcome),
             // A cluster command has no reply, so its outcome is read from the audit record.
             None => {

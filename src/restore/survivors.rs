@@ -196,15 +196,15 @@ impl Directories {
     ) -> Result<(), Failure> {
         for survivor in &self.all {
             let node = &survivor.node;
-            let origin = RecordSource {
+            let source = RecordSource {
                 cluster_id: &node.identity.cluster_id,
                 committed_index: survivor.committed_index(),
             };
-            inquiry.evidence.read_trail(kept, &survivor.trail(survivor.end()), origin)?;
+            inquiry.evidence.read_trail(kept, &survivor.trail(survivor.end()), source)?;
             inquiry
                 .evidence
                 .members
-                .extend(OldMember::all(origin.cluster_id, node.committed.meta.members()));
+                .extend(OldMember::all(source.cluster_id, node.committed.meta.members()));
         }
         let last_index = inquiry.evidence.last_index.max(kept.end - 1);
         let checks = [
@@ -343,14 +343,8 @@ impl Survivors {
                 .iter()
                 .any(|it| it.node.identity.node_id == id && it.node.log_error.is_none())
         };
-        let membership = self
-            .best()
-            .node
-            .committed
-            .meta
-            .membership
-            .as_ref()
-            .and_then(|applied| applied.membership.as_ref());
+        let applied = self.best().node.committed.meta.membership.as_ref();
+        let membership = applied.and_then(|applied| applied.membership.as_ref());
         self.relation != Relation::Fork
             && self.directories.are_trusted()
             && membership.is_some_and(|membership| is_majority(membership, is_here))
@@ -386,7 +380,7 @@ impl Survivors {
         later.extend(self.inquire(&mut inquiry, &log, &sources).await?);
         let kept = best.node.committed_after(&later).map_err(|error| best.failure(&error))?;
         let chain = inquiry.follow_leases(None, &log.trail(), &work_dir).await?;
-        let leases = inquiry.weigh(&chain);
+        let leases = inquiry.lease_findings(&chain);
         Loss::new(&inquiry.cluster_id, kept, &inquiry.evidence, leases, options)
     }
 
@@ -490,8 +484,8 @@ impl Survivors {
         sources: &Sources<'_>,
     ) -> Result<(), Failure> {
         let kept = log.trail();
-        inquiry.evidence.know_leases(log.state.totals.recovery.leases.clone());
-        self.directories.all.iter().for_each(|survivor| inquiry.read_marks(&survivor.dir));
+        inquiry.evidence.keep_newest_leases(log.state.totals.recovery.leases.clone());
+        self.directories.all.iter().for_each(|survivor| inquiry.read_restore_records(&survivor.dir));
         for location in sources.targets {
             inquiry.read_given(&inquiry.open(location)?, &kept, sources.work_dir).await?;
         }

@@ -56,7 +56,7 @@ impl TargetHistory<'_> {
         }
         let listed = reading.backups.iter().map(|backup| backup.manifest.state.log_index);
         let last_index = listed.chain(segments.iter().map(|segment| segment.last_index)).max();
-        evidence.know_last_index(&self.owner.cluster_id, last_index.unwrap_or_default());
+        evidence.note_last_index(&self.owner.cluster_id, last_index.unwrap_or_default());
         for segment in self.segments_to_read(segments, &mut reading).await? {
             let read = segment.read(self.target, &self.owner.cluster_id).await;
             // A segment may be encrypted to a former key. It can be skipped if another source has
@@ -129,7 +129,7 @@ impl TargetHistory<'_> {
         records: &[Vec<u8>],
     ) -> Result<(), Failure> {
         let first_index =
-            self.kept.first_lacked(segment.first_index..segment.last_index + 1, |index| {
+            self.kept.first_missing(segment.first_index..segment.last_index + 1, |index| {
                 Ok(AuditHash::of(&records[offset(segment, index)]))
             })?;
         let records = &records[offset(segment, first_index)..];
@@ -155,7 +155,7 @@ impl TargetHistory<'_> {
         match evidence.note_all(
             records,
             &mut Chain::from_anywhere(),
-            RecordSource::target_of(&self.owner.cluster_id),
+            RecordSource::backup_target(&self.owner.cluster_id),
         ) {
             Ok(()) => reading.end = reading.end.max(segment.last_index + 1),
             Err(error) => {
@@ -174,7 +174,8 @@ impl TargetHistory<'_> {
         let state = &backup.manifest.state;
         let mut head = AuditHash::GENESIS;
         let has_head = hex::decode_to_slice(&state.audit_head, &mut head.0).is_ok();
-        if !(has_head && evidence.knows(self.kept, state.log_index, head)?)
+        let is_known = has_head && evidence.knows(self.kept, state.log_index, head)?;
+        if !is_known
             && let Err(cause) = unless_damaged(self.fetch_and_note(evidence, backup).await)?
         {
             reading.problems.push(cause);
@@ -203,8 +204,8 @@ impl TargetHistory<'_> {
         let ledger = verify::fetch(self.target, backup, &copy, self.observer).await?;
         evidence.read_trail(
             self.kept,
-            &Trail::of_backup(backup, &ledger),
-            RecordSource::target_of(&self.owner.cluster_id),
+            &Trail::from_backup(backup, &ledger),
+            RecordSource::backup_target(&self.owner.cluster_id),
         )
     }
 }

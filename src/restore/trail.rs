@@ -35,7 +35,7 @@ impl<'a> Trail<'a> {
         Self { end, read: Box::new(read), failure: Box::new(failure) }
     }
 
-    pub(super) fn of_backup(backup: &'a Backup, ledger: &'a OfflineLedger) -> Self {
+    pub(super) fn from_backup(backup: &'a Backup, ledger: &'a OfflineLedger) -> Self {
         Self::new(
             backup.manifest.state.log_index + 1,
             |from| ledger.audit_page(from),
@@ -70,7 +70,7 @@ impl<'a> Trail<'a> {
 
     /// Returns the first of `indexes` at which this trail lacks the record that `their_hash_at`
     /// identifies. Returns `indexes.end` if this trail has all those records.
-    pub(super) fn first_lacked(
+    pub(super) fn first_missing(
         &self,
         indexes: Range<u64>,
         their_hash_at: impl Fn(u64) -> Result<AuditHash, Failure>,
@@ -90,7 +90,7 @@ impl<'a> Trail<'a> {
 
     /// Returns the first index from which `other` lacks this trail's records.
     pub(super) fn first_not_in(&self, other: &Trail<'_>) -> Result<u64, Failure> {
-        other.first_lacked(0..self.end, |index| self.hash_at(index))
+        other.first_missing(0..self.end, |index| self.hash_at(index))
     }
 }
 

@@ -30,7 +30,7 @@ pub(super) struct Address {
 
 impl Address {
     /// Returns the address of the folder or bucket that is at `location` now.
-    pub(super) async fn of(location: &Location) -> Self {
+    pub(super) async fn resolve(location: &Location) -> Self {
         let Location::Folder(path) = location else {
             return Self { location: location.clone(), id: s3::endpoint_id(), born_at_ns: None };
         };

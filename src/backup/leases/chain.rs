@@ -32,6 +32,13 @@ pub struct Search {
     pub distrusts_leases: bool,
 }
 
+impl Search {
+    /// Returns the target that has the lease, according to the surviving records.
+    fn known_address(&self) -> Option<Address> {
+        self.known.target.as_deref()?.parse().ok()
+    }
+}
+
 /// The reason why ceilings are not proven.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Doubt {
@@ -79,7 +86,7 @@ impl Chain {
     /// cause a [`Doubt`].
     pub async fn read(search: Search) -> Self {
         let mut lineage = BTreeSet::from([search.cluster_id.clone()]);
-        let known = search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
+        let known = search.known_address();
         let mut queue: VecDeque<_> =
             search.targets.iter().cloned().chain(known.map(|known| known.location)).collect();
         // The new cluster's target is read last. Only the complete lineage shows whether that
@@ -88,7 +95,7 @@ impl Chain {
         let mut chain = Self { search, links: Vec::new(), own: None, notes: Vec::new() };
         let mut visited: Vec<Address> = Vec::new();
         while let Some(location) = queue.pop_front().or_else(|| own_target.take()) {
-            let address = Address::of(&location).await;
+            let address = Address::resolve(&location).await;
             let is_own = chain.search.own_target.as_ref() == Some(&location);
             if visited.iter().any(|seen| seen.is_same(&address))
                 || visited.len() == LEASE_CHAIN_TARGETS_MAX
@@ -107,12 +114,12 @@ impl Chain {
                     continue;
                 }
             };
-            if let Some(stranger) = stranger(&log, &lineage).await {
+            if let Some(owner) = unrelated_owner(&log, &lineage).await {
                 chain.notes.push(format!(
-                    "{location} belongs to the unrelated cluster {stranger}, and is left alone"
+                    "{location} belongs to the unrelated cluster {owner}, and is left alone"
                 ));
                 if let Some(own) = &chain.search.own_target
-                    && Address::of(own).await.is_same(&log.address)
+                    && Address::resolve(own).await.is_same(&log.address)
                 {
                     chain.search.own_target = None;
                 }
@@ -126,19 +133,19 @@ impl Chain {
                     ));
                 }
                 lineage.extend(record.lineage().cloned());
-                let of_restores =
+                let restore_targets =
                     record.restores.iter().filter_map(|restore| restore.backup_target.as_ref());
                 queue.extend(
-                    next_of(&log)
+                    next_target(&log)
                         .into_iter()
-                        .chain(of_restores)
+                        .chain(restore_targets)
                         .map(|address| address.location.clone()),
                 );
             }
             chain.links.push(Link { log, writes: None });
         }
         if let Some(own) = &chain.search.own_target {
-            chain.own = Some(Address::of(own).await);
+            chain.own = Some(Address::resolve(own).await);
         }
         chain
     }
@@ -153,7 +160,7 @@ impl Chain {
         let ends: Vec<_> = starts.map(|link| self.end_from(link)).collect::<Result<_, _>>()?;
         if ends.is_empty() {
             let known =
-                self.search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
+                self.search.known_address();
             return Err(known.map_or(Doubt::NoLease, |known| Doubt::Unreachable {
                 target: known.location.to_string(),
             }));
@@ -168,7 +175,7 @@ impl Chain {
         for _ in 0..self.links.len() {
             let record = link.log.newest.as_ref().ok_or(Doubt::NoLease)?;
             let here = &link.log.address.location;
-            let Some(next) = next_of(&link.log) else { return Ok((link, record)) };
+            let Some(next) = next_target(&link.log) else { return Ok((link, record)) };
             let found = self
                 .links
                 .iter()
@@ -205,8 +212,8 @@ impl Chain {
         // A lease record names the ledger's revision before the change that the record announces.
         // So the ledger may be one revision ahead, but only if it still names this log. If it names
         // another log or none, an operator has abandoned this one.
-        let newest_revision =
-            record.revision.saturating_add(u64::from(self.known_number(&link.log) > 0));
+        let ledger_names_log = self.known_number(&link.log) > 0;
+        let newest_revision = record.revision.saturating_add(u64::from(ledger_names_log));
         let is_outdated =
             record.holder == self.search.cluster_id && known.revision > newest_revision;
         if is_outdated || record.number < self.known_number(&link.log) {
@@ -230,7 +237,7 @@ impl Chain {
     /// Returns the highest record number of `log` that the surviving history knows, or 0.
     pub(super) fn known_number(&self, log: &Log) -> u64 {
         let known =
-            self.search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
+            self.search.known_address();
         if known.is_some_and(|known| known.is_same(&log.address)) {
             self.search.known.record
         } else {
@@ -274,13 +281,13 @@ impl Chain {
 }
 
 /// Returns the target that has later records than `log`, if there is one.
-pub(super) fn next_of(log: &Log) -> Option<&Address> {
+pub(super) fn next_target(log: &Log) -> Option<&Address> {
     let record = log.newest.as_ref()?;
     record.continued_in.as_ref().or_else(|| log.is_copy().then_some(&record.target))
 }
 
 /// Returns the id of the cluster that owns `log` or its target, if it is unrelated to `lineage`.
-pub(super) async fn stranger(log: &Log, lineage: &BTreeSet<String>) -> Option<String> {
+pub(super) async fn unrelated_owner(log: &Log, lineage: &BTreeSet<String>) -> Option<String> {
     match &log.newest {
         Some(record) => {
             record.lineage().all(|id| !lineage.contains(id)).then(|| record.holder.clone())

@@ -74,7 +74,7 @@ impl Task {
     /// leader, it succeeds without comparing.
     async fn check(&self, location: &Location, guard: &mut Guard) -> Result<(), Failure> {
         let log = self.read_or_release(location, guard).await?;
-        self.check_mark(&log)?;
+        self.halt_if_restored(&log)?;
         let foreign = log
             .newest
             .iter()

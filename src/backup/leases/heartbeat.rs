@@ -79,7 +79,7 @@ impl Heartbeat {
 
 /// Returns the age of the heartbeat by the target's clock.
 async fn age_in(target: &Target) -> Result<Duration, Failure> {
-    let mut marker = Marker::of_clock(target);
+    let mut marker = Marker::for_clock(target);
     let now_ms = marker.write().await?;
     marker.remove().await;
     let object = target.head(HEARTBEAT).await?;

@@ -134,11 +134,11 @@ impl<'a> Keeper<'a> {
         let interval = self.task.settings.poll_interval;
         let awaits_upgrade = self.task.node.ledger().meta().cluster.level < FeatureLevel::TWO;
         stats.awaits_upgrade.store(awaits_upgrade, Ordering::Relaxed);
-        let is_settled = self
-            .settled
-            .is_some_and(|(a, b, at)| (a, b) == (term, leases.revision) && at.elapsed() < interval);
-        if awaits_upgrade || Instant::now() < self.retry_at || is_settled && !self.is_short(series)
-        {
+        let is_settled = self.settled.is_some_and(|(settled_term, revision, at)| {
+            settled_term == term && revision == leases.revision && at.elapsed() < interval
+        });
+        let must_wait = awaits_upgrade || Instant::now() < self.retry_at;
+        if must_wait || (is_settled && !self.is_short(series)) {
             return;
         }
         self.settled = None;
@@ -151,8 +151,8 @@ impl<'a> Keeper<'a> {
             Err(_) if self.task.node.leader_term() != Some(term) => {}
             Err(failure) => {
                 let is_urgent = leases.target.is_some() && self.is_short(series);
-                self.retry_at = Instant::now()
-                    + if is_urgent { interval.min(LEASE_RETRY_DELAY) } else { interval };
+                let delay = if is_urgent { interval.min(LEASE_RETRY_DELAY) } else { interval };
+                self.retry_at = Instant::now() + delay;
                 stats.failures.increment(1);
                 if stats.lease_failure.lock().replace(failure.clone()).is_none() {
                     let Failure { message, next, .. } = failure;
@@ -170,12 +170,10 @@ impl<'a> Keeper<'a> {
     /// Returns the stock of `series`, in which its largest refused order counts as reserved, and
     /// the wanted size of its next lease.
     fn need(&self, series: &Series) -> (Stock, u64) {
-        let stock = Stock::of(series)
-            .with_order(self.demands.get(&series.code).map_or(0, |demand| demand.quantity));
-        (
-            stock,
-            self.sales.expected(series, Instant::now()).max(self.task.settings.lease_stamps_min),
-        )
+        let refused_stamps = self.demands.get(&series.code).map_or(0, |demand| demand.quantity);
+        let stock = Stock::from_series(series).with_order(refused_stamps);
+        let expected_sales = self.sales.expected(series, Instant::now());
+        (stock, expected_sales.max(self.task.settings.lease_stamps_min))
     }
 
     pub(super) fn is_short(&self, series: &[Series]) -> bool {

@@ -89,7 +89,7 @@ impl Log {
     /// `target` must have been opened at `location`.
     async fn read(target: Target, location: &Location) -> Result<Self, Failure> {
         let read = async {
-            let address = Address::of(location).await;
+            let address = Address::resolve(location).await;
             // Without an inode, a bare mount point would match the leased folder and seem to have
             // an empty log. A renewal would then write an unbounded record there, and a restore
             // would retire every series.
@@ -186,7 +186,7 @@ impl Log {
             // response reports a conflict with its own first attempt.
             let stored = self.target.get_up_to(&key, BACKUP_MANIFEST_BYTES_MAX).await?;
             // A volume may have been mounted or unmounted since the log was read.
-            let is_in_place = Address::of(&self.address.location).await == self.address;
+            let is_in_place = Address::resolve(&self.address.location).await == self.address;
             Ok((is_in_place && stored.is_some_and(|stored| stored == bytes)).then_some(number))
         };
         in_time(&self.address.location, write).await

@@ -18,7 +18,7 @@ use stampede_domain::recovery::{LeaseChange, SerialLeases};
 use stampede_domain::{LedgerView as _, Outcome, Series};
 
 use super::address::Address;
-use super::chain::stranger;
+use super::chain::unrelated_owner;
 use super::keeper::Keeper;
 use super::log::{Log, Writes};
 use super::record::{self, HistoryPoint, LeasedSeries, Record, terms_of};
@@ -48,23 +48,24 @@ impl Keeper<'_> {
         };
         let wanted = self.task.lease_location();
         if let (Some(old), Some(wanted)) = (&old, wanted) {
-            let stays = Address::of(wanted).await.is_same(&old.address);
+            let stays = Address::resolve(wanted).await.is_same(&old.address);
             let Some(ledger) = self.read_ledger(leases).await else {
                 return Ok(Progress::Unfinished);
             };
             let is_bounded =
                 old.damage.is_none() && old.newest.as_ref().is_some_and(|record| record.is_bounded);
-            let is_taken_in = old.last_number == leases.record;
+            let is_in_ledger = old.last_number == leases.record;
             // A restore recognises a bucket only at the endpoint that the newest record names, so a
             // change of endpoint needs a new record.
             let names_endpoint = !old.address.is_bucket()
                 || old.newest.as_ref().is_some_and(|record| record.target == old.address);
-            let is_complete = is_bounded && is_taken_in && names_endpoint;
+            let is_complete = is_bounded && is_in_ledger && names_endpoint;
             // A lease that runs short is renewed in the old target even if it should move. Sales
             // then continue while the new target is failing.
-            if self.is_short(&ledger.series) || stays && !is_complete {
-                let is_bounded = is_taken_in || is_bounded && old.last_number > leases.record;
-                return self.renew(old, &ledger, is_bounded).await;
+            if self.is_short(&ledger.series) || (stays && !is_complete) {
+                let is_log_ahead = old.last_number > leases.record;
+                let is_next_bounded = is_in_ledger || (is_bounded && is_log_ahead);
+                return self.renew(old, &ledger, is_next_bounded).await;
             }
             if stays {
                 return Ok(Progress::Settled);
@@ -93,7 +94,7 @@ impl Keeper<'_> {
         };
         let leased: Address = target.parse().map_err(gone)?;
         let location = match &self.task.settings.location {
-            Some(own) if Address::of(own).await.is_same(&leased) => own,
+            Some(own) if Address::resolve(own).await.is_same(&leased) => own,
             _ => &leased.location,
         };
         let log = Log::at(location).await.map_err(|failure| gone(failure.message))?;
@@ -120,7 +121,7 @@ impl Keeper<'_> {
     /// Checks that this cluster may append to `log`. `known` is the number of the last record of
     /// `log` that the ledger knows, or 0.
     async fn check_holder(&self, log: &Log, known: u64) -> Result<(), Failure> {
-        self.task.check_mark(log)?;
+        self.task.halt_if_restored(log)?;
         if let Some(damage) = log.damage.clone().filter(|_| log.last_number > known) {
             let next = "it may be a restore record: make sure that no restore took place, and then \
                         remove that object";
@@ -129,7 +130,7 @@ impl Keeper<'_> {
         // If the leased log has lost its records, the target's owner proves nothing: a restored
         // cluster may hold the lease in a target that has its predecessor's backups.
         if (log.newest.is_some() || known == 0)
-            && let Some(other) = stranger(log, &BTreeSet::from([self.task.cluster_id()])).await
+            && let Some(other) = unrelated_owner(log, &BTreeSet::from([self.task.cluster_id()])).await
         {
             let message = format!("{} belongs to cluster {other}", log.address.location);
             return Err(Failure::new(Code::RefusedForSafety, message, OTHER_CLUSTER_ADVICE));
@@ -271,7 +272,7 @@ impl Keeper<'_> {
 async fn warn_of_other_endpoint(before: &SerialLeases) {
     let former = before.target.as_deref().and_then(|text| text.parse::<Address>().ok());
     let Some(former) = former.filter(Address::is_bucket) else { return };
-    if !Address::of(&former.location).await.is_same(&former) {
+    if !Address::resolve(&former.location).await.is_same(&former) {
         tracing::warn!(
             event = "lease_endpoint_changed",
             location = former.to_string(),

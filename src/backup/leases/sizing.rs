@@ -17,7 +17,7 @@ pub(super) struct Stock {
 }
 
 impl Stock {
-    pub(super) fn of(series: &Series) -> Self {
+    pub(super) fn from_series(series: &Series) -> Self {
         Self {
             next_number: series.next_number(),
             reserved: series.reserved,
@@ -52,9 +52,9 @@ impl Stock {
 
     /// Whether less than half of a lease of `wanted` stamps is left below `ceiling`.
     pub(super) fn is_short(self, ceiling: u64, wanted: u64) -> bool {
-        ceiling
-            .checked_sub(self.promised())
-            .is_none_or(|room| 2 * room < self.ceiling(wanted) - self.promised())
+        let Some(room) = ceiling.checked_sub(self.promised()) else { return true };
+        let full_lease = self.ceiling(wanted) - self.promised();
+        2 * room < full_lease
     }
 }
 

@@ -10,7 +10,7 @@ use stampede_domain::recovery::LeaseChange;
 use stampede_domain::series::SeriesTerms;
 
 use super::address::Address;
-use super::chain::{Chain, Link, next_of};
+use super::chain::{Chain, Link, next_target};
 use super::log::{Log, Writes};
 use super::record::{self, LeasedSeries, Record, RestoreRecord};
 use super::sizing::Stock;
@@ -101,7 +101,8 @@ impl Chain {
         restores.push(self.restore_record(successor, is_proven));
         let mut links: Vec<_> = self.links.iter().collect();
         links.sort_by_key(|link| {
-            (link.log.newest.is_none() || next_of(&link.log).is_some(), !is_own(link))
+            let has_current_lease = link.log.newest.is_some() && next_target(&link.log).is_none();
+            (!has_current_lease, !is_own(link))
         });
         for link in links {
             let log = &link.log;

@@ -76,18 +76,18 @@ impl Task {
     /// Halts this cluster if a restore has given its lease to another cluster. That restore either
     /// continued this cluster, or superseded the restore that made it. The check reads no ledger,
     /// so any node can make it.
-    pub(super) fn check_mark(&self, log: &Log) -> Result<(), Failure> {
+    pub(super) fn halt_if_restored(&self, log: &Log) -> Result<(), Failure> {
         let cluster_id = self.cluster_id();
         let location = &log.address.location;
-        let mark = log
+        let record = log
             .newest
             .as_ref()
             .filter(|it| it.holder != cluster_id && it.lineage().any(|id| *id == cluster_id));
-        let Some(mark) = mark.filter(|_| !RestoreBug::IgnoreRestoreMark.is_active()) else {
+        let Some(record) = record.filter(|_| !RestoreBug::IgnoreRestoreMark.is_active()) else {
             return Ok(());
         };
         let message =
-            format!("a restore is recorded in {location}: cluster {} continues this one", mark.holder);
+            format!("a restore is recorded in {location}: cluster {} continues this one", record.holder);
         self.halt(HaltCause::RestoredElsewhere, &message);
         Err(Failure::new(Code::RefusedForSafety, message, "see `stampede status`"))
     }

@@ -19,7 +19,7 @@ use super::address::Address;
 use super::log::Log;
 use super::record::Record;
 use super::task::Task;
-use crate::history::of_node;
+use crate::history::node_failure;
 use crate::volume::replace_file;
 
 /// The file in a data directory that lists the targets which may have a bounded record.
@@ -77,14 +77,14 @@ impl Task {
     /// cluster obeys its ceilings.
     async fn withdraw(&self, former: &Address) -> Result<bool, Failure> {
         // This has no timeout, because each attempt at a hung mount would block one more thread.
-        if !Address::of(&former.location).await.is_same(former) {
+        if !Address::resolve(&former.location).await.is_same(former) {
             return Ok(false);
         }
         let log = Log::at(&former.location).await?;
         if !log.address.is_same(former) || log.damage.is_some() {
             return Ok(false);
         }
-        self.check_mark(&log)?;
+        self.halt_if_restored(&log)?;
         let Some(newest) = log.newest.clone() else { return Ok(true) };
         if !newest.is_bounded || newest.holder != self.cluster_id() || log.is_copy() {
             return Ok(true);
@@ -92,7 +92,7 @@ impl Task {
         // Catch up first, because the lease may have returned to this target in an entry that this
         // node has not applied yet.
         let caught_up = self.source.catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT);
-        caught_up.await.map_err(of_node)?;
+        caught_up.await.map_err(node_failure)?;
         let present = leased_target(&self.node.ledger().view());
         if present.as_ref().is_some_and(|present| present.is_same(former)) {
             return Ok(false);

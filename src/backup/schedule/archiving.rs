@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::super::archive::Segment;
 use super::super::catalog::{self, Owner};
-use super::super::history::{Known, of_node};
+use super::super::history::{Known, node_failure};
 use super::super::target::Target;
 use super::{Task, Tasks};
 use crate::limits::{ARCHIVE_REPAIR_SEGMENTS_MAX, ARCHIVE_SEGMENT_BYTES};
@@ -85,14 +85,14 @@ impl Tasks<'_> {
             .source
             .catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT)
             .await
-            .map_err(of_node)?;
+            .map_err(node_failure)?;
         let mut throttle = Throttle::new(self.schedule.bytes_per_second);
         while last_index < end {
             last_index =
                 self.write_segment(&target, &owner, last_index + 1..=end, &mut throttle).await?;
             self.archived_through.set(Some(last_index));
         }
-        if self.is_whole.get() {
+        if self.is_restorable.get() {
             self.stats.archived_at_ms.store(began_at_ms, Relaxed);
         }
         Ok(Some((target, last_index)))
@@ -110,7 +110,7 @@ impl Tasks<'_> {
         let mut bytes = 0;
         let mut next = *indexes.start();
         while bytes < ARCHIVE_SEGMENT_BYTES && indexes.contains(&next) {
-            let mut page = self.source.audit_page(next).await.map_err(of_node)?;
+            let mut page = self.source.audit_page(next).await.map_err(node_failure)?;
             page.truncate(usize::try_from(indexes.end() - next + 1).unwrap_or(usize::MAX));
             if page.is_empty() || self.is_halted() {
                 return Err(Failure::new(

@@ -6,7 +6,7 @@ use stampede_base::exit::{Code, Failure};
 use tokio::time::{Instant, sleep};
 
 use super::super::create::{Options, Plan, create_with};
-use super::super::history::{Known, of_node};
+use super::super::history::{Known, node_failure};
 use super::checks::Survey;
 use super::{Task, Tasks};
 use crate::limits::{
@@ -24,8 +24,8 @@ impl Tasks<'_> {
                 continue;
             }
             // Back off exponentially, in case the target keeps losing what is written to it.
-            let pause = BACKUP_POLL_INTERVAL
-                .saturating_mul(2_u32.saturating_pow(self.repairs_in_a_row.get()) - 1);
+            let backoff = 2_u32.saturating_pow(self.repairs_in_a_row.get()) - 1;
+            let pause = BACKUP_POLL_INTERVAL.saturating_mul(backoff);
             if last_attempt.elapsed() < pause.min(self.stats.interval) {
                 continue;
             }
@@ -79,7 +79,7 @@ impl Tasks<'_> {
         let known =
             Known::with_backups(&survey.target, &survey.owner.cluster_id, &survey.backups).await?;
         known.check_ledger(&survey.target, self.source).await?;
-        let pinned = self.source.pin().await.map_err(of_node)?;
+        let pinned = self.source.pin().await.map_err(node_failure)?;
         let read = async |range| {
             if self.is_halted() {
                 return Err(Failure::new(
@@ -88,7 +88,7 @@ impl Tasks<'_> {
                     "see `stampede status`",
                 ));
             }
-            pinned.read(range).await.map_err(of_node)
+            pinned.read(range).await.map_err(node_failure)
         };
         let options = Options { bytes_per_second: self.schedule.bytes_per_second, is_full: false };
         let damaged = self.damaged.borrow().clone();
@@ -109,7 +109,7 @@ impl Tasks<'_> {
         {
             self.damaged.borrow_mut().remove(&key);
         }
-        if self.leads() && !self.is_whole.get() {
+        if self.leads() && !self.is_restorable.get() {
             self.repairs_in_a_row.set(self.repairs_in_a_row.get().saturating_add(1));
         }
         tracing::info!(

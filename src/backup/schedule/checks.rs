@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::archive::{self, Segment};
 use super::super::catalog::{self, Owner, StoredFiles};
-use super::super::history::{Known, of_node};
+use super::super::history::{Known, node_failure};
 use super::super::location::Location;
 use super::super::manifest::Backup;
 use super::super::target::{PENDING, Target};
@@ -138,7 +138,7 @@ impl Tasks<'_> {
     }
 
     fn set_backup_time(&self, backup_at_ms: Option<u64>) {
-        self.is_whole.set(backup_at_ms.is_some());
+        self.is_restorable.set(backup_at_ms.is_some());
         self.stats.backup_at_ms.store(backup_at_ms.unwrap_or(0), Relaxed);
         match backup_at_ms {
             Some(_) => self.repairs_in_a_row.set(0),
@@ -284,9 +284,9 @@ impl Tasks<'_> {
             .filter(|(before, _)| *before == reached)
             .map_or_else(Instant::now, |(_, since)| since);
         *lag = is_behind.then_some((reached, since));
-        let problem = (is_behind
-            && since.elapsed() > 2 * self.stats.archive_interval + BACKUP_FOLDER_LAG_MAX)
-            .then(|| {
+        let lag_max = 2 * self.stats.archive_interval + BACKUP_FOLDER_LAG_MAX;
+        let is_stalled = is_behind && since.elapsed() > lag_max;
+        let problem = is_stalled.then(|| {
                 let message = format!(
                     "what the leader backs up does not arrive in {} on this node",
                     folder.display()
@@ -311,7 +311,7 @@ impl Tasks<'_> {
             .source
             .catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT)
             .await
-            .map_err(of_node)?;
+            .map_err(node_failure)?;
         let Some(survey) = survey else { return Ok((true, None)) };
         let archived =
             archive::segments(&survey.target).await?.iter().map(|segment| segment.last_index).max();

@@ -78,20 +78,20 @@ enum Task {
 /// The current problems with a node's target, for `health` and the metrics.
 #[derive(Debug, Default)]
 pub struct TargetProblems {
-    of_tasks: Mutex<BTreeMap<Task, Failure>>,
+    by_task: Mutex<BTreeMap<Task, Failure>>,
     /// When a check last found that a restore would work, in Unix milliseconds.
     pub verified_at_ms: AtomicU64,
 }
 
 impl TargetProblems {
     pub fn first(&self) -> Option<Failure> {
-        self.of_tasks.lock().values().next().cloned()
+        self.by_task.lock().values().next().cloned()
     }
 
     /// Sets or clears a task's problem, and returns true if the task had none before. A failure of
     /// the node itself is ignored, because it says nothing about the target.
     fn set(&self, task: Task, problem: Option<&Failure>) -> bool {
-        let mut problems = self.of_tasks.lock();
+        let mut problems = self.by_task.lock();
         match problem {
             Some(failure) if failure.code == Code::Unhealthy => false,
             Some(failure) => problems.insert(task, failure.clone()).is_none(),
@@ -122,7 +122,7 @@ impl Schedule {
             settings,
             volume: Volume::new(self.location.clone(), settings.data_dir.clone()),
             survey: RefCell::default(),
-            is_whole: Cell::default(),
+            is_restorable: Cell::default(),
             is_check_due: Cell::default(),
             damaged: RefCell::default(),
             archived_through: Cell::default(),
@@ -148,7 +148,7 @@ struct Tasks<'a> {
     /// cluster or history.
     survey: RefCell<Option<Rc<Survey>>>,
     /// Whether this node leads, and its last check found that a restore would work.
-    is_whole: Cell<bool>,
+    is_restorable: Cell<bool>,
     is_check_due: Cell<bool>,
     /// Keys of the objects whose content was found wrong.
     damaged: RefCell<BTreeSet<String>>,

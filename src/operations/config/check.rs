@@ -113,21 +113,21 @@ fn check_api(config: &Config, api: &GatewayApi<'_>, problems: &mut Vec<String>) 
     let GatewayApi {
         url: (url_key, url),
         address: (address_key, address),
-        ca_file,
-        key_file,
+        ca_file: (ca_file_key, ca_file),
+        key_file: (key_file_key, key_file),
         secret,
     } = *api;
     for (key, _) in [api.address, api.url]
         .into_iter()
-        .filter(|(_, value)| !value.is_empty() && key_file.1.is_none())
+        .filter(|(_, value)| !value.is_empty() && key_file.is_none())
     {
-        problems.push(format!("{key} requires {}, which is not set", key_file.0));
+        problems.push(format!("{key} requires {key_file_key}, which is not set"));
     }
     if !url.is_empty() && !address.is_empty() {
         problems.push(format!("{url_key} and {address_key} are both set: remove one"));
     }
-    if url.is_empty() && ca_file.1.is_some() {
-        problems.push(format!("{} requires {url_key}, which is not set", ca_file.0));
+    if url.is_empty() && ca_file.is_some() {
+        problems.push(format!("{ca_file_key} requires {url_key}, which is not set"));
     }
     let host = address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']));
     let is_here = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());

@@ -44,7 +44,7 @@ const OTHER_VARIABLES: [&str; 18] = [
 ];
 /// Fragments of the variable names that Kubernetes sets for each service in the pod's namespace,
 /// including a service named `stampede`.
-const KUBERNETES_MARKS: [&str; 3] = ["SERVICE_HOST", "SERVICE_PORT", "PORT_"];
+const KUBERNETES_FRAGMENTS: [&str; 3] = ["SERVICE_HOST", "SERVICE_PORT", "PORT_"];
 
 /// Configuration sources in reading order. For each key, the last source wins.
 #[derive(Debug, Clone, Default)]
@@ -106,10 +106,10 @@ impl Values {
     }
 
     pub(super) fn files(&self) -> BTreeSet<PathBuf> {
-        let of = |(_, origin): &(Value, Origin)| {
+        let source_file = |(_, origin): &(Value, Origin)| {
             if let Origin::File(path) = origin { Some(path.clone()) } else { None }
         };
-        self.by_key.values().filter_map(of).collect()
+        self.by_key.values().filter_map(source_file).collect()
     }
 
     /// Fills in each unset timing key from `raft.profile`. Returns a warning for each key that is
@@ -223,9 +223,9 @@ fn read_variable(
     let Some(rest) = input::trim(variable).strip_prefix(ENVIRONMENT_PREFIX) else { return };
     let is_empty = input::unquote(text).is_empty();
     let Some((section, field)) = rest.split_once(ENVIRONMENT_SEPARATOR) else {
-        let is_of_kubernetes =
-            rest.ends_with("PORT") || KUBERNETES_MARKS.iter().any(|mark| rest.contains(mark));
-        if !is_empty && !OTHER_VARIABLES.contains(&rest) && !is_of_kubernetes {
+        let is_from_kubernetes =
+            rest.ends_with("PORT") || KUBERNETES_FRAGMENTS.iter().any(|fragment| rest.contains(fragment));
+        if !is_empty && !OTHER_VARIABLES.contains(&rest) && !is_from_kubernetes {
             warnings.push(format!(
                 "ignoring unknown variable {variable}; the closest match is {}",
                 nearest_variable(rest)
@@ -290,7 +290,7 @@ fn unknown(name: &str, origin: &Origin) -> String {
     let fields: Vec<&str> = KEYS
         .iter()
         .filter_map(|key| key.name.split_once('.'))
-        .filter(|(of, _)| *of == section)
+        .filter(|(prefix, _)| *prefix == section)
         .map(|(_, field)| field)
         .collect();
     if fields.is_empty() {

@@ -142,10 +142,10 @@ fn unrelated_variable_warns_at_most_and_mistyped_key_is_rejected() {
         );
     }
     assert_eq!(warnings("STAMPEDE_VERSION").len(), 1);
-    let of_kubernetes = ["STAMPEDE_SERVICE_HOST", "STAMPEDE_PORT", "STAMPEDE_PORT_7700_TCP_ADDR"];
+    let from_kubernetes = ["STAMPEDE_SERVICE_HOST", "STAMPEDE_PORT", "STAMPEDE_PORT_7700_TCP_ADDR"];
     for known in [stampede_base::planted::VARIABLE, "STAMPEDE_ADMIN", "STAMPEDE_IMAGE"]
         .into_iter()
-        .chain(of_kubernetes)
+        .chain(from_kubernetes)
     {
         assert_eq!(warnings(known), [] as [String; 0], "{known}");
     }

@@ -50,10 +50,10 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
             "pass the admin addresses of all members to --admin, and check that they run",
         ));
     }
-    let of_voters =
+    let voter_statuses =
         || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
     let mut reasons: Vec<(String, String)> =
-        of_voters().filter_map(|status| unhealthy_reason(status, answers)).collect();
+        voter_statuses().filter_map(|status| unhealthy_reason(status, answers)).collect();
     // The advice comes from the first reason, so repairs, which need no action, go last.
     reasons.sort_by_key(|(_, next)| next == repairs::WAIT);
     // If all voters respond, a silent address belongs to a learner or a removed node.
@@ -168,8 +168,8 @@ pub fn is_uninitialized(status: &GetStatusResponse) -> bool {
 }
 
 /// Returns the word that sums up the cluster's health.
-pub fn health_word(verdict: &Result<(), Failure>) -> &'static str {
-    match verdict.as_ref().map_err(|failure| failure.code) {
+pub fn health_word(health: &Result<(), Failure>) -> &'static str {
+    match health.as_ref().map_err(|failure| failure.code) {
         Ok(()) => "healthy",
         Err(Code::Degraded) => "degraded",
         Err(Code::Unreachable) => "unreachable",
@@ -179,9 +179,9 @@ pub fn health_word(verdict: &Result<(), Failure>) -> &'static str {
 }
 
 /// Prefixes a failure's message with its [`health_word`].
-pub fn prefix_health_word(verdict: Result<(), Failure>) -> Result<(), Failure> {
-    let word = health_word(&verdict);
-    verdict
+pub fn prefix_health_word(health: Result<(), Failure>) -> Result<(), Failure> {
+    let word = health_word(&health);
+    health
         .map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
 }
 
@@ -397,7 +397,7 @@ mod tests {
         let other_ledger = GetStatusResponse { digest: "d2".to_owned(), ..node(true) };
         let odd = GetStatusResponse { ledger_differs: true, ..other_ledger.clone() };
         let odd_learner = GetStatusResponse { role: NodeRole::Learner.into(), ..odd.clone() };
-        let of_members = |count| GetStatusResponse {
+        let with_members = |count| GetStatusResponse {
             members: node(true).members[..count].to_vec(),
             ..node(true)
         };
@@ -408,8 +408,8 @@ mod tests {
             (vec![node(true), node(true), node(true)], 3, None),
             (vec![node(true), node(true), behind], 3, None),
             (vec![node(true)], 1, Some(Code::Degraded)),
-            (vec![of_members(1)], 1, Some(Code::Degraded)),
-            (vec![of_members(2); 2], 2, Some(Code::Degraded)),
+            (vec![with_members(1)], 1, Some(Code::Degraded)),
+            (vec![with_members(2); 2], 2, Some(Code::Degraded)),
             (vec![node(true), node(true), node(true), odd_learner], 4, Some(Code::Unhealthy)),
             (vec![with_role(NodeRole::Uninitialized); 3], 3, Some(Code::Unhealthy)),
             (

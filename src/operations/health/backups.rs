@@ -15,7 +15,7 @@ pub(crate) fn problem(node_id: u64, failure: Failure) -> Problem {
 /// itself takes precedence. The leader's report is preferred, because a follower may see only a
 /// consequence of the problem.
 pub(super) fn add_to(
-    verdict: Result<(), Failure>,
+    health: Result<(), Failure>,
     answers: &[GetStatusResponse],
 ) -> Result<(), Failure> {
     let degrades = |problem: &&Problem| [CAUSE, LEASE_FAILING].contains(&problem.cause.as_str());
@@ -23,9 +23,9 @@ pub(super) fn add_to(
         answers.iter().filter_map(|status| Some((status, status.problems.iter().find(degrades)?)));
     let Some((_, problem)) = reports.min_by_key(|(status, _)| status.role() != NodeRole::Leader)
     else {
-        return verdict;
+        return health;
     };
-    match verdict {
+    match health {
         Ok(()) => Err(Failure::new(Code::Degraded, &problem.description, &problem.next_step)),
         Err(failure) if failure.code == Code::Degraded => Err(Failure {
             message: format!("{}; also, {}", failure.message, problem.description),

@@ -242,7 +242,7 @@ mod tests {
         Status { problems: vec![problem], ..status }
     }
 
-    fn verdict(answers: &[Status], asked: usize) -> Failure {
+    fn assessed_failure(answers: &[Status], asked: usize) -> Failure {
         prefix_health_word(assess(answers, asked)).unwrap_err()
     }
 
@@ -262,7 +262,7 @@ mod tests {
             Status { repair: Some(lost), ..leaderless(1) },
             rebuilding(1),
         ] {
-            let failure = verdict(&[other, forked.clone()], 3);
+            let failure = assessed_failure(&[other, forked.clone()], 3);
             assert_eq!(
                 failure.message,
                 "unhealthy: the history has forked: nodes 3 and 1 have committed different \
@@ -295,7 +295,7 @@ mod tests {
             (Status { committed_index: 6, ..rebuilding(3) }, "corruption"),
         ] {
             let all = [cannot_reach(3, follower(1)), follower(2), third];
-            let failure = verdict(&all, 3);
+            let failure = assessed_failure(&all, 3);
             assert_eq!(
                 failure.message,
                 format!(
@@ -311,7 +311,7 @@ mod tests {
     #[test]
     fn node_that_needs_an_operator_decides_the_next_step() {
         let failure =
-            verdict(&[rebuilding(1), follower(2), Status { disk_low: true, ..follower(3) }], 3);
+            assessed_failure(&[rebuilding(1), follower(2), Status { disk_low: true, ..follower(3) }], 3);
         assert!(
             failure.message.contains("node 1 is in repair") && failure.next.contains("free space"),
             "{failure}"
@@ -321,7 +321,7 @@ mod tests {
     #[test]
     fn rebuilding_node_alone_does_not_know_the_voters() {
         for (asked, word) in [(1, "degraded"), (3, "unhealthy")] {
-            let message = verdict(&[rebuilding(3)], asked).message;
+            let message = assessed_failure(&[rebuilding(3)], asked).message;
             assert_eq!(
                 message,
                 format!(
@@ -382,7 +382,7 @@ mod tests {
             (vec![waiting(1, &[3]), leaderless(2), leaderless(3)], 3, "", "can reach each other"),
         ];
         for (answers, asked, cause, next) in table {
-            let failure = verdict(&answers, asked);
+            let failure = assessed_failure(&answers, asked);
             assert_eq!(
                 failure.message,
                 format!("unhealthy: no node is in contact with a leader{cause}")
@@ -415,7 +415,7 @@ mod tests {
             (vec![leaderless(1), without_stores(2, true)], None),
         ];
         for (answers, member) in table {
-            let next = verdict(&answers, 3).next;
+            let next = assessed_failure(&answers, 3).next;
             let advised = (1..=4).find(|id| next.contains(&format!("member give-up {id} --")));
             assert_eq!(advised, member, "{next}");
         }
@@ -424,7 +424,7 @@ mod tests {
     #[test]
     fn putting_files_back_is_advised_only_where_it_helps() {
         let all = [without_stores(1, true), without_stores(2, false), without_stores(3, true)];
-        let failure = verdict(&all, 3);
+        let failure = assessed_failure(&all, 3);
         assert_eq!(failure.code, Code::Unhealthy);
         assert!(failure.message.ends_with("the stores of nodes 1, 2, 3 are unusable"), "{failure}");
         assert!(failure.next.starts_with("put back any files of nodes 1, 3 "), "{failure}");
@@ -440,7 +440,7 @@ mod tests {
         };
         let all = [peer(1), peer(2), without_stores(3, true)];
         assert_eq!(
-            verdict(&all, 3).message,
+            assessed_failure(&all, 3).message,
             "degraded: node 3 cannot use its stores; one more failure stops the cluster"
         );
         let problems = diagnosis::distinct_problems(&all);
@@ -454,7 +454,7 @@ mod tests {
             repair: Some(RepairStatus { history_lost: true, ..repair("waiting", "old_copy") }),
             ..leaderless(2)
         };
-        let failure = verdict(&[waiting(1, &[]), lost, leaderless(3)], 3);
+        let failure = assessed_failure(&[waiting(1, &[]), lost, leaderless(3)], 3);
         assert!(failure.message.starts_with("unhealthy: history is lost"), "{failure}");
         assert!(format!("{failure:?}").contains("member that was given up"), "{failure}");
         assert!(failure.next.contains("`stampede recover`"), "{failure}");
@@ -463,7 +463,7 @@ mod tests {
     #[test]
     fn diverged_node_rebuilds_itself_or_is_replaced() {
         let failure =
-            verdict(&[follower(1), follower(2), Status { ledger_differs: true, ..follower(3) }], 3);
+            assessed_failure(&[follower(1), follower(2), Status { ledger_differs: true, ..follower(3) }], 3);
         for part in
             ["level 2 it rebuilds itself", "`repair.automatic`", "`stampede member replace 3`"]
         {

@@ -42,7 +42,7 @@ impl Observed for Fresh {
     fn quotas(&self, _portals: &[PortalName]) -> Result<Vec<Quota>, StorageError> {
         use stampede_domain::portal::{Limit, QuotaHolder, QuotaSetting, QuotaTerms};
         let terms = QuotaTerms { portal: Limit::Stamps(9), ..QuotaTerms::default() };
-        let of_series = |series: Series| {
+        let quotas_for = |series: Series| {
             let default = Quota {
                 setting: Some(QuotaSetting { terms, place: series.opened }),
                 ..Quota::unused(QuotaHolder::Default)
@@ -55,7 +55,7 @@ impl Observed for Fresh {
                 },
             ]
         };
-        Ok(self.ledger()?.series.into_iter().flat_map(of_series).collect())
+        Ok(self.ledger()?.series.into_iter().flat_map(quotas_for).collect())
     }
 
     /// A fixture with a series also has an expiring key of each role.
@@ -366,7 +366,7 @@ fn fresh_node_exports_every_counter_at_zero() {
     let is_there = |name: &str| assert!(!series(&page, name).is_empty(), "{name} has no series");
     let metrics = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
     for (name, kind) in
-        metrics.filter(|(name, _)| !OF_A_SERIES.contains(name) && !is_of_a_setting(name))
+        metrics.filter(|(name, _)| !PER_SERIES.contains(name) && !is_of_a_setting(name))
     {
         match kind {
             "counter" => is_there(&format!("{name}_total")),
@@ -377,7 +377,7 @@ fn fresh_node_exports_every_counter_at_zero() {
 }
 
 /// Metrics that appear only once a series is opened.
-const OF_A_SERIES: [&str; 7] = [
+const PER_SERIES: [&str; 7] = [
     "stampede_lease_free_serials",
     "stampede_lease_left_seconds",
     "stampede_serials_issued",
@@ -436,11 +436,11 @@ fn metrics_md() -> String {
         Arc::new(|error| panic!("{error}")),
     );
     let page = page.unwrap();
-    let of_the_ledger = types(&ledger_page(LedgerStats::default(), RefundSurvey::default()));
+    let ledger_types = types(&ledger_page(LedgerStats::default(), RefundSurvey::default()));
     let mut text = METRICS_MD_HEAD.to_owned();
     for (name, kind) in types(&page) {
         let shown = if kind == "counter" { format!("{name}_total") } else { name.clone() };
-        let scope = if of_the_ledger.iter().any(|(of_it, _)| *of_it == name) { "R" } else { "N" };
+        let scope = if ledger_types.iter().any(|(known, _)| *known == name) { "R" } else { "N" };
         let help = page
             .lines()
             .find_map(|line| line.strip_prefix("# HELP ")?.strip_prefix(&name)?.strip_prefix(' '));

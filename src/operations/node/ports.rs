@@ -89,12 +89,12 @@ impl Ports {
             stop: close.subscribe(),
         };
 
-        let inside = node_internals(running, loaded, log, metrics.clone());
+        let internals = node_internals(running, loaded, log, metrics.clone());
         let peers = serve_peers(
             grpc(bind("peer", listen.peer).await?, Port::Peer),
             running,
             &calls,
-            &inside,
+            &internals,
             &close_peers,
         );
         // During the replay, the node already votes and appends through the peer port. The other
@@ -175,7 +175,7 @@ impl Ports {
             metrics.backups.clone(),
             close_outer.subscribe(),
         )?;
-        let served = serve_admin(admin, service, inside, signals(&close_outer));
+        let served = serve_admin(admin, service, internals, signals(&close_outer));
         outer.spawn(async { ("admin", served.await.map_err(|error| error.to_string())) });
         let seen = metrics.seen.clone();
         let closed = wait_for(close_outer.subscribe());
@@ -229,7 +229,7 @@ fn serve_peers(
     listener: Listener,
     running: &RunningNode,
     calls: &Arc<CallMetrics>,
-    inside: &Arc<NodeInternals>,
+    internals: &Arc<NodeInternals>,
     close: &watch::Sender<bool>,
 ) -> JoinSet<Ended> {
     let node = running.node.clone();
@@ -238,7 +238,7 @@ fn serve_peers(
         Peers::new(node, identity, calls.clone(), running.on_storage_error(), close.subscribe());
     let served = production::serve_peers(
         listener,
-        service.with_diagnostics(inside.clone()),
+        service.with_diagnostics(internals.clone()),
         close.subscribe(),
     );
     JoinSet::from_iter([async { ("peer", served.await.map_err(|error| error.to_string())) }])
@@ -408,9 +408,9 @@ async fn watch_serial_key(
             let others: Vec<String> =
                 edge.series_of_other_keys().iter().map(ToString::to_string).collect();
             let keys = crate::serial_key::list(&edge.missing_keys());
-            if lifecycle.set_series_of_other_keys(others.clone())
-                | lifecycle.set_missing_serial_keys(&keys)
-            {
+            let series_changed = lifecycle.set_series_of_other_keys(others.clone());
+            let keys_changed = lifecycle.set_missing_serial_keys(&keys);
+            if series_changed || keys_changed {
                 tracing::error!(
                     event = "serial_key_mismatch",
                     series = others.join(","),
@@ -429,13 +429,13 @@ async fn watch_serial_key(
 
 /// Reports low disk space to consensus.
 fn watch_disk_space(
-    floor: Size,
+    minimum_free: Size,
     running: &RunningNode,
     closed: watch::Receiver<bool>,
 ) -> impl Future<Output = ()> + Send + use<> {
     let node = running.node.clone();
     let data = running.data.clone();
-    let watching = DiskFloor::new(floor.bytes())
+    let watching = DiskFloor::new(minimum_free.bytes())
         .watch(move || data.disk_stats(), move |is_low| node.set_disk_low(is_low));
     async {
         tokio::select! {

@@ -41,11 +41,11 @@ pub fn check_certificates(config: &Config) -> Result<(SecurityStats, Findings), 
         |key: &'static str| move |problem| certificate_failure(format!("{key}: {problem}"));
     let node =
         config.security.tls_dir.as_deref().map(|folder| check::node(folder, &client_hosts(config)));
-    let (node, of_node) = node.transpose().map_err(refused("security.tls_dir"))?.unzip();
+    let (node, node_findings) = node.transpose().map_err(refused("security.tls_dir"))?.unzip();
     let webhook = config.gateways.tls_dir.as_deref().map(check::https);
-    let (webhook, of_webhook) = webhook.transpose().map_err(refused("gateways.tls_dir"))?.unzip();
-    let mut findings = of_node.unwrap_or_default();
-    findings.add(of_webhook.unwrap_or_default());
+    let (webhook, webhook_findings) = webhook.transpose().map_err(refused("gateways.tls_dir"))?.unzip();
+    let mut findings = node_findings.unwrap_or_default();
+    findings.add(webhook_findings.unwrap_or_default());
     let webhook =
         webhook.map(|pair| Arc::new(ArcSwap::from_pointee(HttpsCertificate::from(&pair))));
     Ok((

@@ -116,18 +116,19 @@ impl<R: Fn(Attempt), L: Fn() -> Result<(), String>> Watch<R, L> {
     fn poll(mut self, is_forced: bool) -> Self {
         let contents = hash_contents(&self.files.paths);
         let is_settled = std::mem::replace(&mut self.files.seen, contents) == contents;
-        let is_news = is_forced || is_settled && contents != self.files.tried;
+        let has_changed = is_settled && contents != self.files.tried;
+        let is_new_attempt = is_forced || has_changed;
         // Retry refused files even if they are unchanged: a certificate may not be valid yet.
-        if is_news || is_settled && self.is_failing {
+        if is_new_attempt || is_settled && self.is_failing {
             self.files.tried = contents;
             let loaded = (self.load)();
             self.is_failing = loaded.is_err();
             (self.report)(match loaded {
                 Ok(()) => Attempt::Loaded,
-                Err(_) if is_news => Attempt::Refused,
+                Err(_) if is_new_attempt => Attempt::Refused,
                 Err(_) => Attempt::StillRefused,
             });
-            if let Some(error) = loaded.err().filter(|_| is_news) {
+            if let Some(error) = loaded.err().filter(|_| is_new_attempt) {
                 let files = self.name;
                 tracing::error!(
                     event = "reload_failed",

@@ -10,7 +10,7 @@ use crate::metrics::Metrics;
 use crate::telemetry::notable_events;
 
 /// Collects the details from memory, without touching the disk.
-pub(super) fn of(metrics: &Metrics<ClusterNode>) -> NodeDetails {
+pub(super) fn node_details(metrics: &Metrics<ClusterNode>) -> NodeDetails {
     let disk = metrics.figures.last().disk;
     let floor_bytes = metrics.disk_floor_bytes;
     let backups = &metrics.backups;

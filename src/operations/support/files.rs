@@ -19,26 +19,26 @@ use crate::limits::{DEBUG_DIGESTS_MAX, DEBUG_NAMES_MAX};
 pub(super) type File = (String, Vec<u8>);
 
 /// Collects all files, unredacted. Blocks.
-pub(super) fn all(inside: &NodeInternals, metrics_apart: Duration) -> Vec<File> {
-    let mut files = vec![page(inside, "metrics-1.txt")];
+pub(super) fn all(internals: &NodeInternals, metrics_apart: Duration) -> Vec<File> {
+    let mut files = vec![page(internals, "metrics-1.txt")];
     files.push(json_file("build.json", &build_facts()));
-    files.push(json_file("status.json", &status(inside)));
-    files.push(text_file("config.toml", config::effective(&inside.loaded, true)));
-    files.push(text_file("digests.txt", digests(inside)));
+    files.push(json_file("status.json", &status(internals)));
+    files.push(text_file("config.toml", config::effective(&internals.loaded, true)));
+    files.push(text_file("digests.txt", digests(internals)));
     for (store, report) in
-        [("log", inside.log_store.report()), ("ledger", inside.node.ledger().report())]
+        [("log", internals.log_store.report()), ("ledger", internals.node.ledger().report())]
     {
         files.push((format!("rocksdb/{store}.LOG"), report.own_log));
         files.push(text_file(&format!("rocksdb/{store}.stats.txt"), report.statistics));
     }
-    files.push(text_file("data-dir.txt", listing(inside.data.path())));
+    files.push(text_file("data-dir.txt", listing(internals.data.path())));
     files.extend(process::files());
     if !metrics_apart.is_zero() {
         std::thread::sleep(metrics_apart);
-        files.push(page(inside, "metrics-2.txt"));
+        files.push(page(internals, "metrics-2.txt"));
     }
     // The log comes last, so that it includes lines logged during the collection.
-    files.push(text_file("log.txt", inside.log.recent().text()));
+    files.push(text_file("log.txt", internals.log.recent().text()));
     files
 }
 
@@ -54,8 +54,8 @@ fn text_file(name: &str, text: String) -> File {
     (name.to_owned(), bytes)
 }
 
-fn page(inside: &NodeInternals, name: &str) -> File {
-    text_file(name, inside.metrics.render().unwrap_or_else(|error| format!("{error}\n")))
+fn page(internals: &NodeInternals, name: &str) -> File {
+    text_file(name, internals.metrics.render().unwrap_or_else(|error| format!("{error}\n")))
 }
 
 fn build_facts() -> Value {
@@ -67,11 +67,11 @@ fn build_facts() -> Value {
     })
 }
 
-fn status(inside: &NodeInternals) -> Value {
-    let status = inside.metrics.observed.status();
-    let identity = inside.data.identity();
-    let log = inside.log.state();
-    let checks = inside.metrics.readiness();
+fn status(internals: &NodeInternals) -> Value {
+    let status = internals.metrics.observed.status();
+    let identity = internals.data.identity();
+    let log = internals.log.state();
+    let checks = internals.metrics.readiness();
     json!({
         "cluster_id": identity.cluster_id,
         "cluster_name": identity.cluster_name,
@@ -124,8 +124,8 @@ fn raft(status: &NodeStatus) -> Value {
 }
 
 /// Log index and digest, a line each, oldest first.
-fn digests(inside: &NodeInternals) -> String {
-    let digests = inside.node.recent_digests(0);
+fn digests(internals: &NodeInternals) -> String {
+    let digests = internals.node.recent_digests(0);
     let newest = &digests[digests.len().saturating_sub(DEBUG_DIGESTS_MAX)..];
     newest.iter().map(|(index, digest)| format!("{index} {digest}\n")).collect()
 }

@@ -67,7 +67,7 @@ impl Diagnostics for NodeInternals {
     }
 
     fn details(&self) -> admin::NodeDetails {
-        details::of(&self.metrics)
+        details::node_details(&self.metrics)
     }
 
     fn complete_report(&self, report: &mut admin::NodeReport) {

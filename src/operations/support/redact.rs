@@ -174,15 +174,15 @@ fn add_path(places: &mut BTreeMap<String, String>, path: &Path, name: &str) {
 /// Replaces `word` only where no letter, digit, `-` or `_` is adjacent, so that a host named `a`
 /// does not match inside other words.
 fn replace_word(text: &str, word: &str, by: &str) -> String {
-    let is_of_word = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
+    let is_word_char = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
     let mut replaced = String::with_capacity(text.len());
     let mut rest = text;
     let mut before = None;
     while let Some(at) = rest.find(word) {
         let head = &rest[..at];
         let tail = &rest[at + word.len()..];
-        let is_alone = !head.chars().next_back().or(before).is_some_and(is_of_word)
-            && !tail.chars().next().is_some_and(is_of_word);
+        let is_alone = !head.chars().next_back().or(before).is_some_and(is_word_char)
+            && !tail.chars().next().is_some_and(is_word_char);
         replaced.push_str(head);
         replaced.push_str(if is_alone { by } else { word });
         before = word.chars().next_back();
@@ -193,13 +193,13 @@ fn replace_word(text: &str, word: &str, by: &str) -> String {
 
 /// Masks IP addresses and keeps their ports.
 fn mask_addresses(text: &str) -> String {
-    let is_of_address = |c: char| c.is_ascii_alphanumeric() || ".:[]%".contains(c);
+    let is_address_char = |c: char| c.is_ascii_alphanumeric() || ".:[]%".contains(c);
     let mut masked = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some(start) = rest.find(is_of_address) {
+    while let Some(start) = rest.find(is_address_char) {
         masked.push_str(&rest[..start]);
         let end =
-            rest[start..].find(|c| !is_of_address(c)).map_or(rest.len(), |length| start + length);
+            rest[start..].find(|c| !is_address_char(c)).map_or(rest.len(), |length| start + length);
         let token = &rest[start..end];
         // An address may be followed by a full stop or a colon.
         let bare = token.trim_end_matches(['.', ':']);

@@ -117,7 +117,7 @@ fn level(text: &str) -> Result<LevelFilter, String> {
 }
 
 fn name(level: LevelFilter) -> &'static str {
-    LEVELS.into_iter().find(|(_, of)| *of == level).map_or("off", |(name, _)| name)
+    LEVELS.into_iter().find(|(_, known)| *known == level).map_or("off", |(name, _)| name)
 }
 
 /// A Rust path: `openraft`, `hyper::proto`.
