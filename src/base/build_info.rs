@@ -9,7 +9,7 @@ use crate::planted;
 static REVISION: OnceLock<&str> = OnceLock::new();
 
 /// Records the source revision when the program starts. Only the top crate knows the revision at
-/// compile time, so that a commit recompiles no other.
+/// compile time, so that a new commit does not recompile the other crates.
 pub fn set_revision(revision: &'static str) {
     REVISION.get_or_init(|| revision);
 }

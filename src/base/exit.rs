@@ -36,7 +36,7 @@ pub enum Code {
 }
 
 impl Code {
-    /// All of them, for the table in the documentation.
+    /// Every exit code, for the table in the documentation.
     pub const ALL: [Self; 17] = [
         Self::Failed,
         Self::Usage,
@@ -63,7 +63,7 @@ impl Code {
     }
 }
 
-/// Printed on standard error, as two lines.
+/// The error with which a command exits. It is printed on standard error as two lines.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     pub code: Code,

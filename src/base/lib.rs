@@ -1,7 +1,8 @@
 //! Foundations of every other crate: the clock, exit codes, metrics, build information and
 //! planted bugs.
 //!
-//! A change here recompiles the whole program, so whatever has one owner belongs in that crate.
+//! A change here recompiles the whole program, so code that only one crate needs belongs in that
+//! crate.
 
 #[cfg(all(not(debug_assertions), any(feature = "drill-controls", feature = "planted-bugs")))]
 compile_error!("planted bugs and drill controls are for drills; a release cannot contain them");

@@ -27,7 +27,7 @@ pub enum Bug {
     SkipVoteFsync = 6,
     /// Serves linearizable reads without confirming its leadership.
     DeposedLeaderReads = 7,
-    /// Allocates serials from a block that no term fences.
+    /// Allocates serials from a block that stays in use after the term has changed.
     UnfencedSerialBlock = 8,
     /// Reads the node's own clock while it applies a payment.
     LocalClockInApply = 9,
@@ -47,7 +47,7 @@ pub enum Bug {
     LeadWithStalledDisk = 16,
     /// Announces the gaps of a restore, but does not make them.
     RestoreSkipsSerialRule = 17,
-    /// Takes a payment for new once it has left the write buffer.
+    /// Treats a known payment as new once its record has left the write buffer.
     ForgetUncachedPayments = 18,
 }
 
@@ -64,19 +64,19 @@ impl Bug {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum DiskBug {
-    /// Starts on a log that ends before its mark, or has a bad tail.
+    /// Starts on a log that ends before its log mark, or has a bad tail.
     IgnoreLostTail = 19,
     /// Votes while it waits for its repair.
     VoteWhileWaiting = 20,
-    /// Accepts entries and snapshots while it waits.
+    /// Accepts entries and snapshots while it waits for its repair.
     AcknowledgeWhileWaiting = 21,
     /// Starts elections during its repair.
     CampaignInRepair = 22,
-    /// Votes for a log that is shorter than its floor.
+    /// Votes for a candidate whose log ends before this node's minimum vote.
     VoteBelowFloor = 23,
-    /// Derives a floor from a majority of the voters, not from all.
+    /// Derives a minimum vote from a majority of the voters, instead of from all of them.
     SurveyOnlyMajority = 24,
-    /// Grants a floor as the leader without committing an entry first.
+    /// Grants a minimum vote as the leader without committing an entry first.
     GrantWithoutCommit = 25,
     /// Ignores what its peers know of its entries and starts.
     IgnoreMemberMarks = 26,
@@ -86,7 +86,7 @@ pub enum DiskBug {
     IgnoreFork = 28,
     /// Checks no index of a ledger or a snapshot.
     SkipIndexCheck = 29,
-    /// Grants a floor that is below entries that are known to have been synced.
+    /// Grants a minimum vote that does not cover entries that are known to have been synced.
     IgnoreLostHistory = 30,
     /// Discards a diverged ledger while another node is in repair.
     RepairTogether = 31,
@@ -105,7 +105,8 @@ impl DiskBug {
 pub enum RestoreBug {
     /// Issues serials that its lease does not cover.
     IssueAboveCeiling = 32,
-    /// Puts an order's own serial on a document, although it was sold before the restore.
+    /// Puts an order's own serial on a document, although the stamp is unconfirmed and needs a
+    /// replacement code.
     ReuseUnconfirmedStamps = 33,
     /// Lets a buyer void an order while the recovery is open.
     VoidUnconfirmedStamps = 34,
@@ -113,19 +114,20 @@ pub enum RestoreBug {
     SettleWhileOpen = 35,
     /// Leaves a payment that arrived ahead of its lost order as a refund.
     RefundEarlyPayment = 36,
-    /// Acknowledges the receipt of a stamping, but does not put it back.
+    /// Acknowledges the receipt of a stamping, but does not put the stamping back.
     IgnoreReceipts = 37,
-    /// Restores without marking the target.
+    /// Restores without writing a restore record to the backup target.
     RestoreLeavesNoMark = 38,
-    /// Restores as if the target had no mark of an earlier restore.
+    /// Ignores the restore record that an earlier restore left in the backup target.
     IgnoreEarlierRestore = 39,
     /// Restores although members of the old cluster answer.
     IgnoreLiveMembers = 40,
     /// Continues above the last surviving record, not above the ceiling.
     RestoreBelowCeiling = 41,
-    /// Goes on issuing, and takes the lease back, after a restore has marked its target.
+    /// Keeps issuing serials, and takes the lease back, although its backup target has a restore
+    /// record.
     IgnoreRestoreMark = 42,
-    /// Goes on issuing although the archive knows more than it does.
+    /// Keeps issuing serials although the archive has a longer history than the cluster.
     IgnoreArchiveAhead = 43,
 }
 
@@ -141,8 +143,8 @@ impl RestoreBug {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum RefundBug {
-    /// Sends the request of an attempt again, or that of a new one, without looking at the
-    /// gateway's refunds.
+    /// Sends or resends the request of an attempt without first looking up the refunds that the
+    /// gateway already has.
     SendWithoutLookUp = 44,
 }
 
@@ -160,7 +162,7 @@ impl RefundBug {
 pub enum DocumentBug {
     /// A sealer responds without waiting until its seal is recorded.
     RespondBeforeSeal = 45,
-    /// The ledger takes a known reference for new if the digest differs.
+    /// The ledger treats a known document reference as new if the document's digest differs.
     IgnoreKnownReference = 46,
 }
 
@@ -192,7 +194,7 @@ impl PortalBug {
     }
 }
 
-/// A planted bug that takes a repeated request for a new one. The numbers continue [`PortalBug`]'s.
+/// A planted bug that treats a repeated request as new. The numbers continue [`PortalBug`]'s.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum RepeatBug {
@@ -220,7 +222,7 @@ impl RepeatBug {
 pub enum ReadBackBug {
     /// Drops one entry of the index of orders by account at each flush.
     FlushDropsIndexEntry = 55,
-    /// Acknowledges the receipt of a sealed file, but does not put it back.
+    /// Acknowledges the receipt of a sealed file, but does not put the seal back.
     IgnoreSealReceipts = 56,
 }
 

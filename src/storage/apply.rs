@@ -30,7 +30,8 @@ pub struct AppliedEntry {
 /// `meta`. The commands are decided by the rules of the feature level in `meta`. Writes nothing to
 /// disk.
 ///
-/// This is for a ledger in memory, whose records have no stored form but their encoding.
+/// Use this for a ledger in memory. Such a ledger stores no bytes, so each old record is encoded
+/// again to remove it from the digest.
 ///
 /// # Errors
 /// The view could not be read. The caller must then discard `overlay` and `meta`.
@@ -163,7 +164,8 @@ fn expired_order(change: &Change) -> Option<OrderId> {
     }
 }
 
-/// All-zero totals belong to an empty ledger and were never written.
+/// Whether `before` exists as a stored record. All-zero totals are the default of an empty ledger,
+/// and were never written.
 fn is_stored(before: &Change) -> bool {
     !matches!(before.in_ledger().1, Change::Totals(totals) if *totals == domain::Totals::default())
 }

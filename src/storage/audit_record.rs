@@ -42,7 +42,7 @@ pub struct AuditRecord {
 }
 
 impl AuditRecord {
-    /// The log entry whose result this is.
+    /// Returns the log entry that produced this record.
     #[must_use]
     pub fn entry(&self) -> CommittedEntry {
         let body = match &self.body {

@@ -9,7 +9,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let files = ["stampede/storage/v1/storage.proto", "stampede/storage/v1/books.proto"];
     let descriptors = protox::compile(files, ["../../proto"])?;
     let mut builder = tonic_prost_build::configure().bytes(".stampede.storage.v1");
-    // These are rare and large, and would otherwise set the size of every reply.
+    // Box the rare, large variants, because an enum is as large as its largest variant.
     for field in ["payment_reversed", "entry_corrected", "recovery", "refund"] {
         builder = builder.boxed(format!(".stampede.storage.v1.Reply.outcome.{field}"));
     }

@@ -43,8 +43,8 @@ pub enum ClusterCommand {
         change: AccessChange,
         caller: Option<Caller>,
     },
-    /// Puts a request into the audit trail: an export, which writes nothing else, or a change of
-    /// the members, whose entries have no room for a caller.
+    /// Records a request and its caller in the audit trail. Exports need this because they write
+    /// nothing else. Membership changes need it because their entries cannot hold a caller.
     RecordRequest {
         request: ShortText<{ limits::REQUEST_CHARS_MAX }>,
         caller: Caller,
@@ -61,7 +61,7 @@ impl ClusterCommand {
         }
     }
 
-    /// Whether the command only records a fact, so that any node may give it.
+    /// Whether the command only records a fact. Any node may submit such a command.
     pub const fn is_record(&self) -> bool {
         match self {
             Self::RecordRequest { .. } => true,
@@ -82,7 +82,7 @@ pub enum ClusterOutcome {
     Refused(ClusterRefusal),
 }
 
-/// In order of precedence.
+/// The reasons to refuse a cluster command, in order of precedence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ClusterRefusal {
     #[error(
@@ -164,8 +164,8 @@ pub struct AdmittedNode {
 }
 
 impl ClusterState {
-    /// Applies `command`. `now` is the entry's ledger time, the only effect of the entry that
-    /// precedes this call.
+    /// Applies `command` at the entry's ledger time `now`. Before this call, the entry has changed
+    /// nothing except that time.
     pub(super) fn apply(
         &mut self,
         command: &ClusterCommand,

@@ -92,7 +92,8 @@ impl DataDir {
         match found {
             None => data.create(node_id)?,
             Some(_) => {
-                // Upgrades format 3. Only a rise of the feature level goes beyond format 4.
+                // Upgrade a directory of format 3 to format 4. Later formats are reached only by
+                // raising the feature level.
                 data.identity.pledge(FeatureLevel::BASE)?;
                 data.remove_joiner_file()?;
             }
@@ -182,8 +183,8 @@ impl DataDir {
         &self.path
     }
 
-    /// Fails if the path leads to another directory than the one that was locked. The stores must
-    /// then not even be closed, because RocksDB deletes the files that it does not know.
+    /// Fails if the path no longer leads to the directory that was locked. The stores must then not
+    /// even be closed, because RocksDB would delete the other directory's files as unknown.
     pub(super) fn check_in_place(&self) -> Result<(), StorageError> {
         self.identity.dir().checked_path().map(drop)
     }
@@ -284,7 +285,9 @@ impl DataDir {
         Ok((log, ledger))
     }
 
-    /// Opens the log offline: without a check for lost data, and without destroying the evidence.
+    /// Opens the log for an offline command. It does not check for lost data. If it drops a bad
+    /// tail that may have been acknowledged, it notes the drop in the log mark for the node's next
+    /// start.
     pub(super) fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, OpenError> {
         self.require_log()?;
         let tail = recovery::find_bad_tail(&self.log_path())?;
@@ -299,7 +302,7 @@ impl DataDir {
         Ok(OpenedLog::open(&self.log_path(), memory)?.start_offline(found.unwrap_or_default())?)
     }
 
-    /// Whether the mark proves that the node never acknowledged the write in `tail`.
+    /// Whether the log mark proves that the node never acknowledged the write in `tail`.
     pub(super) fn is_unacknowledged(&self, tail: &recovery::BadTail) -> Result<bool, StorageError> {
         if tail.check_is_last_write().is_err() {
             return Ok(false);
@@ -320,7 +323,7 @@ impl DataDir {
         self.require_file("ledger/CURRENT")?;
         let ledger =
             RocksLedger::open_with_memory(&self.ledger_path(), &self.snapshots_path(), memory)?;
-        // A ledger that was put here offline may be of a higher level than the directory.
+        // A ledger that was put here offline may have a higher feature level than the directory.
         let level = ledger.meta().cluster.level;
         check_format(&self.ledger_path().display().to_string(), format_of(level))?;
         self.identity.pledge(level)?;
@@ -347,7 +350,8 @@ pub fn reject_unfinished_restore(path: &Path) -> Result<(), OpenError> {
 /// Checks that no entries are missing between the ledger and the start of the log.
 ///
 /// Consensus does not check this, and would silently skip the missing entries. A ledger that is
-/// ahead of its log is not a gap, because all that it opens with is on disk.
+/// ahead of its log is not a gap, because a ledger that was just opened contains only durable
+/// entries.
 ///
 /// # Errors
 /// [`StorageError::Unusable`] names both indexes.

@@ -1,10 +1,10 @@
 //! State digest: an incrementally maintained hash of the ledger's contents.
 //!
 //! The digest is the sum, in four wrapping 64-bit lanes, of the BLAKE3 hash of every record in the
-//! totals, series, orders, payments, refunds, stampings, policies, corrections and later tables
-//! that are no indexes, of the real ledger and of each drill. Each hash covers the stored key,
-//! which starts with the table's tag, and the stored value. The audit trail counts as one record:
-//! its head, which commits to all the others.
+//! totals, series, orders, payments, refunds, stampings, policies, corrections and the later tables
+//! that are not indexes. It covers the real ledger and each drill's ledger. Each hash covers the
+//! stored key, which starts with the table's tag, and the stored value. The audit trail counts as
+//! one record: its head, which commits to all the others.
 //!
 //! A sum supports removal as well as insertion. An entry therefore costs two hashes per changed
 //! record, whatever the size of the ledger, and the order of writes does not matter. The digest is
@@ -90,7 +90,8 @@ impl EncodedRecord {
         }
     }
 
-    /// Replaces this record. Those of sales and stampings reuse its memory.
+    /// Overwrites this record with the encoding of `change`. The records that sales and stampings
+    /// write reuse the existing allocations.
     pub(super) fn encode(&mut self, change: &Change) {
         self.key.clear();
         self.value.clear();

@@ -33,18 +33,20 @@ pub(super) fn rocks(operation: &'static str) -> impl FnOnce(rocksdb::Error) -> S
     }
 }
 
-/// Whether RocksDB's report of corruption quotes an I/O error, other than that of a missing file.
+/// Whether RocksDB's report of corruption quotes an I/O error. A missing file does not count as an
+/// I/O error here.
 fn wraps_failed_access(message: &str) -> bool {
     message.contains("IO error: ") && !message.contains("No such file or directory")
 }
 
-/// Unlike [`Path::exists`], this does not take a denied permission or an I/O error for absence.
+/// Unlike [`Path::exists`], this fails on a denied permission or an I/O error, instead of reporting
+/// the file as absent.
 pub(super) fn exists(path: &Path) -> Result<bool, StorageError> {
     path.try_exists().map_err(io_at("look for a file", path))
 }
 
-/// A directory, as it was when it was opened. A volume that is mounted later puts another one at
-/// the same path, whose files must not be overwritten with what was read from the first.
+/// A directory's path, and its identity when it was opened. A later mount can put another directory
+/// at the same path. The files there must not be overwritten with data from the original directory.
 #[derive(Debug, Clone)]
 pub(super) struct OpenedDir {
     path: PathBuf,
@@ -57,8 +59,8 @@ impl OpenedDir {
         Ok(Self { path: path.to_owned(), device_and_inode: (found.dev(), found.ino()) })
     }
 
-    /// Returns the path, unless it leads to another directory. If it leads nowhere, its next use
-    /// reports that.
+    /// Returns the path, or fails if another directory has replaced the original. A missing
+    /// directory passes, because the caller's next file operation reports it.
     pub(super) fn checked_path(&self) -> Result<&Path, StorageError> {
         if Self::open(&self.path).is_ok_and(|now| now.device_and_inode != self.device_and_inode) {
             let cause = format!("{} was mounted or replaced after the start", self.path.display());
@@ -73,8 +75,8 @@ pub(super) fn sync_dir(dir: &Path) -> Result<(), StorageError> {
     File::open(dir).and_then(|dir| dir.sync_all()).map_err(io_at("sync a directory", dir))
 }
 
-/// A new directory is private, because it holds orders. One that exists keeps its mode, and missing
-/// ancestors get the usual one.
+/// Creates a directory that only its owner can read, because it will hold orders. An existing
+/// directory keeps its mode, and missing ancestors get the default mode.
 pub(super) fn create_dir(dir: &Path) -> Result<(), StorageError> {
     let ancestors = dir.parent().map_or(Ok(()), fs::create_dir_all);
     ancestors

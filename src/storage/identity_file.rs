@@ -39,7 +39,8 @@ impl IdentityFile {
         self.durable.lock().clone()
     }
 
-    /// Durably replaces the contents with the result of `change`, unless they are equal. Blocks.
+    /// Durably replaces the contents with the result of `change`. It writes nothing if the contents
+    /// stay the same. Blocks.
     pub(super) fn update(
         &self,
         change: impl FnOnce(NodeIdentity) -> Result<NodeIdentity, StorageError>,
@@ -59,7 +60,8 @@ impl IdentityFile {
         level_of(self.durable.lock().format_version)
     }
 
-    /// Raises the format to that of `level`, if it is lower. Blocks.
+    /// Raises the directory's format version to the version of `level`, and never lowers it.
+    /// Blocks.
     pub(super) fn pledge(&self, level: FeatureLevel) -> Result<(), StorageError> {
         self.update(
             |old| {

@@ -4,8 +4,9 @@
 //! ledger keeps each table in files of its own, so it needs no column families.
 //!
 //! Numbers are big-endian, so keys sort in numeric order. Strings are ASCII, and either come last
-//! or are followed by a byte that no name contains. A place is a log index(8) and an offset(4), and
-//! `!` inverts its bits. `tests/storage/golden.rs` freezes the layout.
+//! or are followed by a byte that no name contains. A place, which is the position of a command, is
+//! a log index(8) and an offset(4), and `!` inverts its bits. `tests/storage/golden.rs` freezes the
+//! layout.
 //!
 //! ```text
 //! log     00 name                       vote, committed, purged
@@ -47,10 +48,11 @@
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
 //!
-//! A stamping with a reference has a derived key in place of its document in tables 06 and 0b. In
-//! table 1b it has further entries: under keys derived from its reference, and from its order and
-//! document, and under its own key if a receipt put it back. The values of all its entries there
-//! end with its own key. `domain::stamping::reference` derives these keys.
+//! A stamping with a reference has its own key, which replaces the document in tables 06 and 0b.
+//! Such a stamping also has extra entries in table 1b. One is under a key derived from the
+//! reference, and one under a key derived from the order and the document. If a receipt put the
+//! stamping back, a third is under the stamping's own key. All its values in table 1b end with its
+//! own key. `domain::stamping::reference` derives these keys.
 
 mod stack;
 
@@ -208,7 +210,7 @@ pub(super) fn decode_order_value(value: &[u8]) -> Result<OrderId, StorageError> 
         .map_err(|_| corrupt("index", "a value is no order id"))
 }
 
-/// The end of a key in a group. Without a place it is that of the head.
+/// Returns the suffix of a key in a group: the place of an entry, or nothing for the group's head.
 fn in_group(at: &Option<[u8; PLACE_BYTES]>) -> &[u8] {
     at.as_slice().as_flattened()
 }
@@ -244,7 +246,8 @@ pub(super) fn account_stamping_value(stamping: &Stamping) -> Vec<u8> {
     .concat()
 }
 
-/// Returns the order of a stamping, and its key unless that is the document of the index entry.
+/// Returns the order id of a stamping, and its key if it has a reference. Without a reference, the
+/// stamping's key is the document in the index entry's key.
 pub(super) fn decode_account_stamping_value(
     value: &[u8],
 ) -> Result<(OrderId, Option<DocumentDigest>), StorageError> {
@@ -257,7 +260,7 @@ pub(super) fn decode_account_stamping_value(
     }
 }
 
-/// The bytes before the keys of a drill's ledger.
+/// The length of the prefix that every key of a drill's ledger has.
 pub const DRILL_PREFIX_BYTES: usize = 9;
 
 /// Moves a key to a drill's ledger, or leaves it in the real one.

@@ -100,7 +100,8 @@ impl From<StorageError> for OpenError {
 }
 
 impl OpenError {
-    /// Not a `From`, because a second one for [`StorageError`] breaks the type inference of `?`.
+    /// Converts to a [`StorageError`]. This is not a `From` implementation, because that would
+    /// break the type inference of `?`.
     pub fn into_storage_error(self) -> StorageError {
         match self {
             Self::UnfinishedRestore(path) => {
@@ -168,8 +169,8 @@ pub trait LogStore: Clone + Send + Sync + 'static {
         range: Range<u64>,
     ) -> impl Future<Output = Result<Vec<LogRecord>, StorageError>> + Send;
 
-    /// The defaults of this method and the next four describe a store that keeps no evidence of
-    /// disk faults, and whose node is never repaired.
+    /// The rules for automatic repairs. The defaults of this method and the next four describe a
+    /// store that keeps no evidence of disk faults, and whose node is never repaired.
     fn repair_policy(&self) -> RepairPolicy {
         RepairPolicy::default()
     }
@@ -179,7 +180,7 @@ pub trait LogStore: Clone + Send + Sync + 'static {
         Integrity::default()
     }
 
-    /// Durably changes that record.
+    /// Durably changes the record that [`Self::integrity`] returns.
     fn update_integrity(
         &self,
         _change: impl FnOnce(&mut Integrity) + Send + 'static,
@@ -187,12 +188,12 @@ pub trait LogStore: Clone + Send + Sync + 'static {
         std::future::ready(Ok(()))
     }
 
-    /// The marks that were saved last, or older ones after a crash.
+    /// Returns the membership records that were saved last. After a crash, they may be older.
     fn member_marks(&self) -> Vec<MemberMark> {
         Vec::new()
     }
 
-    /// Returns at once, and saves them in the background.
+    /// Saves the membership records in the background, and returns at once.
     fn save_member_marks(&self, _members: Vec<MemberMark>) {}
 }
 

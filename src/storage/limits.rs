@@ -9,12 +9,13 @@ pub const LOG_READ_ENTRIES_MAX: u64 = 64;
 
 // CLI
 
-/// Audit records that a verification replays in one apply: a few thousand commands, so that the
-/// cost of an apply does not matter.
+/// Bytes of audit records that a verification replays in one apply. They hold a few thousand
+/// commands, so the fixed cost of an apply is negligible.
 pub const VERIFY_PAGE_BYTES: usize = 256 * 1024;
 /// The buffer of an external sort. A verification or a rebuild uses only one at a time.
 pub const VERIFY_SORT_BYTES: usize = 64 * 1024 * 1024;
-/// Sorted runs at which they are merged into one. Each has an open file and an index in memory.
+/// Sorted runs that an external sort keeps before it merges them into one. Each run needs an open
+/// file and an index in memory.
 pub const VERIFY_SORT_RUNS_MAX: usize = 128;
 /// Violations that a verification on disk reports. One fault may affect every record.
 pub const VERIFY_VIOLATIONS_MAX: usize = 10_000;
@@ -27,25 +28,28 @@ pub const DEBUG_FILE_BYTES_MAX: usize = 2 << 20;
 
 // Limits of recovery receipts, and of the work after a restore.
 
-/// Initial capacity for the bytes of a receipt. One of a stamping, with ids of usual length, fits.
+/// Initial capacity for encoding a receipt. It fits the receipt of a stamping whose ids have the
+/// usual length.
 pub(crate) const RECEIPT_BYTES_TYPICAL: usize = 256;
 
 // Bounds of the detection and repair of disk faults.
 
-/// Longest time for which a change to the log's mark stays unsynced. A power cut can lose that much
-/// of it, and five more syncs a second cost little.
+/// Longest time for which a change to the log mark stays unsynced. A power cut can lose the changes
+/// of this period. Five extra syncs a second cost little.
 pub(crate) const MARK_SYNC_INTERVAL: Duration = Duration::from_millis(200);
-/// Longest time until news of other members reaches the mark of an idle log.
+/// Longest time until changed membership records are written to the log mark's file while the log
+/// is idle.
 pub(crate) const MARK_WRITE_INTERVAL: Duration = Duration::from_millis(40);
 /// Repairs that a data directory remembers, which is more than `repair.max_per_day` can allow.
 pub const REPAIRS_LISTED_MAX: usize = 100;
-/// Starts that a data directory remembers. An old copy is noticed by a start that it lacks, unless
-/// it was restarted this often before a peer could object.
+/// Starts that a data directory remembers. A peer recognises an old copy of the directory because
+/// the copy lacks a start that the peer knows. That fails only if the copy is restarted this many
+/// times before a peer sees it.
 pub(crate) const STARTS_LISTED_MAX: usize = 1_000;
 /// The period of `repair.max_per_day`, in milliseconds.
 pub const REPAIR_PERIOD_MS: u64 = 24 * 60 * 60 * 1_000;
-/// Repairs whose damaged log tails are kept. Each is at most one write-ahead log. Of whole stores,
-/// only the latest are kept, because they are as large as the ledger.
+/// Repairs whose damaged log tails are kept. A tail is at most as large as one write-ahead log.
+/// Whole stores are kept only for the latest rebuild, because they are as large as the ledger.
 pub(crate) const REPAIRS_KEPT_MAX: usize = 8;
 
 // Log
@@ -68,7 +72,7 @@ pub const LOG_WRITE_BUFFERS: i32 = 3;
 /// are rare.
 pub const LOG_BLOCK_CACHE_BYTES: usize = 16 * 1024 * 1024;
 /// One flush and two compactions. The stores share their background threads, and shutdown waits for
-/// a log compaction to end, so that must never queue behind a ledger compaction.
+/// a log compaction to end, so a log compaction must never queue behind a ledger compaction.
 pub const LOG_BACKGROUND_JOBS: i32 = 3;
 
 // Ledger
@@ -79,11 +83,11 @@ pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
 /// Commands that consensus applies on its own thread. They take a fraction of a millisecond, so
 /// heartbeats do not wait for them.
 pub const INLINE_APPLY_COMMANDS_MAX: usize = 64;
-/// The same if they need the block cache. More commands gain from a prefetch, and one miss would
-/// waste the work of all.
+/// Commands that consensus applies on its own thread if they need the block cache. A larger batch
+/// is faster with a prefetch, and a single cache miss would waste the work on the whole batch.
 pub(crate) const INLINE_CACHED_COMMANDS_MAX: usize = 8;
-/// How long async threads may read a database that was found idle. It outlasts two of
-/// [`LEDGER_POLL_INTERVAL`], the longest pause between checks.
+/// How long async threads may read a database that was found idle. It is more than twice
+/// [`LEDGER_POLL_INTERVAL`], because two intervals are the longest pause between checks.
 pub(crate) const IDLE_LEASE: Duration = Duration::from_millis(250);
 /// Largest size of each of the ledger's two write buffers, twice the default. It bounds the replay
 /// after a crash, and the memory that an open list keeps.
@@ -105,13 +109,14 @@ pub const LEDGER_READ_BACK_BYTES: usize = 256 * 1024;
 pub const LEDGER_SCAN_CACHE_BYTES: usize = 16 * 1024 * 1024;
 /// Table files above which small ones are merged. Each stays open, and is part of every snapshot.
 pub const LEDGER_UNMERGED_FILES_MAX: usize = 512;
-/// The same after the flush of a buffer that was not full.
+/// Table files above which small ones are merged when the load is low, that is, after the flush of
+/// a buffer that was not full.
 pub const LEDGER_QUIET_UNMERGED_FILES_MAX: usize = 32;
-/// Neighbours that are worth merging even if the result is still small.
+/// Number of adjacent small files that are worth merging even if the merged file is still small.
 pub const LEDGER_MERGE_FILES_MIN: usize = 8;
-/// Level-0 files at which the table with the oldest one is compacted. That rewrites the table's
-/// part of the next level, which favours a high value, but each look-up of a random id probes the
-/// filters of all its table's files.
+/// Number of level-0 files at which RocksDB compacts the table that has the oldest file. A higher
+/// value means fewer rewrites of the next level. A lower value speeds up look-ups of random ids,
+/// which probe the filter of each level-0 file of their table.
 pub const LEDGER_COMPACTION_FILES: i32 = 24;
 /// Level-0 files at which RocksDB throttles the ledger's writes until compaction catches up.
 pub const LEDGER_LEVEL0_FILES_SLOWDOWN: i32 = 4 * LEDGER_COMPACTION_FILES;
@@ -126,14 +131,14 @@ pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration =
     Duration::from_secs(30 * 365 * 24 * 60 * 60);
 /// Gives a false-positive rate of about 1 %, each of which costs a block read.
 pub const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
-/// Commands in one apply from which their records are read from the database together.
+/// Fewest commands in one apply for which the records are prefetched together.
 pub(crate) const PREFETCH_COMMANDS_MIN: usize = 4;
 /// The longest key that needs no allocation. It has room for a document and a usual account id.
 pub(crate) const STACK_KEY_BYTES: usize = 96;
 /// Empty key ranges remembered for each table: one for each source of time-ordered ids.
 pub const EMPTY_RANGES_MAX: usize = 8;
-/// Look-ups of new keys for each further range that is sought. A seek costs about ten look-ups, and
-/// gains nothing for a random id.
+/// Look-ups of absent keys between two searches for an empty range. A search costs about ten
+/// look-ups, and gains nothing for a random id.
 pub const MISSES_PER_EMPTY_RANGE: usize = 1_024;
 /// Initial capacity for encoding an order or a payment.
 pub const RECORD_BYTES_TYPICAL: usize = 192;
@@ -167,8 +172,8 @@ pub const SNAPSHOTS_KEPT: usize = 1;
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
 /// Chunks read ahead of the network.
 pub const SNAPSHOT_CHUNKS_AHEAD: usize = 4;
-/// A receiver needs the space of the missing files, plus that divided by this for the entries that
-/// follow the snapshot.
+/// A receiver needs disk space for the missing files, plus headroom for the entries that follow the
+/// snapshot. The headroom is the size of those files divided by this number.
 pub const SNAPSHOT_HEADROOM_DIVISOR: u64 = 8;
 /// How long the tables of an interrupted transfer are kept. It covers a reboot of either node.
 pub const SNAPSHOT_RESUME_TIMEOUT: Duration = Duration::from_secs(60 * 60);
@@ -184,12 +189,15 @@ pub const SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// 50,000 rows a second, which takes a small part of one core.
 pub(crate) const INDEX_SCRUB_STEP_ROWS: u64 = 1_000;
 pub(crate) const INDEX_SCRUB_STEP_INTERVAL: Duration = Duration::from_millis(20);
-/// Time between the starts of two such scrubs. Each decodes every record, and pins one state.
+/// Time between the starts of two scrubs of the indexes and books. Each scrub decodes every record,
+/// and pins one state of the ledger.
 pub const INDEX_SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
-/// How long readers' requests for a rebuild wait after one that found no fault. Each holds up the
-/// applies for a scan of the ledger, so a read that always fails must not repeat it at once.
+/// Pause after a rebuild that found no fault, before a reader's request can start another. A
+/// rebuild delays all applies while it scans the ledger, so a read that always fails must not
+/// trigger rebuilds continuously.
 pub(crate) const REBUILD_FALSE_ALARM_PAUSE: Duration = Duration::from_secs(10 * 60);
-/// Attempts to build a snapshot while its files are being deleted. One deletion rarely hits two.
+/// Attempts to build a snapshot while its files are being deleted. A single deletion rarely spoils
+/// more than one attempt.
 pub(crate) const SNAPSHOT_BUILD_ATTEMPTS: u32 = 5;
 /// Files that are open while a snapshot or a closed ledger is verified. This is RocksDB's minimum.
 pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
@@ -202,12 +210,14 @@ pub const SNAPSHOT_FILES_MAX: usize = 50_000;
 /// Records examined for one page, most of which a filter may skip. This takes a read thread some
 /// tens of milliseconds, or more if the filter looks up each record's order or refund.
 pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
-/// Order ids of one account that are read and sorted for one page, which takes about as long.
+/// Order ids of one account that are read and sorted for one page. That takes about as long as
+/// examining [`LIST_RECORDS_EXAMINED_MAX`] records.
 pub(crate) const LIST_IDS_SORTED_MAX: usize = 10 * LIST_RECORDS_EXAMINED_MAX;
-/// Orders in an account's index row at which they move to other keys. Each sale rewrites the row,
-/// and most accounts never have this many.
+/// Orders that an account's index row holds before they move to separate keys. The row must stay
+/// small because each sale rewrites it. Most accounts never have this many orders.
 pub(crate) const ACCOUNT_ROW_ORDERS_MAX: usize = 16;
-/// An account's newest orders that are read before it is refused for having no stamps.
+/// How many of an account's newest orders are read to confirm that it has no unused stamps, before
+/// a stamping is refused.
 pub(crate) const EMPTY_BALANCE_ORDERS_CHECKED: usize = 8;
 /// Bytes of audit records in one read. The record of a full batch is under 300 KiB.
 pub const AUDIT_PAGE_BYTES: usize = 256 * 1024;

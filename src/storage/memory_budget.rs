@@ -13,12 +13,12 @@ impl Default for MemoryBudget {
 }
 
 impl MemoryBudget {
-    /// One of the ledger's two write buffers.
+    /// The size of each of the ledger's two write buffers.
     pub(crate) fn ledger_buffer_bytes(self) -> usize {
         (self.0 / 4).min(limits::LEDGER_WRITE_BUFFER_BYTES)
     }
 
-    /// One of the log's memtables.
+    /// The size of each of the log's memtables.
     pub(crate) fn log_buffer_bytes(self) -> usize {
         (self.0 / 24).min(limits::LOG_WRITE_BUFFER_BYTES)
     }
@@ -27,7 +27,8 @@ impl MemoryBudget {
         (self.0 / 24).min(limits::LOG_BLOCK_CACHE_BYTES)
     }
 
-    /// The rest, which is at least a third. It also holds index blocks and Bloom filters.
+    /// The size of the ledger's block cache, which also holds index blocks and Bloom filters. It
+    /// gets the rest of the budget, which is at least a third.
     pub(crate) fn ledger_cache_bytes(self) -> usize {
         let log_buffers =
             limits::LOG_WRITE_BUFFERS.unsigned_abs() as usize * self.log_buffer_bytes();

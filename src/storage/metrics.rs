@@ -85,7 +85,8 @@ pub fn publish_stores(log: &StoreStats, ledger: &StoreStats) {
 }
 
 pub fn publish_api_keys(access: &AccessState, now: LedgerTime) {
-    // The page needs no credentials, so it leaves out the holder's name, which may be a person's.
+    // Anyone can read the metrics page without credentials, so omit the holder's name, which may
+    // identify a person.
     let keys: Vec<_> = access
         .expiring_keys(now)
         .map(|(id, key, expires_at)| (hex::encode(id), key, expires_at))

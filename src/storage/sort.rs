@@ -30,7 +30,8 @@ pub(super) fn sorted<'a, T: 'a>(
     let mut sorter = builder.chunk_creator(FilesIn(dir)).build();
     let mut inserted = 0_u64;
     let filled = fill(&mut |mut key, value| {
-        // The sorter would merge equal keys, and duplicates are what the invariants look for.
+        // Append a counter to make each key unique. The sorter would merge equal keys, but the
+        // invariants must see duplicates.
         key.extend(inserted.to_be_bytes());
         inserted += 1;
         sorter.insert(key, value).map_err(io(SORT))

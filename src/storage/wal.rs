@@ -141,16 +141,19 @@ fn classify(file: &[u8], bad: usize) -> Tail {
     if (bad..file.len()).filter_map(|at| Header::at(file, at)).any(starts_batch) {
         return Tail::DamagedEarlier;
     }
-    // The fragment is all there, and only its length is wrong.
+    // If the checksum matches the rest of the file, the fragment is complete and only its length
+    // field is damaged.
     if (Header { end: file.len(), ..header }).verified_payload(file).is_some() {
         return Tail::DamagedLast;
     }
     if header.end > file.len() && header.is_plausible() {
         return Tail::Short;
     }
-    // Each further fragment of a batch starts a block. Bytes after its last one are another batch.
+    // Each later fragment of a batch starts at a block boundary. Any bytes after the batch's last
+    // fragment belong to another batch.
     let fragments = std::iter::once(bad).chain((block_end(bad)..file.len()).step_by(BLOCK_BYTES));
-    // A header that begins in a lost page has no checksum, and its length may be incomplete.
+    // Ignore a header whose checksum is zero. It may begin in a page that never reached the disk,
+    // so its length cannot be trusted.
     let ends_early = |header: Header| {
         matches!(header.kind, FULL | LAST) && header.checksum != 0 && header.end < file.len()
     };

@@ -4,10 +4,10 @@
 //!
 //! - An event is counted through a `metrics` handle, registered once with the node's [`Registry`].
 //! - A value that is kept elsewhere, such as a total of the ledger, is [published](publish) during
-//!   each scrape. So are [`Counter`], [`Gauge`], [`Histogram`] and [`Latencies`], which exist
-//!   because a handle cannot be read.
+//!   each scrape. The same applies to [`Counter`], [`Gauge`], [`Histogram`] and [`Latencies`],
+//!   which exist because a handle cannot be read.
 //!
-//! There is no global recorder, so nodes in one process stay apart.
+//! There is no global recorder, so several nodes in one process each keep their own metrics.
 
 mod open_metrics;
 pub mod publish;

@@ -15,13 +15,15 @@ pub(super) struct Description {
     pub(super) help: SharedString,
 }
 
-/// One line of the page. The fields are in the order in which they sort a family.
+/// One line of the metrics page. The derived ordering sorts the lines of a family, so the order of
+/// the fields matters.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Sample<'a> {
-    /// Without `le`.
+    /// The sample's labels, without the bucket label `le`.
     labels: &'a str,
     name: &'a str,
-    /// The bits of a bucket's upper bound. Those of positive floats sort as the floats do.
+    /// The bit pattern of a bucket's upper bound. Floats are not `Ord`, but the bit patterns of
+    /// positive floats sort in numeric order.
     bound: Option<u64>,
     line: &'a str,
 }

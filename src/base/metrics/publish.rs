@@ -7,7 +7,7 @@ use super::{Histogram, Latencies};
 /// Durations are recorded in microseconds, and published in seconds.
 pub const US_PER_SECOND: f64 = 1e6;
 
-/// Name and value.
+/// A label's name and its value.
 pub type Label<'a> = (&'static str, &'a str);
 
 /// The value of a gauge. The `metrics` crate converts neither 64-bit integers nor flags.
@@ -39,7 +39,8 @@ impl Value for bool {
     }
 }
 
-/// Exact up to 2^53; above, a metric may be off by one in 10^16.
+/// Converts a count to a float. The result is exact up to 2^53, and a larger value is rounded by
+/// about one part in 10^16.
 #[expect(clippy::cast_precision_loss, reason = "a metric is read by its leading digits")]
 pub fn as_f64(value: u64) -> f64 {
     value as f64
@@ -75,7 +76,8 @@ pub fn counters<'a, const N: usize>(
     }
 }
 
-/// The recorder's counters are whole numbers, so a gauge carries each value.
+/// Publishes counters that have fractional values. The recorder's counters hold only whole numbers,
+/// so each value is recorded as a gauge and described as a counter.
 pub fn fractional_counters<'a, const N: usize>(
     name: &'static str,
     help: &'static str,
@@ -87,7 +89,8 @@ pub fn fractional_counters<'a, const N: usize>(
     }
 }
 
-/// `per_unit` recorded units are one base unit: a million microseconds are a second.
+/// Publishes a histogram, with its bounds and its sum divided by `per_unit`. For example,
+/// [`US_PER_SECOND`] turns microseconds into seconds.
 pub fn histogram(name: &'static str, help: &'static str, of: &Histogram, per_unit: f64) {
     histogram_of(name, help, of.buckets(), of.sum(), per_unit);
 }
@@ -119,7 +122,8 @@ pub fn latencies_of<'a, const N: usize>(
     }
 }
 
-/// The recorder's histograms take only single samples, so a counter carries each bucket.
+/// Publishes each bucket as a counter, because the recorder's histograms accept only single samples
+/// and cannot be given a bucket's count.
 fn set_buckets(
     name: &str,
     labels: &[Label<'_>],

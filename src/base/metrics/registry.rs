@@ -11,7 +11,8 @@ use super::open_metrics::{self, Description};
 #[derive(Debug)]
 pub struct Registry {
     recorder: PrometheusRecorder,
-    /// Kept here because the recorder ignores their types, and omits a metric without series.
+    /// The recorder cannot keep the descriptions for us: it ignores the type that a description
+    /// declares, and omits a metric that has no series.
     descriptions: Mutex<Vec<Description>>,
 }
 
@@ -22,8 +23,9 @@ impl Default for Registry {
 }
 
 impl Registry {
-    /// Renders the registered metrics, and those that `publish` records. The latter last for this
-    /// page only, so a series disappears with its subject, such as a removed peer.
+    /// Renders the registered metrics, together with the metrics that `publish` records. Published
+    /// metrics are discarded after each scrape, so the series of a removed peer, for example,
+    /// disappears.
     pub fn render(&self, publish: impl FnOnce()) -> String {
         let scrape = Self::default();
         metrics::with_local_recorder(&scrape, publish);

@@ -1,8 +1,9 @@
 //! Life cycle of credentials: the expiry and last use of keys, and revocation by role and name.
 //! All of it needs feature level 2.
 //!
-//! The cluster keeps no list of certificates, so a revoked name refuses them by the start of their
-//! validity. A CA that backdates its certificates only makes that stricter.
+//! The cluster keeps no list of issued certificates. Revoking a name therefore refuses each
+//! certificate of that name whose validity began before a cutoff time. If a CA backdates its
+//! certificates, more of them are refused, never fewer.
 
 use std::collections::BTreeMap;
 
@@ -30,10 +31,10 @@ pub enum LifeCycleChange {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RevokedName {
-    /// Only its role and name count.
+    /// Only the holder's role and name are compared.
     pub holder: Caller,
     /// Certificates whose validity begins at this time or earlier are refused. The command carries
-    /// it, because a restore repeats the command at an earlier ledger time.
+    /// this time, because a restore repeats the command at an earlier ledger time.
     pub valid_from_until: LedgerTime,
 }
 
@@ -71,7 +72,8 @@ impl AccessState {
             ),
             LifeCycleChange::RecordKeyUse { id, at } => {
                 let created_at = self.keys.get(&id).ok_or(AccessRefusal::KeyUnknown)?.created_at;
-                // A node's clock may be wrong in either direction.
+                // A node's clock may be wrong in either direction, so the last use never moves back
+                // and never passes the ledger time.
                 let last_use = self.life_cycles.last_uses.entry(id).or_insert(created_at);
                 *last_use = at.min(now).max(*last_use);
                 Ok(())
@@ -81,7 +83,8 @@ impl AccessState {
     }
 
     fn revoke_name(&mut self, revoked: RevokedName, now: LedgerTime) -> Result<(), AccessRefusal> {
-        // The leader's own clock, from which the command has its time, may be slow.
+        // The command's time comes from the leader's clock, which may be slow. So the cutoff is at
+        // least the ledger time plus a margin.
         let until =
             revoked.valid_from_until.max(LedgerTime(now.0.saturating_add(REVOKED_NAME_MARGIN_MS)));
         let found = self.life_cycles.find(&revoked.holder);
@@ -101,7 +104,7 @@ impl AccessState {
         Ok(())
     }
 
-    /// The key is already invalid at that instant.
+    /// Returns the first instant at which the key is invalid, or `None` if it has no expiry.
     pub fn expiry_of(&self, id: &KeyId) -> Option<LedgerTime> {
         self.life_cycles.expiries.get(id).copied()
     }

@@ -15,7 +15,8 @@ use self::node_keys::{NodeKeyChange, NodeKeys};
 
 /// Chosen by the caller that creates the key. It is not secret.
 pub type KeyId = [u8; 8];
-/// The BLAKE3 hash of a certificate's public key. Unlike its signature, that has only one encoding.
+/// The BLAKE3 hash of a certificate's public key. It identifies the certificate, because a public
+/// key has only one encoding, whereas a signature may have several.
 pub type PublicKeyHash = [u8; 32];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,7 +98,7 @@ pub enum AccessRefusal {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AccessState {
-    /// A revoked or expired key stays until its room is needed.
+    /// A revoked or expired key is removed only when the map is full and a new key is created.
     pub keys: BTreeMap<KeyId, ApiKey>,
     pub revoked_certificates: BTreeMap<PublicKeyHash, RevokedCertificate>,
     pub life_cycles: LifeCycles,
@@ -105,7 +106,7 @@ pub struct AccessState {
 }
 
 impl AccessState {
-    /// Applies a change at the ledger time `now`. Each is idempotent.
+    /// Applies a change at the ledger time `now`. Every change is idempotent.
     ///
     /// # Errors
     /// The change is refused, and has no effect.
@@ -145,14 +146,15 @@ impl AccessState {
         Ok(())
     }
 
-    /// Says why a change that was just applied had no effect, if it had none.
+    /// Checks that a change that was just applied took effect. Otherwise returns the reason for its
+    /// refusal.
     pub fn check_applied(&self, change: AccessChange) -> Result<(), AccessRefusal> {
         let took_effect = match change {
             AccessChange::NodeKey(_) => true,
             AccessChange::LifeCycle(LifeCycleChange::RevokeName(revoked)) => {
                 self.name_revoked_until(&revoked.holder).is_some()
             }
-            // Repeating it now would succeed and change nothing.
+            // If such a change took effect, applying it again succeeds and changes nothing.
             AccessChange::CreateKey { .. }
             | AccessChange::RevokeKey { .. }
             | AccessChange::RevokeCertificate { .. }

@@ -1,4 +1,5 @@
-//! Public keys of the members' certificates, so that the peer port refuses a removed member's.
+//! Public keys of the members' certificates. They allow the peer port to refuse the certificate of
+//! a removed member.
 //!
 //! A node's certificate names no node, and several nodes may share one. The leader therefore
 //! records which keys each member presents.
@@ -6,7 +7,7 @@
 //! - A key that was never recorded is accepted, so a renewal needs no leader.
 //! - A removed member's keys are refused once every remaining member is known to use another.
 //! - A refusal is final. If it could end, a node that lags behind would refuse a leader that uses
-//!   the key again, and could never learn better.
+//!   the key again, and so would never receive the entry that ends the refusal.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,7 @@ use stampede_domain::limits::NODE_KEYS_MAX;
 use super::PublicKeyHash;
 use crate::proto::MemberNode;
 
-/// Needs feature level 2.
+/// A change that records a member's key, or revokes a key. It needs feature level 2.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NodeKeyChange {
     pub public_key: PublicKeyHash,
@@ -29,9 +30,9 @@ pub struct NodeKeyChange {
 pub struct NodeKey {
     /// The latest expiry of a certificate with this key.
     pub expires_at: LedgerTime,
-    /// The members that have presented it, including removed ones.
+    /// The members that have ever presented this key, including removed members.
     pub holders: BTreeSet<u64>,
-    /// The members that present it now.
+    /// The members that present this key now.
     pub users: BTreeSet<u64>,
     pub is_refused: bool,
 }
@@ -43,8 +44,9 @@ pub struct NodeKeys(pub BTreeMap<PublicKeyHash, NodeKey>);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Removal {
     Refused,
-    /// These members use one of them. The others then stay accepted too: nodes that share a
-    /// certificate also share its renewal, which reaches them at different times.
+    /// The listed members still use one of the removed member's keys. All of its keys then stay
+    /// accepted, because nodes that share a certificate also share its renewal, and load the
+    /// renewal at different times.
     Shared(Vec<u64>),
     /// The keys of these members are not known yet.
     Undecided(Vec<u64>),
@@ -60,7 +62,7 @@ impl NodeKeys {
         self.0.values().find(|key| key.users.contains(&node_id))
     }
 
-    /// Whether [`Self::apply`] would add nothing.
+    /// Whether `change` is already recorded, so that [`Self::apply`] would add nothing.
     pub fn has(&self, change: &NodeKeyChange) -> bool {
         let is_noted = |key: &NodeKey| {
             change.presented_by.map_or(key.is_refused, |node_id| key.users.contains(&node_id))
@@ -70,7 +72,7 @@ impl NodeKeys {
             .is_some_and(|key| key.expires_at >= change.expires_at && is_noted(key))
     }
 
-    /// Idempotent. [`Self::settle`] must follow.
+    /// Records a change, and is idempotent. Call [`Self::settle`] afterwards.
     pub fn apply(&mut self, change: NodeKeyChange, now: LedgerTime) {
         self.0.retain(|_, key| {
             key.users.retain(|node_id| Some(*node_id) != change.presented_by);
@@ -91,7 +93,8 @@ impl NodeKeys {
         key.is_refused |= change.presented_by.is_none();
     }
 
-    /// Refuses the keys of removed members where that locks none of `members` out.
+    /// Refuses the keys of each removed member, unless one of the remaining `members` may still
+    /// need them.
     pub fn settle(&mut self, members: &[MemberNode]) {
         let is_member = |node_id: &u64| members.iter().any(|member| member.node_id == *node_id);
         self.0.values_mut().for_each(|key| key.users.retain(is_member));
@@ -105,7 +108,8 @@ impl NodeKeys {
         self.0.values_mut().for_each(|key| key.is_refused |= !key.holders.is_disjoint(&locked_out));
     }
 
-    /// `members` are those that remain.
+    /// Returns what the removal of `node_id` means for its keys. `members` are the remaining
+    /// members.
     pub fn removal(&self, node_id: u64, members: &[MemberNode]) -> Removal {
         let held = || self.0.values().filter(|key| key.holders.contains(&node_id));
         let ids = || members.iter().map(|member| member.node_id);
@@ -123,7 +127,8 @@ impl NodeKeys {
         }
     }
 
-    /// For a restore, whose cluster may give the same ids and certificates to other machines.
+    /// Forgets which members used which keys, and keeps only the refusals. A restore calls this,
+    /// because the new cluster may give the same ids and certificates to other machines.
     pub fn forget_members(&mut self) {
         self.0.retain(|_, key| {
             (key.holders, key.users) = Default::default();

@@ -23,7 +23,8 @@ use super::{LogPosition, StorageError};
 /// Verifies the hash chain record by record, and stops at the first record that breaks it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Chain {
-    /// `None` accepts any record as the first.
+    /// The index that the next record must have. If it is `None`, the chain may start at any
+    /// record.
     next_index: Option<u64>,
     head: AuditHash,
     /// The term of the newest record. Terms never decrease along the chain.

@@ -1,7 +1,7 @@
 //! Checksums of log entries: a CRC-32C of the payload, the term and the index.
 //!
-//! The checksum lies beside the payload, so audit records and state digests do not depend on it,
-//! and older nodes ignore it. Its definition is a stored format, and never changes.
+//! The checksum is a field outside the payload, so audit records and state digests do not depend on
+//! it, and older nodes ignore it. Its definition is a stored format, and never changes.
 
 use bytes::Bytes;
 use crc32c::{crc32c, crc32c_append};
@@ -22,7 +22,8 @@ pub fn payload_checksum(payload: &Payload) -> u32 {
     }
 }
 
-/// Completes the result of [`payload_checksum`].
+/// Returns an entry's checksum, by extending the result of [`payload_checksum`] with the entry's
+/// position.
 #[must_use]
 pub fn entry_checksum(payload_checksum: u32, position: LogPosition) -> u32 {
     let with_term = crc32c_append(payload_checksum, &position.term.to_le_bytes());
@@ -38,13 +39,15 @@ pub fn matches_checksum(entry: &LogEntry) -> bool {
     *checksum == Some(entry_checksum(payload_checksum(payload), *position))
 }
 
-/// Decodes the log's record of `index`, and checks it. The commands stay a slice of `record`.
+/// Decodes the log's record of `index`, and checks it. The entry's commands share the memory of
+/// `record`.
 pub(crate) fn decode_log_record(index: u64, record: &Bytes) -> Result<LogEntry, StorageError> {
     let what = || format!("log record {index}");
     let entry = LogEntry::decode(record.clone()).map_err(|error| corrupt(&what(), error))?;
     let is_intact = match entry.checksum {
         Some(_) => matches_checksum(&entry),
-        // Older releases wrote no unknown field, so such a field is a damaged checksum or hides it.
+        // Older releases wrote no checksum, and no unknown fields either. Extra bytes therefore
+        // mean that damage has made the checksum field unrecognisable.
         None => entry.encoded_len() == record.len(),
     };
     if !is_intact {

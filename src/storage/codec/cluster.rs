@@ -246,8 +246,8 @@ fn token_from_proto(record: &proto::TokenRecord) -> Result<([u8; 16], Token), St
     Ok((fixed_bytes(RECORD, "token_id", &record.token_id)?, token))
 }
 
-/// Accepts a level above this program's, so that the caller can name it instead of reporting
-/// corruption.
+/// Accepts a level that this program does not support, so that the caller can report the
+/// unsupported level instead of corruption.
 fn raised_level(what: &str, level: u32) -> Result<FeatureLevel, StorageError> {
     if level == 0 { Err(corrupt(what, "level is 0")) } else { Ok(FeatureLevel(level)) }
 }

@@ -48,7 +48,7 @@ pub(crate) fn decode_commands(
     Ok((LedgerTime(batch.proposed_at_ms), commands, cluster))
 }
 
-/// The result has no checksum, which only consensus adds.
+/// Converts an entry to its stored message, without a checksum. Consensus adds the checksum.
 #[must_use]
 pub fn entry_to_proto(position: LogPosition, body: &EntryBody) -> proto::LogEntry {
     let payload = match body {

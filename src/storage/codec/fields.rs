@@ -1,7 +1,8 @@
 //! Protobuf output from borrowed values, for the records that every order writes.
 //!
-//! A generated message owns its strings, so it costs an allocation for each. The bytes here must be
-//! those that prost would write: fields in the order of their numbers, and no default values.
+//! A generated message owns its strings, so building one costs an allocation for each string. The
+//! bytes here must be those that prost would write: fields in the order of their numbers, and no
+//! default values.
 
 use prost::Message;
 use stampede_domain::Place;
@@ -49,7 +50,8 @@ impl Fields<'_> {
     #[inline]
     pub(super) fn nested(&mut self, field: u8, write: impl FnOnce(&mut Self)) {
         self.key(field, LENGTH_DELIMITED);
-        // The length is known only afterwards, and nearly always fits into one byte.
+        // The length is known only after the contents are written. Reserve one byte for it, which
+        // is nearly always enough.
         let at = self.0.len();
         self.0.push(0);
         write(self);

@@ -39,7 +39,8 @@ pub(crate) fn write_payment(bytes: &mut Vec<u8>, payment: &Payment) {
     payment.reversals.iter().for_each(|reversal| record.message(13, &reversal_to_proto(reversal)));
     record.number(14, payment.lost.as_idr());
     record.bytes(15, method_name(payment.method));
-    // Messages merge by concatenation, and these rare fields come last.
+    // These rare fields have the highest numbers, so prost can encode them as a second message.
+    // Protobuf reads concatenated messages as one.
     if !(payment.disputes.is_empty()
         && payment.failures.is_empty()
         && payment.paid_links.is_empty())

@@ -68,7 +68,8 @@ pub(super) fn settlement_from_proto(
     })
 }
 
-/// Returns `None` for the default, so that a refund below level 2 keeps its bytes.
+/// Returns `None` for the default, so that the encoding of a refund is unchanged below feature
+/// level 2.
 pub(super) fn payout_to_proto(payout: &Payout) -> Option<proto::Payout> {
     let attempt = |attempt: &Attempt| proto::Attempt {
         number: attempt.number,
@@ -205,7 +206,8 @@ pub(super) fn policy_from_proto(policy: &proto::RefundPolicy) -> RefundPolicy {
     }
 }
 
-/// Returns `None` for the default, so that the totals below level 2 keep their bytes.
+/// Returns `None` for the default, so that the encoding of the totals is unchanged below feature
+/// level 2.
 pub(super) fn totals_to_proto(payouts: &Payouts) -> Option<proto::Payouts> {
     let Payouts { policy, day, spent, reopened, waits } = *payouts;
     (*payouts != Payouts::default()).then(|| proto::Payouts {

@@ -1,5 +1,5 @@
-//! Recovery receipts: text with which a caller proves a sale, a stamping and its sale, or a seal
-//! with both.
+//! Recovery receipts: text with which a caller proves a sale, a stamping or a seal. The receipt of
+//! a stamping includes the sale, and the receipt of a seal includes both the stamping and the sale.
 //!
 //! ```text
 //! text      "sr1." base64url(parts(1) sale [stamping] tag [tag])
@@ -9,10 +9,10 @@
 //! stamping  document(32) series(3) number(8) time(8) [reference] [sealed file(32)]
 //! ```
 //!
-//! Numbers are big-endian. A name has its length in one byte before it, and is empty if absent.
-//! The sale and the stamping each have a tag of 16 bytes over everything before the tags, made with
-//! the serial key of their own series. So a key that has leaked forges no receipt for a later
-//! series. Receipts outlive any version of this file, and the tests freeze the format.
+//! Numbers are big-endian. A name has its length in one byte before it, and is empty if absent. The
+//! sale and the stamping each have a tag of 16 bytes over everything before the tags, made with the
+//! serial key of their own series. So a leaked key cannot forge a receipt for a series that has a
+//! later key. Receipts outlive any version of this file, and the tests freeze the format.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -41,7 +41,8 @@ pub struct Receipt {
     pub stamping: Option<LostStamping>,
     /// A file that a sealer made from the stamping's document.
     pub seal: Option<SealedFile>,
-    /// Each part's series, and the key that made its tag. That must be the key of the series.
+    /// For the sale and for any stamping: its series, and the key that made its tag. The caller
+    /// must check that this key belongs to the series.
     pub keys: Vec<(SeriesCode, KeyCheck)>,
 }
 
@@ -55,7 +56,8 @@ pub enum InvalidReceipt {
     NotOurs,
 }
 
-/// Returns the receipt of a sale, or of a stamping. Each comes with the key of its series.
+/// Returns the receipt of a sale, or of a stamping. Each argument is paired with the serial key of
+/// its series.
 pub fn encode(
     sale: (&LostSale, &SerialKey),
     stamping: Option<(&LostStamping, &SerialKey)>,
@@ -130,7 +132,7 @@ pub fn decode(text: &str, keys: &KeyRing) -> Result<Receipt, InvalidReceipt> {
     if reader.0.is_empty() { Ok(receipt) } else { Err(InvalidReceipt::Malformed) }
 }
 
-/// The bytes that remain. Every value is checked as the log's codec would check it.
+/// The unread bytes of a receipt. Every value is checked as the log's codec would check it.
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {

@@ -54,7 +54,8 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
         floor: None,
     };
     let terms = series_terms(what, &terms)?;
-    // `Series::free` subtracts these from the capacity. No valid record makes it underflow.
+    // `Series::free` subtracts the used stamps from the capacity, so reject a record that would
+    // make the subtraction underflow.
     let proto::SeriesRecord {
         issued,
         voided,
@@ -65,7 +66,8 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
         restored,
         ..
     } = record;
-    // Serials that were put back lie in the gaps, so they take none of the others.
+    // Serials that receipts put back lie inside the gaps, so they use none of the capacity outside
+    // the gaps.
     let taken = (u128::from(issued) + u128::from(voided))
         .checked_sub(restored.into())
         .map(|it| it + u128::from(replacements));
@@ -169,7 +171,8 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
         },
     };
     // Every payment window has at least the minimum length. Ledger time may be 0 or `u64::MAX`, so
-    // the sum saturates. Only an order that a receipt has put back never awaited its payment.
+    // the sum saturates. The exception is an order that a receipt has put back: it never awaited
+    // payment, so its window is empty.
     let expires_at_ms_min =
         record.placed_at_ms.saturating_add(stampede_domain::limits::PAYMENT_WINDOW_MS_MIN);
     let is_put_back = record.expires_at_ms == record.placed_at_ms
@@ -196,7 +199,8 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
             .map(|revoked| Revoked { stamps: revoked.stamps, at: LedgerTime(revoked.at_ms) }),
         portal: super::portal::optional_name(what, &record.portal)?,
     };
-    // `Order::valid_stamps` subtracts them from the quantity.
+    // `Order::valid_stamps` subtracts the revoked stamps from the quantity, which must not
+    // underflow.
     let unused = if order.issue().is_some() { quantity.get() - order.stamped() } else { 0 };
     match order.revoked {
         Some(Revoked { stamps, .. }) if !(1..=unused).contains(&stamps) => {

@@ -189,7 +189,8 @@ pub(super) fn outcome_from_proto(
     })
 }
 
-/// Returns `None` for the default, so that other ledgers keep the bytes of their totals.
+/// Returns `None` for the default, so that the encoding of the totals is unchanged in a ledger
+/// without a recovery or serial leases.
 pub(super) fn state_to_proto(state: &Recovery) -> Option<proto::RecoveryState> {
     let counts = &state.counts;
     (*state != Recovery::default()).then(|| proto::RecoveryState {

@@ -79,7 +79,8 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
     }
 }
 
-/// Appends what [`reply_to_proto`] encodes to, without building the message for the common replies.
+/// Appends the same bytes as encoding the result of [`reply_to_proto`]. The common replies are
+/// written directly, which saves building the message.
 pub(super) fn write_reply(parent: &mut Fields<'_>, field: u8, reply: &Reply) {
     let head = |fields: &mut Fields<'_>| {
         fields.place(1, reply.place);
@@ -235,7 +236,7 @@ fn payment_outcome_to_proto(
     }
 }
 
-/// Only an applied payment has stamps.
+/// Decodes a payment's outcome, and checks that only an applied payment has stamps.
 pub(super) fn payment_outcome(
     what: &str,
     outcome: i32,

@@ -58,7 +58,8 @@ pub fn decode_totals(bytes: &[u8]) -> Result<Totals, StorageError> {
     if record == proto::TotalsRecord::default() {
         return Err(corrupt(what, "all fields are zero"));
     }
-    // `Totals::refunds_due` subtracts one from the other.
+    // `Totals::refunds_due` subtracts the settled refunds from all refunds, which must not
+    // underflow.
     if record.refunds_settled > record.refunds {
         let cause =
             format_args!("{} refunds settled of {}", record.refunds_settled, record.refunds);

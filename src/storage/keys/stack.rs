@@ -13,7 +13,8 @@ use stampede_domain::{
 use super::{Table, in_group, place, tagged};
 use crate::limits::STACK_KEY_BYTES;
 
-/// It compares and hashes like its bytes.
+/// A key that needs no allocation unless it is unusually long. It compares and hashes like a byte
+/// slice.
 #[derive(PartialEq, Eq, Hash)]
 pub(crate) struct Key(SmallVec<[u8; STACK_KEY_BYTES]>);
 
@@ -86,7 +87,7 @@ impl Key {
         Self::new(Table::Documents, &[series.as_bytes(), &number.get().to_be_bytes()])
     }
 
-    /// The keys sort like their holders.
+    /// Returns the key of a quota. These keys sort in the same order as `QuotaHolder` values.
     pub(crate) fn quota(holder: &QuotaHolder) -> Self {
         match holder {
             QuotaHolder::Account(account) => Self::account_quota(account),

@@ -26,19 +26,21 @@ pub(super) type Item = (Vec<u8>, Option<Vec<u8>>);
 #[derive(Default)]
 pub(super) struct WriteBuffer {
     writes: RwLock<Writes>,
-    /// A prefix of each of [`Writes::of_table`], ordered by key and then by age.
+    /// For each table, the writes of [`Writes::by_table`] that have been sorted so far, ordered by
+    /// key and then by age.
     sorted: [Mutex<Vec<u32>>; TABLE_COUNT],
     hasher: DefaultHashBuilder,
 }
 
-/// A write is known by its index in `list`.
+/// The contents of a buffer. A write's number is its index in `list`.
 #[derive(Default)]
 struct Writes {
     bytes: Vec<u8>,
     list: Vec<Write>,
     /// The hash and the newest write of each key in the tables that have look-ups.
     newest: [HashTable<(u32, u32)>; TABLE_COUNT],
-    /// The write with the highest key in each of those. A new time-ordered id is higher still.
+    /// The write with the highest key in each table that has look-ups. A new time-ordered id sorts
+    /// above that key, so its look-up can skip the hash table.
     highest: [Option<u32>; TABLE_COUNT],
     of_table: [Vec<u32>; TABLE_COUNT],
 }
@@ -47,7 +49,8 @@ struct Write {
     key_start: u32,
     value_start: u32,
     end: u32,
-    /// The write of the same key before this one, or this one itself.
+    /// The number of the previous write to the same key, or this write's own number if there is
+    /// none.
     previous: u32,
     kind: Kind,
 }
@@ -63,7 +66,8 @@ fn narrow(number: usize) -> u32 {
     u32::try_from(number).expect("a write buffer is flushed long before it has 4 GiB")
 }
 
-/// The hash table uses both the low and the high bits.
+/// Repeats a 32-bit hash in both halves of a `u64`, because the hash table uses both the low and
+/// the high bits.
 fn widen(hash: u32) -> u64 {
     u64::from(hash) << 32 | u64::from(hash)
 }
@@ -100,8 +104,9 @@ impl Writes {
         (self.key(number).to_vec(), self.value(number).map(<[u8]>::to_vec))
     }
 
-    /// Orders writes whose keys agree before `offset` by key, and then by age. Each has room for
-    /// the next bytes of its key, because a comparison of the keys themselves misses the CPU cache.
+    /// Sorts writes by key, and then by age. Their keys must be equal before `offset`. The next
+    /// eight bytes of each key are copied beside the write's number, because comparing the keys
+    /// themselves would miss the CPU cache.
     fn sort_from(&self, offset: usize, writes: &mut [(u64, u32)]) {
         if writes.len() <= 2 || writes.iter().all(|(_, number)| self.key(*number).len() <= offset) {
             writes.sort_unstable_by_key(|(_, number)| (self.key(*number), *number));
@@ -116,8 +121,8 @@ impl Writes {
         }
     }
 
-    /// Merges the table's first `count` writes into `sorted`, from the back, so that keys which
-    /// arrive in order move nothing.
+    /// Merges the table's first `count` writes into `sorted`. The merge runs from the back, so
+    /// nothing has to move if the keys arrived in order.
     fn sort(&self, table: usize, count: usize, sorted: &mut Vec<u32>) {
         let mut unmoved = sorted.len();
         let mut new: Vec<_> =
@@ -243,7 +248,7 @@ impl WriteBuffer {
     }
 }
 
-/// The first writes of a buffer.
+/// A view of a buffer that shows only its first `visible` writes.
 #[derive(Clone)]
 pub(super) struct BufferView {
     pub(super) buffer: Arc<WriteBuffer>,
@@ -294,7 +299,8 @@ impl BufferView {
 
     /// Returns the lowest key in `range` that was written here.
     pub(super) fn first_in(&self, range: Range<&[u8]>) -> Option<Item> {
-        // An end of one byte is the start of a table that is outside the range.
+        // If the range ends with a one-byte key, that key is the start of a table, and the whole
+        // table is outside the range.
         let tables = usize::from(range.start[0])
             ..usize::from(range.end[0]) + usize::from(range.end.len() > 1);
         tables.filter(|table| *table < TABLE_COUNT).find_map(|table| {

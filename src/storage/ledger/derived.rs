@@ -10,8 +10,8 @@ use stampede_base::planted;
 
 use crate::StorageError;
 
-/// The `what` of a [`StorageError::Corrupt`] about a snapshot or a checkpoint, whose ledger is not
-/// affected.
+/// The `what` of a [`StorageError::Corrupt`] that concerns only a snapshot or a checkpoint, and not
+/// the live ledger.
 pub(super) const LOST_COPY: &str = "a copy of the ledger";
 
 /// The `what` of each [`StorageError::Corrupt`] about a row of an index or of the books.
@@ -34,8 +34,8 @@ pub(super) fn is_faulty_row(error: &StorageError) -> bool {
         && !planted::disables_repair()
 }
 
-/// Returns whether the error concerns only a snapshot or a backup's checkpoint. A later attempt
-/// gets a new one.
+/// Returns whether the error concerns only a snapshot or a backup's checkpoint. The caller can
+/// retry, because a later attempt reads a new copy.
 pub fn is_lost_copy(error: &StorageError) -> bool {
     matches!(error, StorageError::Corrupt { what, .. } if what == LOST_COPY)
         && !planted::disables_repair()
@@ -48,7 +48,8 @@ pub(crate) enum DerivedData {
     Snapshot,
 }
 
-/// The counts belong to the process, because a ledger also discards data while it opens.
+/// How often each kind of data was discarded. The counters are global, because data may be
+/// discarded while a ledger is still opening.
 static DISCARDED: [AtomicU64; DerivedData::ALL.len()] =
     [const { AtomicU64::new(0) }; DerivedData::ALL.len()];
 
@@ -86,13 +87,13 @@ pub struct RebuildRequests(Arc<Flags>);
 struct Flags {
     rebuild: AtomicBool,
     scrub: AtomicBool,
-    /// New books were faulty too, so another rebuild would only hold up sales.
+    /// Set if the books were still faulty after a rebuild. Another rebuild would only delay sales.
     books_given_up: AtomicBool,
 }
 
 impl RebuildRequests {
-    /// Takes on the error of a read if it concerns only derived data. Returns false for any other
-    /// error, which must stop the node.
+    /// Handles a read error that concerns only derived data, by requesting a rebuild if a row is
+    /// faulty. Returns false for any other error, which must stop the node.
     pub fn absorb(&self, error: &StorageError) -> bool {
         if is_faulty_row(error) {
             self.request_rebuild();
@@ -101,7 +102,8 @@ impl RebuildRequests {
         is_lost_copy(error)
     }
 
-    /// Has the ledger check its indexes and books before its next apply, and rebuild faulty ones.
+    /// Asks the ledger to check its indexes and books before its next apply, and to rebuild any
+    /// that are faulty.
     pub fn request_rebuild(&self) {
         self.0.rebuild.store(!planted::disables_repair(), Ordering::SeqCst);
     }
@@ -113,7 +115,8 @@ impl RebuildRequests {
         }
     }
 
-    /// Has the ledger check its indexes and books slowly, while applies go on.
+    /// Asks the ledger to check its indexes and books in the background, while it keeps applying
+    /// entries.
     pub fn request_scrub(&self) {
         self.0.scrub.store(true, Ordering::SeqCst);
     }

@@ -1,8 +1,9 @@
 //! Negative cache: key ranges in which the database has nothing.
 //!
-//! Nearly every command asks whether its id is new. Ids that start with a timestamp fall between
-//! the same two stored keys, so one range answers for all of them without a read, wherever it lies
-//! among random ids. Finding a range costs a seek, so only some of the misses do it.
+//! Nearly every command asks whether its id is new. New ids that start with a timestamp all fall
+//! between the same two stored keys, even if the table also has random ids. One cached range
+//! therefore answers all those look-ups without a read. Finding a range costs a seek, so only some
+//! misses trigger a search.
 
 use std::ops::Range;
 
@@ -11,13 +12,13 @@ use crate::files::rocks;
 use crate::keys::{self, TABLE_COUNT, Table};
 use crate::{StorageError, limits};
 
-/// Valid for one state of the database.
+/// The known empty ranges of each table. They must be discarded whenever the database changes.
 #[derive(Default)]
 pub(super) struct EmptyRanges([OfTable; TABLE_COUNT]);
 
 #[derive(Default)]
 struct OfTable {
-    /// The most recently used comes first.
+    /// The most recently used range comes first.
     ranges: Vec<Range<Vec<u8>>>,
     misses: usize,
 }
@@ -31,7 +32,8 @@ impl EmptyRanges {
         found.inspect(|at| ranges[..=*at].rotate_right(1)).is_some()
     }
 
-    /// Call when `db` turned out not to have `key`.
+    /// Counts a look-up that did not find `key` in `db`. For some of these misses, it finds and
+    /// caches the empty range around the key.
     pub(super) fn note_absent(
         &mut self,
         db: &impl ReadSource,
@@ -55,7 +57,8 @@ impl EmptyRanges {
     }
 }
 
-/// Stays within the key's table, because a neighbouring index may begin with many tombstones.
+/// Returns the empty range around `key`. The search stays within the key's table, because a
+/// neighbouring index may begin with many tombstones.
 fn range_around(db: &impl ReadSource, key: &[u8]) -> Result<Range<Vec<u8>>, rocksdb::Error> {
     let tag_at = if key[0] == Table::Drills as u8 { keys::DRILL_PREFIX_BYTES } else { 0 };
     let table_start = key[..=tag_at].to_vec();

@@ -13,8 +13,8 @@ use crate::digest::EncodedRecord;
 use crate::keys::Key;
 use crate::{StateDigest, StorageError, crash_point, keys};
 
-/// Moves the overlay's edits to the write buffer, and updates the sums over them. After an error
-/// the buffer must not be flushed.
+/// Moves the overlay's edits to the write buffer, and updates `digest` and `refunds_due`. After an
+/// error the buffer must not be flushed.
 pub(super) fn write_entry(
     store: &WriteBehind,
     overlay: Overlay<'_, impl LedgerView>,
@@ -31,8 +31,8 @@ pub(super) fn write_entry(
     overlay.finish(|edit| {
         record.encode(&edit.after);
         let EncodedRecord { key, value } = &record;
-        // The digest must lose exactly the bytes that it gained. Another version of the program may
-        // have encoded the same record differently.
+        // Remove the stored bytes from the digest, instead of encoding the old record again.
+        // Another version of the program may have encoded that record differently.
         if edit.before.is_some()
             && let Err(error) = store.find(key, |old| digest.remove(key, old))
         {
@@ -42,7 +42,8 @@ pub(super) fn write_entry(
             buffer.delete(key);
         } else {
             digest.add(key, value);
-            // Most quotas of accounts are removed again before the flush.
+            // Most new account quotas are deleted before the next flush. With `insert`, they then
+            // never reach the disk.
             if edit.before.is_none() && matches!(edit.after.in_ledger().1, Change::Quota(_)) {
                 buffer.insert(key, value);
             } else {
@@ -59,7 +60,8 @@ pub(super) fn write_entry(
             expiries.edit(&edit);
         }
         if let (drill, Change::Order(order)) = edit.after.in_ledger() {
-            // The rules may have found the order through an index, and left its old state there.
+            // Drop the prefetched copy of the order, which is now stale. The copy is still cached
+            // if the command found the order through an index.
             store.take_decoded_order(drill, order.id);
         }
         update_indexes(buffer, &edit, &mut last);
@@ -69,8 +71,8 @@ pub(super) fn write_entry(
     result.and_then(|()| secondary.finish(store))
 }
 
-/// What is added to `last` must be written after all edits, because an entry may free an alias and
-/// give it to another payment.
+/// Updates the indexes for one edit. The caller must write the rows in `deferred` after all edits,
+/// because one log entry may free an alias and give it to another payment.
 fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecord>) {
     let before = edit.before.as_ref().map(|change| change.in_ledger().1);
     let (drill, after) = edit.after.in_ledger();

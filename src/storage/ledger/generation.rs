@@ -26,7 +26,8 @@ const CURRENT: &str = "CURRENT";
 /// Evicts the blocks of deleted tables from the block cache. Otherwise a node's memory grows for
 /// hours with blocks that can never be read. The value is RocksDB's for "always" (`options.h`).
 const UNCACHE_COMPACTED_TABLES: &str = "uncache_aggressiveness=10000";
-/// A compacted file that spanned two tables would overlap all new keys at the end of the first.
+/// Keeps each table in separate files. A file that spanned two tables would overlap every key that
+/// is appended to the first table, and so would be compacted again and again.
 const ONE_TABLE_PER_FILE: &str =
     "sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=1}";
 
@@ -140,7 +141,8 @@ impl Generation {
         // The ledger has no blob files. This only makes a library without LZ4 fail now, instead of
         // when the level rises.
         options.set_blob_compression_type(DBCompressionType::Lz4);
-        // Compactions wait until the level is known, or their files could stay uncompressed.
+        // Hold back compactions until the feature level is known. Otherwise they could write
+        // uncompressed files that are never rewritten.
         options.set_disable_auto_compactions(true);
         let db = DB::open(&options, &dir).map_err(open_error)?;
         sync_dir(&dir)?;
@@ -160,8 +162,9 @@ impl Generation {
         Ok(generation)
     }
 
-    /// Starts to compress if `level` allows it. The database must hold that level already, so that
-    /// no checkpoint of a lower one has a compressed file (`tests/storage/compression.rs`).
+    /// Turns on compression if `level` allows it. That feature level must already be on disk, so
+    /// that a checkpoint of a lower level never has a compressed file
+    /// (`tests/storage/compression.rs`).
     pub(super) fn note_stored_level(&self, level: FeatureLevel) -> Result<(), StorageError> {
         if level >= FIRST_COMPRESSED_LEVEL && !self.may_compress() {
             self.set_option("bottommost_compression", "kLZ4Compression")?;
@@ -187,7 +190,8 @@ impl Generation {
         replace_file(ledger_dir, CURRENT, format!("{}\n", self.number).as_bytes(), before_rename)
     }
 
-    /// Fails if a compaction has failed in a way that stops RocksDB. Only a write learns the cause.
+    /// Fails if a compaction has failed in a way that stops RocksDB. RocksDB reports the cause only
+    /// to a write, so this tries an empty write.
     pub(super) fn check_compactions(&self) -> Result<(), StorageError> {
         if self
             .property_int_value(properties::BACKGROUND_ERRORS)
@@ -208,7 +212,8 @@ impl Generation {
     /// Returns whether a compaction is running or due.
     pub(super) fn is_compacting(&self) -> Result<bool, StorageError> {
         let running = properties::NUM_RUNNING_COMPACTIONS;
-        // A compaction may start between two questions, and is then no longer pending.
+        // Read `running` twice, because a pending compaction may start between the first two reads,
+        // and both would miss it.
         for property in [running, properties::COMPACTION_PENDING, running] {
             let count =
                 self.property_int_value(property).map_err(rocks("read storage statistics"))?;
@@ -344,10 +349,12 @@ fn options_with_cache(cache_bytes: usize) -> Options {
     options.set_compression_type(DBCompressionType::None);
     options.set_bytes_per_sync(limits::WRITE_BACK_BYTES);
     options.set_level_zero_file_num_compaction_trigger(limits::LEDGER_COMPACTION_FILES);
-    // The tables take turns in level 0. By default RocksDB starts with the lowest keys, so the last
-    // table's files would pile up while the other tables were rewritten after every flush.
+    // Compact the oldest file first, so that every table gets its turn. By default RocksDB starts
+    // with the lowest keys. The last table's files would then pile up in level 0, while the other
+    // tables were rewritten after every flush.
     options.set_compaction_pri(CompactionPri::OldestSmallestSeqFirst);
-    // A compaction by age would start while the idle lease is valid.
+    // Turn off compactions by file age. They could start at any time, even while the idle lease
+    // promises that the database is idle.
     options.set_ttl(0);
     options.set_periodic_compaction_seconds(0);
     options.set_target_file_size_base(limits::LEDGER_TABLE_BYTES);
@@ -357,10 +364,12 @@ fn options_with_cache(cache_bytes: usize) -> Options {
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
     options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
     let mut table = table_options(true);
-    // So that a cache miss reads one small block of a large file's filter.
+    // Partition the filters, so that a cache miss reads only one small block of a large file's
+    // filter.
     table.set_partition_filters(true);
     table.set_block_cache(&Cache::new_lru_cache(cache_bytes));
-    // Charged to the block cache, so that its size bounds them too.
+    // Keep index and filter blocks in the block cache, so that the cache's size also limits their
+    // memory.
     table.set_cache_index_and_filter_blocks(true);
     table.set_pin_l0_filter_and_index_blocks_in_cache(true);
     options.set_block_based_table_factory(&table);

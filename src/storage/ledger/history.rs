@@ -41,8 +41,9 @@ impl RocksView {
             .ledger_time)
     }
 
-    /// Returns the first index whose ledger time is `time` or later, or else the next index. It is
-    /// a binary search, because that time never falls.
+    /// Returns the first log index whose ledger time is at least `time`. If there is none, returns
+    /// the index after the last applied entry. A binary search works because ledger time never goes
+    /// back.
     pub fn audit_index_at(&self, time: LedgerTime) -> Result<u64, StorageError> {
         let Some(applied) = self.index() else { return Ok(0) };
         if self.ledger_time_at(applied)? < time {

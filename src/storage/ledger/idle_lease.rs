@@ -1,13 +1,14 @@
 //! Lease under which async threads may read RocksDB's block cache.
 //!
-//! Such a read does no I/O, but a thread's first one after any change of the files takes the
-//! database's mutex. Ingestion and compaction do I/O while they hold it, so on a stalled disk the
-//! read would block the thread that must hand over leadership, or one that redirects clients.
+//! A read from the cache does no I/O. However, a thread's first read after the database's files
+//! have changed takes the database's mutex, and ingestion and compaction hold that mutex during
+//! I/O. On a stalled disk, the read could therefore block a thread that must transfer leadership or
+//! redirect clients.
 //!
 //! The ledger thread therefore renews the lease only while the database is idle, and revokes it
 //! before anything that starts work. The lease expires if that thread hangs.
 //!
-//! An idle database starts no compaction by itself, because those by a file's age are turned off.
+//! An idle database starts no compaction by itself, because compactions by file age are turned off.
 
 use std::time::Instant;
 
@@ -25,7 +26,7 @@ impl IdleLease {
         *self.expires_at.write() = Some(Instant::now() + limits::IDLE_LEASE);
     }
 
-    /// Waits for the reads that have begun.
+    /// Ends the lease, and waits for the reads that are in progress.
     pub(super) fn revoke(&self) {
         *self.expires_at.write() = None;
     }

@@ -18,7 +18,8 @@ use super::{books, indexes};
 use crate::files::io;
 use crate::{StorageError, limits};
 
-/// A running scrub. Dropping it ends the scrub, which would keep the database open.
+/// A running scrub. Dropping this handle cancels the scrub, which would otherwise keep the database
+/// open.
 pub(super) struct IndexScrub {
     is_cancelled: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
@@ -30,7 +31,8 @@ impl IndexScrub {
         let flag = Arc::clone(&is_cancelled);
         let thread = spawn("ledger-scrub", move || match scrub(&view, &requests, &flag) {
             Ok(()) => {}
-            // The rebuild meets the damage too, and stops the node if it is in the records.
+            // The rebuild will find the same damage. If the records themselves are damaged, the
+            // rebuild stops the node.
             Err(StorageError::Corrupt { .. }) => requests.request_rebuild(),
             Err(_) if flag.load(Ordering::Relaxed) => {}
             Err(error) => {

@@ -43,8 +43,8 @@ impl RocksView {
         self.page(all, from, size, |_, value| Ok(Some(decode_order(value)?).filter(&is_wanted)))
     }
 
-    /// Like [`Self::orders_page`], for one account. It reads no other account's orders, unless
-    /// this one has more than 200,000.
+    /// Like [`Self::orders_page`], for one account. If the account has more than 200,000 orders,
+    /// this falls back to scanning all orders.
     ///
     /// # Errors
     /// A record could not be read.
@@ -96,8 +96,8 @@ impl RocksView {
         })
     }
 
-    /// Like [`Self::payments_page`], for the payments that name one order. It reads no others,
-    /// unless the order has more than one page may examine.
+    /// Like [`Self::payments_page`], for the payments that name one order. If the order has too
+    /// many payments to examine for one page, this falls back to scanning all payments.
     ///
     /// # Errors
     /// A record could not be read.
@@ -194,8 +194,9 @@ impl RocksView {
         Ok(found)
     }
 
-    /// Returns the distinct starts of the accounts' ids, up to and with their first dot. Each costs
-    /// one of the `seeks`, and so does each account without a dot.
+    /// Returns the distinct prefixes of the account ids, up to and including the first dot. It
+    /// stops after `seeks` seeks. Each prefix costs one seek, and so does each account id without a
+    /// dot.
     pub fn account_prefixes(&self, seeks: usize) -> Result<Vec<String>, StorageError> {
         let table = Table::OrderPages.start();
         let mut from = table.to_vec();

@@ -153,7 +153,8 @@ impl RocksLedger {
         Ok(Self { shared, identity: None })
     }
 
-    /// Attaches the ledger to its data directory, which records pledges.
+    /// Attaches the ledger to its data directory's `NODE` file, which records the feature level
+    /// that a program must support to open the data.
     pub(super) fn in_directory(self, identity: Arc<IdentityFile>) -> Self {
         Self { identity: Some(identity), ..self }
     }

@@ -1,8 +1,8 @@
 //! Prefetch of the records that sales and stampings are about to read.
 //!
 //! Accounts and payment ids are random, so each look-up probes the Bloom filters of several files.
-//! RocksDB does that much faster for many keys at once. A key that is missing here is only read
-//! later.
+//! RocksDB does that much faster for many keys at once. The prefetch need not be complete: the
+//! apply reads any other key when it needs it.
 
 use stampede_domain::ledger::payment_ids::other_spellings;
 use stampede_domain::stamping::reference::{order_index_key, stamping_key};
@@ -38,7 +38,8 @@ fn want_payment(name: &PaymentName, want: &mut impl FnMut(Key)) {
     }
 }
 
-/// The request of a stamping. It names an account or an order, whose key leads to the other.
+/// A stamping request. It names either an account or an order. The first round of the prefetch
+/// reads that record, which tells the second round what else to read.
 struct Stamp {
     source: StampSource,
     document: DocumentDigest,
@@ -165,7 +166,8 @@ pub(super) fn prefetch(
         }
     }
     store.read_into_cache(&mut wanted.keys)?;
-    // Only its order names a payment's account.
+    // A payment's account is known only once its order has been read, so the account's keys need a
+    // second round.
     for (drill, order) in paid {
         if let Some(order) = view::order(&Records { source: store, drill }, order)? {
             wanted.add(drill, Key::account_row(&order.account));

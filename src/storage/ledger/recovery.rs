@@ -2,9 +2,10 @@
 //! and its predecessors write one, so this runs at the first start after an upgrade.
 //!
 //! The WAL is not synced, so a power cut can keep later applies and lose earlier ones. RocksDB
-//! stops at a damaged record, but replays across a gap that leaves none: a file that ends early at
-//! a record boundary, an empty or missing file, or zeros up to the end of a block. The ledger would
-//! then lack records, although its applied position and stored digest were the latest.
+//! stops at a damaged record, but replays across a gap that leaves no damaged record: a file that
+//! ends early at a record boundary, an empty or missing file, or zeros up to the end of a block.
+//! The ledger would then lack records, although its applied position and stored digest were the
+//! latest.
 //!
 //! Every applied entry writes an audit record under its log index. So the WAL is cut at the first
 //! batch that does not continue from the tables and the batches before it, and the Raft log

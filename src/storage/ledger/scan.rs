@@ -75,7 +75,7 @@ impl LedgerScan {
         all_drills(self.view.records().source)
     }
 
-    /// Returns what `read` makes of each key and value of a table, in key order.
+    /// Yields the result of `read` for each key and value of a table, in key order.
     pub(crate) fn rows<T>(
         &self,
         table: Table,

@@ -12,7 +12,8 @@ use crate::files::{io, rocks};
 use crate::keys::Key;
 use crate::{StorageError, keys};
 
-/// The error of a read that may not block, and that another thread must repeat.
+/// Returns the error for a read that needs the disk on a thread that must not block. The caller
+/// must repeat the read on another thread.
 pub(super) fn would_block() -> StorageError {
     io("read the ledger")("the read could wait for the disk")
 }
@@ -33,7 +34,8 @@ pub(super) trait ReadSource {
     /// Returns a cursor over the database alone.
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_>;
 
-    /// A check calls this before each row, so that a source can slow it down or end it.
+    /// A consistency check calls this before each row, so that the source can slow down or cancel
+    /// the check.
     fn throttle(&self) -> Result<(), StorageError> {
         Ok(())
     }
@@ -121,7 +123,7 @@ impl Layers {
         self.flushed.borrow_owner()
     }
 
-    /// Returns whether a reader has the same state of the database.
+    /// Returns whether a reader still uses this RocksDB snapshot.
     pub(super) fn is_shared(&self) -> bool {
         Arc::strong_count(&self.flushed) > 1
     }
@@ -129,9 +131,10 @@ impl Layers {
     /// Like [`ReadSource::find_flushed`], but fails if it needs a block that is not cached, or if
     /// the database is not idle.
     ///
-    /// An uncached filter counts as a match. An uncached index or data block, or a file that is not
-    /// open, ends the search with an error, so no older value shows through. There is no such form
-    /// of `MultiGet`, which may report an uncached key as an empty value.
+    /// The result is never stale. RocksDB treats an uncached Bloom filter as a possible match. It
+    /// fails on an uncached index block, an uncached data block or an unopened file, instead of
+    /// continuing to an older value. `MultiGet` cannot be used in this way, because it may report
+    /// an uncached key as an empty value.
     pub(super) fn find_cached<T>(
         &self,
         key: &[u8],
@@ -174,7 +177,8 @@ impl ReadSource for Layers {
     }
 }
 
-/// The real ledger or a drill's within a source. Its keys are those within that ledger.
+/// One ledger within a source: the real ledger, or a drill's ledger. Callers pass and receive keys
+/// without the drill's prefix.
 pub(super) struct Records<'a, S> {
     pub(super) source: &'a S,
     pub(super) drill: Option<DrillId>,
@@ -197,7 +201,7 @@ impl<'a, S: ReadSource> Records<'a, S> {
         found?.transpose()
     }
 
-    /// Returns a cursor over a half-open range, which has no position yet.
+    /// Returns a cursor over a half-open range. The caller must seek before it reads an item.
     pub(super) fn range(&self, start: impl Into<Vec<u8>>, end: impl Into<Vec<u8>>) -> Cursor<'a> {
         self.cursor(start.into(), end.into(), true)
     }
@@ -224,7 +228,8 @@ pub(super) struct Cursor<'a> {
     buffers: &'a [BufferView],
     /// The next item of each buffer.
     heads: Vec<Option<Item>>,
-    /// The current item if a buffer has it. Otherwise it is that of `raw`.
+    /// The current item, if it comes from a buffer. Otherwise `raw` is positioned at the current
+    /// item.
     buffered: Option<(Vec<u8>, Vec<u8>)>,
     start: Vec<u8>,
     end: Vec<u8>,
@@ -262,8 +267,8 @@ impl Cursor<'_> {
         Ok(self.item().map(|(key, value)| read(key, value)))
     }
 
-    /// Moves to the last item before `key`, in a range as for [`Self::read_last`]. Only another
-    /// seek may follow.
+    /// Moves to the last item before `key`. The range must meet the conditions of
+    /// [`Self::read_last`]. Do not call `next` afterwards: only another seek may move the cursor.
     pub(super) fn seek_before(&mut self, key: &[u8]) {
         let key = [&self.start[..self.prefix_bytes], key].concat();
         self.raw.seek_for_prev(&key);
@@ -275,7 +280,8 @@ impl Cursor<'_> {
 
     /// Returns the buffers' last item before `end`, unless `raw` is at a later one.
     fn last_buffered(&self, end: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
-        // Of equal keys the newest layer's counts, and `max_by` returns the last.
+        // If several buffers have the key, the newest buffer wins. `max_by` returns the last of
+        // equal items, so visit the oldest buffer first.
         let last =
             self.buffers.iter().rev().filter_map(|buffer| buffer.last_in(&self.start[..]..end));
         let (key, value) = last.max_by(|(one, _), (other, _)| one.cmp(other))?;
@@ -289,7 +295,8 @@ impl Cursor<'_> {
         self.choose();
     }
 
-    /// Takes the lowest key that is not deleted. Of equal keys, the newest layer's counts.
+    /// Moves to the lowest remaining key that is not deleted. If several layers have that key, the
+    /// newest layer wins.
     fn choose(&mut self) {
         self.buffered = None;
         while self.buffered.is_none()

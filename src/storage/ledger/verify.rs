@@ -20,7 +20,8 @@ pub(crate) fn verify_closed(ledger_dir: &Path) -> Result<LedgerMeta, StorageErro
         let cause = format!("it has digest {}, but its records hash to {scanned}", meta.digest);
         return Err(corrupt("the ledger", cause));
     }
-    // The digest leaves out the derived tables, whose blocks have checksums too.
+    // The digest does not cover the derived tables. Reading every row makes RocksDB verify their
+    // block checksums too.
     for row in db.iterator(IteratorMode::Start) {
         row.map_err(rocks("scan the ledger"))?;
     }

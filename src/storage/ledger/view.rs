@@ -123,7 +123,8 @@ impl RocksView {
         Records { source: self, drill: self.drill }
     }
 
-    /// Runs `look_up` with the watermarks of its ledger. A drill is too short to need any.
+    /// Runs `look_up` with the watermarks of its ledger. A drill's ledger keeps no watermarks,
+    /// because a drill leaves few tombstones.
     fn with_watermarks<T>(&self, look_up: impl FnOnce(&Watermarks) -> T) -> T {
         if self.drill.is_some() {
             look_up(&Watermarks::default())

@@ -45,8 +45,8 @@ type ResultSender<T> = oneshot::Sender<Result<T, StorageError>>;
 
 pub(super) enum Job {
     Apply(Vec<CommittedEntry>, ResultSender<Vec<Vec<Reply>>>),
-    /// A read, but run on this thread because it blocks, and because an apply would fail on
-    /// whatever it cannot read.
+    /// This read runs on the ledger's thread because it blocks, and because a record that it cannot
+    /// read would also make an apply fail.
     HasExpired(LedgerTime, ResultSender<bool>),
     DrillsWithExpired(LedgerTime, ResultSender<Vec<DrillId>>),
     Flush(ResultSender<()>),
@@ -62,8 +62,9 @@ pub(super) struct SharedWorker {
 }
 
 impl SharedWorker {
-    /// Applies a few orders and payments on the caller's thread, which costs less than waking
-    /// another. Returns `None`, with nothing changed, if that could block or overtake a job.
+    /// Applies a few orders and payments on the caller's thread, which costs less than waking the
+    /// ledger's thread. Returns `None`, with nothing changed, if that could block or overtake a
+    /// job.
     pub(super) fn try_apply(
         &self,
         entries: &[CommittedEntry],
@@ -311,7 +312,8 @@ impl Worker {
             replies.push(decided.replies);
         }
         self.store.drop_cache();
-        // A starting node reads these before it replays its log, so they must be on disk.
+        // A starting node reads the membership and the cluster state before it replays its log, so
+        // a change to either must be flushed now.
         let must_be_on_disk = self.meta.membership != before.meta.membership
             || self.meta.cluster != before.meta.cluster;
         if must_be_on_disk || self.store.is_full() {
@@ -328,7 +330,8 @@ impl Worker {
         Ok(replies)
     }
 
-    /// Returns `None`, with nothing changed, if the entry needs a record from beyond `tier`.
+    /// Applies an entry without waiting for the disk. Returns `None`, with nothing changed, if the
+    /// entry needs a record from a slower tier than `tier`.
     fn apply_in_memory(
         &mut self,
         entry: &CommittedEntry,
@@ -348,13 +351,16 @@ impl Worker {
             read_for_sale(&Records { source: &self.store, drill }, order)
         });
         self.store.tier.set(Tier::Disk);
-        // The ledger thread meets any real error again, and reports it.
+        // The error can be dropped: the ledger's thread applies the entry again, and reports any
+        // error that recurs.
         let decided = indexes.and(decided).ok()?;
-        // The cross-check of such a payment reads further records.
+        // A payment that issued no stamps is cross-checked against further records, which may need
+        // the disk.
         if decided.replies.iter().any(is_unapplied_payment) {
             return None;
         }
-        // A panic must not leave half an entry for a later flush.
+        // Mark the worker as failed until the write is complete, so that half an entry is never
+        // flushed after a panic.
         self.failed = Some(StorageError::Unusable("an apply did not finish".to_owned()));
         self.meta = meta;
         let written = write_entry(
@@ -419,7 +425,8 @@ impl Worker {
             };
             let linked = flushed.clone().and_then(|()| snapshots.ensure_dir()).and_then(link);
             let _ = reply.send(linked.map(|()| meta));
-            // A failed checkpoint concerns its caller, and leaves the ledger as it is.
+            // Return only the result of the flush. A failed checkpoint is reported to its caller,
+            // and does not harm the ledger.
             flushed
         })
     }
@@ -450,7 +457,7 @@ impl Worker {
         Ok(self.meta.clone())
     }
 
-    /// Goes on with the generation that has become the current one.
+    /// Replaces the worker's state with the state of a generation that has just become current.
     fn switch_to(&mut self, loaded: Loaded) {
         self.upkeep.scrub = None;
         self.store = loaded.store;

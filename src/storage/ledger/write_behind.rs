@@ -29,7 +29,7 @@ use crate::{LedgerMeta, RocksView, StorageError, keys, limits};
 /// Keys with their values in the database, if they have any.
 type Cache = HashMap<Key, Option<Vec<u8>>>;
 
-/// The slowest tier that a look-up may read. One that needs more fails.
+/// The slowest storage tier that a look-up may read. A look-up that needs a slower tier fails.
 #[derive(Clone, Copy)]
 pub(super) enum Tier {
     Buffers,
@@ -40,7 +40,8 @@ pub(super) enum Tier {
 pub(super) struct WriteBehind {
     layers: Layers,
     /// Earlier states of the database, without buffers. Releasing one takes RocksDB's mutex and may
-    /// start a compaction, so that is not left to its last reader.
+    /// start a compaction, so the ledger's thread releases each state after its readers have
+    /// finished.
     superseded: Vec<Layers>,
     /// The last flushed buffer. It is used again unless a reader still has it.
     spare: Option<Arc<WriteBuffer>>,
@@ -51,7 +52,8 @@ pub(super) struct WriteBehind {
     /// The orders that the prefetch has decoded, until they are read or written.
     decoded_orders: RefCell<HashMap<(Option<DrillId>, OrderId), Order>>,
     pub(super) tier: Cell<Tier>,
-    /// Unset until [`Self::count_expiries`], and again after a rollback.
+    /// The number of unpaid orders for each expiry. It is `None` until [`Self::count_expiries`]
+    /// runs, and again after a rollback.
     pub(super) expiries: RefCell<Option<Expiries>>,
     flushing: Option<JoinHandle<Result<(), StorageError>>>,
     merging: Option<JoinHandle<()>>,
@@ -106,7 +108,8 @@ impl WriteBehind {
             && self.buffer_created_at.elapsed() >= limits::LEDGER_FLUSH_INTERVAL_MAX
     }
 
-    /// Call it before an apply that may expire orders. Only the first call reads anything.
+    /// Counts the unpaid orders by expiry. Call it before an apply that may expire orders. Only the
+    /// first call reads anything.
     pub(super) fn count_expiries(&self) -> Result<(), StorageError> {
         if self.expiries.borrow().is_none() && cross_check::is_enabled() {
             self.expiries.replace(Some(Expiries::count(&Records::real(&self.layers))?));
@@ -114,7 +117,7 @@ impl WriteBehind {
         Ok(())
     }
 
-    /// Call it at the end of an apply.
+    /// Forgets what the current apply has read. Call it at the end of each apply.
     pub(super) fn drop_cache(&self) {
         self.cache.take();
         self.decoded_orders.take();
@@ -165,7 +168,8 @@ impl WriteBehind {
     pub(super) fn roll_back_to(&mut self, state: &Layers) {
         let pinned = &state.buffers[0];
         let is_active = Arc::ptr_eq(&pinned.buffer, &self.layers.buffers[0].buffer);
-        // Otherwise a flush has taken all that `state` shows.
+        // If the pinned buffer is no longer the active one, a flush has taken all its writes. The
+        // active buffer then holds only writes to undo.
         let kept = if is_active { pinned.to_buffer() } else { WriteBuffer::default() };
         self.layers.buffers[0] = BufferView::live(kept);
         self.expiries.take();
@@ -226,7 +230,8 @@ impl WriteBehind {
         self.flushing.is_some()
     }
 
-    /// Returns whether there is a flush for which [`Self::finish_flush`] would not wait.
+    /// Returns whether a flush has ended, so that [`Self::finish_flush`] can collect its result
+    /// without waiting.
     pub(super) fn is_flush_done(&self) -> bool {
         self.flushing.as_ref().is_some_and(JoinHandle::is_finished)
     }
@@ -241,7 +246,8 @@ impl WriteBehind {
         self.superseded.push(std::mem::replace(&mut self.layers, next));
         self.empty.take();
         self.drop_cache();
-        // Under load, buffers fill up, and merging can wait.
+        // A full buffer means that the node is under load, so allow more small files before merging
+        // them.
         let is_busy = self
             .spare
             .as_ref()
@@ -310,7 +316,8 @@ impl ReadSource for WriteBehind {
             }
         };
         let found = value.as_deref().map(read);
-        // The digest and the indexes read a changed record again.
+        // Cache the value, because a changed record is read again to update the digest and the
+        // indexes.
         cache.insert(Key::from_slice(key), value);
         Ok(found)
     }

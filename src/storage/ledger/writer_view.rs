@@ -19,12 +19,13 @@ use crate::{StorageError, keys};
 
 pub(super) struct WriterView<'a> {
     pub(super) records: Records<'a, WriteBehind>,
-    /// A drill is too short to need any.
+    /// The real ledger's watermarks. Without them, a range read starts at the beginning of its
+    /// index, which is cheap in a drill's small ledger.
     pub(super) passed: Option<&'a Watermarks>,
 }
 
 impl WriterView<'_> {
-    /// For the planted bugs that forget what has left the write buffer.
+    /// Whether `key` is absent from the active write buffer. Only planted bugs use this.
     fn is_flushed(&self, key: Vec<u8>) -> bool {
         self.records.source.buffers()[0]
             .find(&keys::in_ledger(self.records.drill, key), |_| ())
@@ -104,7 +105,8 @@ impl LedgerView for WriterView<'_> {
         if self.records.drill.is_none()
             && let Some(expiries) = self.records.source.expiries.borrow().as_ref()
         {
-            // Orders after a full list have no bearing on it.
+            // If the result reached `limit`, later orders cannot affect it. Check the index only up
+            // to the last order found.
             let last = found.last().filter(|_| found.len() == limit);
             expiries.check(&self.records, last.map_or(until, |order| order.expires_at))?;
         }

@@ -20,7 +20,8 @@ pub(super) fn decode<M: Message + Default>(bytes: &[u8]) -> Option<M> {
     (checksum(*length, body) == *stored).then(|| M::decode(body).ok())?
 }
 
-/// Covers the length too, because the checksum of an empty message is that of a zeroed file.
+/// The checksum covers the length too. The CRC of an empty message alone is zero, so a zeroed file
+/// would otherwise look valid.
 fn checksum(length: [u8; 4], body: &[u8]) -> [u8; 4] {
     crc32c::crc32c_append(crc32c::crc32c(&length), body).to_le_bytes()
 }

@@ -43,8 +43,8 @@ pub enum NoRepair {
 }
 
 impl RepairPolicy {
-    /// Checks that node `node_id`, whose directory is of `level`, may carry out the last repair in
-    /// `record`.
+    /// Checks that node `node_id` may carry out the unfinished repair in `record`. `level` is the
+    /// feature level of the node's data directory.
     pub fn check(
         &self,
         record: &Integrity,
@@ -122,7 +122,7 @@ impl Repair {
         Self { cause: cause.into(), detail, started_at_ms, must_set_aside, ..Self::default() }
     }
 
-    /// Adds to what the node is known to have synced.
+    /// Raises the term and the log position that the node is known to have synced before the fault.
     pub(crate) fn had_synced(&mut self, term: u64, synced: Option<LogPosition>) {
         self.term = self.term.max(term);
         self.synced = [self.synced, synced].into_iter().flatten().max_by_key(|at| at.rank());
@@ -159,26 +159,29 @@ impl Integrity {
         }
     }
 
-    /// After a repair, the starts that the directory had forgotten no longer matter. `known_start`
-    /// is the latest that a peer knows.
+    /// Keeps only the latest start, so that peers no longer regard a repaired directory as an old
+    /// copy. `known_start` is the latest start of this node that a peer knows.
     pub fn forget_earlier_starts(&mut self, known_start: u64) {
         self.starts = vec![self.starts.last().map_or(known_start, |last| known_start.max(*last))];
     }
 
-    /// The recorded rebuild that would be needless if the stores proved to be whole.
+    /// Returns the pending rebuild if its cause is a report of corruption. Such a rebuild is
+    /// unnecessary if the stores prove to be intact.
     pub fn suspected_corruption(&self) -> Option<&Repair> {
         let repair = self.unfinished()?;
         let is_suspicion = repair.cause() == RepairCause::Corruption && repair.must_set_aside;
         (is_suspicion && self.fork.is_none()).then_some(repair)
     }
 
-    /// Withdraws that rebuild, for stores that are whole and whose log is in the state `log`. A
-    /// repair that it took over resumes, and synced data that the log lacks is recorded as lost.
+    /// Withdraws the rebuild of [`Self::suspected_corruption`] after the stores have proved to be
+    /// intact. If the rebuild replaced an unfinished repair, that repair resumes. Otherwise a new
+    /// repair begins if `log` lacks any synced data.
     pub fn withdraw_corruption(&mut self, log: &LogState, now_ms: u64) {
         let Some(withdrawn) = self.suspected_corruption().cloned() else { return };
         self.repairs.pop();
         let mark = LogMark { term: withdrawn.term, synced: withdrawn.synced, ..LogMark::default() };
-        // `begin` ends a repair at the instant at which the next one takes over.
+        // `begin` ends a replaced repair at the start time of its successor. Equal times therefore
+        // mean that the withdrawn rebuild replaced `earlier`.
         if let Some(earlier) = self.repairs.last_mut()
             && earlier.finished_at_ms == Some(withdrawn.started_at_ms)
         {
@@ -189,7 +192,8 @@ impl Integrity {
         }
     }
 
-    /// Adds a repair. It takes over what is left of an unfinished one.
+    /// Adds a repair. If an earlier repair is unfinished, the new repair replaces it and inherits
+    /// its remaining work.
     pub fn begin(&mut self, mut repair: Repair) {
         repair.number = self.repairs.last().map_or(1, |last| last.number + 1);
         if let Some(earlier) =

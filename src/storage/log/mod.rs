@@ -60,14 +60,15 @@ struct Shared {
     integrity: Option<(Arc<IntegrityFile>, RepairPolicy)>,
 }
 
-/// A log whose database is open, and whose mark is not yet moved to it.
+/// A log whose database is open, but whose log mark has not yet been updated to match it.
 pub(super) struct OpenedLog {
     db: DB,
     pub(super) state: LogState,
 }
 
 impl OpenedLog {
-    /// RocksDB drops a short or zeroed tail, so check for one first.
+    /// Opens the database. RocksDB silently drops a short or zeroed tail, so the caller must look
+    /// for a bad tail first.
     pub(super) fn open(dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
         Self::open_with(&options(memory), dir)
     }

@@ -2,8 +2,9 @@
 //!
 //! Each group commit is one batch in the WAL, and is synced before the next is written. A power cut
 //! can therefore tear only the last one. A disk that damages acknowledged writes can leave the same
-//! bytes, so a node that repairs itself treats a bad tail as a loss, unless the mark proves that it
-//! was never acknowledged (`storage::offline`). Otherwise:
+//! bytes, so a node that repairs itself treats a bad tail as a loss, unless the log mark proves
+//! that the write was never acknowledged (`storage::offline`). A node that does not repair itself
+//! follows this table:
 //!
 //! | the newest file ends with | the log |
 //! |---|---|
@@ -101,7 +102,8 @@ pub(crate) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError>
         }
     }
     let (offset, tail) = Batches::of(&bytes).into_tail();
-    // Only a short tail is known to be a single write, because its fragments can be followed.
+    // A short tail is known to be a single write, because its fragments can be followed. Any other
+    // tail counts as several writes if it is too long for one.
     let is_too_long = tail != Tail::Short && bytes.len() - offset > limits::LOG_TORN_BYTES_MAX;
     let kind = if is_too_long { Tail::DamagedEarlier } else { tail };
     Ok((tail != Tail::Empty).then(|| BadTail {

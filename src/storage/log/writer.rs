@@ -47,7 +47,7 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    /// `state` is that of `db`.
+    /// `state` must be the current state of `db`.
     pub(super) fn new(
         db: Arc<DB>,
         state: &LogState,
@@ -98,7 +98,8 @@ impl Writer {
             }
         }
         if self.failed.is_none() && self.committed != self.stored_committed {
-            // For releases that do not read the mark. They lose nothing if this fails.
+            // Save the commit position in the database too, for older releases that do not read the
+            // log mark. A failure is harmless, because a stale position is still correct.
             let _harmless = self.write_batch(WriteBatch::default(), &[]);
         }
     }
@@ -124,7 +125,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Records a group that is synced.
+    /// Updates the log mark after a group of writes has been synced.
     fn advance_mark(&self, group: &[QueuedWrite]) -> Result<(), StorageError> {
         let (mut term, mut synced) = self.mark.with(|mark| (mark.term, mark.synced));
         for queued in group {

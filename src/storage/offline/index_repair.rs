@@ -57,8 +57,9 @@ impl IndexRepair {
         !self.faults.is_empty() || !self.faulty_snapshots.is_empty()
     }
 
-    /// Rebuilds the faulty indexes, and removes all snapshots if one is faulty. An older one must
-    /// not stay as the newest, because the log may be purged beyond it.
+    /// Rebuilds the faulty indexes, and removes all snapshots if one is faulty. Removing only the
+    /// faulty snapshot could leave an older one as the newest. That is unsafe, because the log may
+    /// be purged beyond it.
     pub fn rebuild(&self) -> Result<(), StorageError> {
         let snapshots = Snapshots::open(&self.snapshots_dir, &self.ledger_dir)?;
         if !self.faults.is_empty() {

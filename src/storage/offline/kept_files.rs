@@ -1,7 +1,8 @@
 //! Damaged files that automatic repairs keep, in `repairs/<number>/`.
 //!
 //! The bytes that were cut from the log are kept for the last few repairs, and whole stores only
-//! for the last one. The copies that `stampede repair log` makes are the operator's, and stay.
+//! for the last one. The copies that `stampede repair log` makes belong to the operator, and are
+//! never removed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -37,7 +38,8 @@ impl KeptFiles {
         Ok(kept)
     }
 
-    /// Whether the repair with this number has a folder, which precedes any change to the stores.
+    /// Whether the repair with this number has a folder. The folder is created first, so a repair
+    /// without one has not changed the stores.
     pub(super) fn exist(data_dir: &Path, number: u64) -> Result<bool, StorageError> {
         exists(&data_dir.join(REPAIRS).join(number.to_string()))
     }
@@ -61,8 +63,8 @@ impl KeptFiles {
         replace_file(&self.dir, &name, &tail.bytes, || ())
     }
 
-    /// Moves the stores here. With copies of the small files, offline commands can read the folder.
-    /// After a crash, the next call finishes the work.
+    /// Moves the stores into the repair's folder. It also copies `INTEGRITY`, `MARK` and `NODE`, so
+    /// that offline commands can read the folder. After a crash, the next call finishes the work.
     pub(super) fn move_stores(&self) -> Result<(), StorageError> {
         for earlier in self.earlier()? {
             STORES.iter().try_for_each(|store| remove_dir(&earlier.join(store)))?;
@@ -78,7 +80,8 @@ impl KeptFiles {
             let from = self.data_dir.join(store);
             let to = self.dir.join(store);
             if exists(&to)? {
-                // The empty store of an interrupted attempt.
+                // An interrupted attempt has already moved this store, so `from` can only be the
+                // empty store that replaced it.
                 remove_dir(&from)?;
             } else if exists(&from)? {
                 fs::rename(from, to).map_err(io("move a damaged store"))?;
@@ -88,8 +91,8 @@ impl KeptFiles {
         sync_dir(&self.data_dir)
     }
 
-    /// Deletes the stores if the disk could not hold a new ledger beside them, with `spare_bytes`
-    /// left.
+    /// Deletes the damaged stores, unless the disk has enough free space for a new ledger plus
+    /// `spare_bytes`.
     pub(super) fn make_room(&self, spare_bytes: u64) -> Result<(), StorageError> {
         let needed_bytes = size_bytes(&self.dir.join("ledger")).saturating_add(spare_bytes);
         if DiskStats::of(&self.data_dir)?.free_bytes >= needed_bytes {
@@ -104,7 +107,7 @@ impl KeptFiles {
     }
 }
 
-/// The size of all that can be read below `path`.
+/// Returns the total size of the files below `path`, ignoring any that cannot be examined.
 fn size_bytes(path: &Path) -> u64 {
     match fs::read_dir(path) {
         Ok(entries) => entries.flatten().map(|entry| size_bytes(&entry.path())).sum(),

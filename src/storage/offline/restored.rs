@@ -2,10 +2,11 @@
 //!
 //! `RESTORING` is created before anything else and removed after everything else, and no node
 //! starts while it exists. So a restore that is killed leaves nothing that could be used, and the
-//! next one starts over. One that fails removes what it wrote.
+//! next restore starts over. A restore that fails removes what it wrote.
 //!
-//! `RESTORING` also lists the ids of the clusters that were about to be made here. A backup target
-//! may know such an id, and the list proves to the next restore that its cluster never ran.
+//! `RESTORING` also lists the cluster ids that unfinished restores into this directory have chosen.
+//! A restore record in a backup target may name such an id. The list proves to the next restore
+//! that the cluster with this id never ran.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::Write as _;
@@ -25,20 +26,22 @@ use crate::{
 };
 
 const LOCK: &str = "LOCK";
-/// Entries that an unused directory may have. It may be the root of a file system.
+/// Entries that an unused directory may contain. It has `lost+found` if it is the root of a file
+/// system.
 const UNUSED: [&str; 2] = [LOCK, "lost+found"];
 const SCRATCH: &str = "scratch";
 /// The start of the names of the files that list discarded writes.
 const DISCARDED: &str = "discarded";
 
-/// Returns whether a restore wrote this vote. It is for node 0, which does not exist.
+/// Returns whether a restore wrote this vote. A restore votes for node 0, which does not exist.
 #[must_use]
 pub const fn is_restore_vote(vote: Vote) -> bool {
     vote.term > 0 && vote.node_id == 0
 }
 
 pub struct RestoredDir {
-    // The stores close before the cleanup runs, and the lock is released after it.
+    // Fields are dropped in order: the stores close, then the cleanup runs, and then `data`
+    // releases the lock.
     log: RocksLog,
     ledger: RocksLedger,
     cleanup: Cleanup,
@@ -54,7 +57,8 @@ impl RestoredDir {
     pub fn create(path: &Path, node_id: u64) -> Result<Self, StorageError> {
         let existed = exists(path)?;
         create_dir_durably(path)?;
-        // The first check keeps a lock file out of a folder that is not ours.
+        // Check before locking too, so that no lock file is created in a folder that holds other
+        // data.
         check_unused(path)?;
         let lock = data_dir::lock(path)?;
         check_unused(path)?;
@@ -91,7 +95,8 @@ impl RestoredDir {
 
     /// Replaces the empty ledger with the checked one in `files`, a folder in [`Self::scratch`].
     pub fn start_from(self, files: &Path) -> Result<Self, StorageError> {
-        // After an error these drop in reverse order, which is that of the fields.
+        // Local variables are dropped in reverse order. Bind the fields in reverse, so that an
+        // error drops them in the same order as the struct would.
         let Self { data, cleanup, log, ledger } = self;
         drop(ledger);
         remove_dir(&data.ledger_path())?;
@@ -164,7 +169,7 @@ fn check_unused(path: &Path) -> Result<(), StorageError> {
     }
 }
 
-/// Removes what a restore writes, except its marker and the lock.
+/// Removes what a restore writes, except `RESTORING` and the lock.
 fn remove_contents(path: &Path) -> Result<(), StorageError> {
     let is_ours = |name: &&String| {
         ["NODE", "NODE.tmp"].contains(&name.as_str()) || name.starts_with(DISCARDED)
@@ -188,19 +193,20 @@ fn remove_file(path: &Path) -> Result<(), StorageError> {
 /// Removes an unfinished restore on drop.
 struct Cleanup {
     path: PathBuf,
-    /// The directory itself was there before.
+    /// Whether the directory existed before the restore. If so, it is emptied but not removed.
     existed: bool,
     is_needed: bool,
 }
 
 impl Drop for Cleanup {
     fn drop(&mut self) {
-        // A marker that cannot be examined may list some.
+        // If `RESTORING` cannot be examined, assume that it lists attempts.
         let lists_attempts = || match self.path.join(RESTORING).metadata() {
             Ok(marker) => marker.len() > 0,
             Err(error) => error.kind() != std::io::ErrorKind::NotFound,
         };
-        // If anything stays, so does the marker, and the next restore removes it.
+        // Keep `RESTORING` if it lists attempts, or if other files could not be removed. The next
+        // restore then finishes the cleanup.
         if self.is_needed && remove_contents(&self.path).is_ok() && !lists_attempts() {
             let _harmless = [RESTORING, LOCK].map(|name| remove_file(&self.path.join(name)));
             if !self.existed {

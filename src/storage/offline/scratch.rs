@@ -12,12 +12,13 @@ use crate::data_dir::lock;
 use crate::files::io;
 
 const PREFIX: &str = "stampede-verify-";
-/// Created once the lock is held, so a folder that has it and is not locked is abandoned.
+/// This file is created only after the folder is locked. An unlocked folder that contains it is
+/// therefore abandoned.
 const MARKER: &str = "STAMPEDE-TEMPORARY";
 const CREATE: &str = "create a temporary folder";
 
 pub struct ScratchDir {
-    // The lock is released after the removal.
+    // This field is dropped first, so the folder is removed before the lock is released.
     dir: TempDir,
     _lock: File,
 }

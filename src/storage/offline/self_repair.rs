@@ -4,8 +4,9 @@
 //! them, and only then lower the mark. After a crash at any step, the node either finds the same
 //! evidence again or finds the record. Consensus does the rest (`docs/concepts/disk-faults.md`).
 //!
-//! Stores that do not open are no such evidence, because their files may come back. Their rebuild
-//! is only planned here, and is recorded once a leader has permitted it.
+//! A store that fails to open is not evidence of a loss, because its files may come back, for
+//! example after a late mount. The rebuild is therefore only planned here, and is recorded once a
+//! leader has permitted it.
 
 use std::sync::Arc;
 
@@ -30,11 +31,13 @@ use crate::{
 /// The result of an attempt to open the stores.
 pub enum Stores {
     Open(RocksLog, RocksLedger),
-    /// The node needs this rebuild, whose number is 0 while it is not recorded.
+    /// The stores cannot be used, and the node needs this rebuild. The rebuild's number is 0 until
+    /// it is recorded.
     Unusable(Repair),
 }
 
-/// Every method blocks. Cheap to clone.
+/// Opens a node's stores, and records the repairs that they need. Every method blocks, and clones
+/// are cheap.
 #[derive(Clone)]
 pub struct SelfRepair {
     data: Arc<DataDir>,
@@ -60,7 +63,7 @@ impl SelfRepair {
         Listing::read(self.data.path())
     }
 
-    /// Fails if another directory has taken the place of the node's, as after a late mount.
+    /// Fails if another directory has replaced the data directory, for example after a late mount.
     pub fn check_in_place(&self) -> Result<(), StorageError> {
         self.data.check_in_place()
     }
@@ -81,7 +84,7 @@ impl SelfRepair {
     /// Returns the recorded repair that the node must carry out, if there is one.
     ///
     /// # Errors
-    /// It may not, and so must not start.
+    /// The policy forbids the repair, so the node must not start.
     pub fn due(&self) -> Result<Option<Repair>, OpenError> {
         let record = self.record();
         let Some(repair) = record.unfinished() else { return Ok(None) };
@@ -97,7 +100,7 @@ impl SelfRepair {
         }
     }
 
-    /// Records a repair, unless the policy forbids it. Nothing changes then.
+    /// Records a repair. If the policy forbids the repair, returns the reason and changes nothing.
     pub fn begin(
         &self,
         cause: RepairCause,
@@ -121,7 +124,7 @@ impl SelfRepair {
         Ok(self.check(&planned).map(|()| repair))
     }
 
-    /// Whether `rebuild` is called off if the stores prove to be whole.
+    /// Whether `rebuild` can still be cancelled if the stores prove to be intact.
     pub fn can_withdraw(&self, rebuild: &Repair) -> Result<bool, StorageError> {
         if rebuild.number == 0 {
             return Ok(true);
@@ -155,7 +158,8 @@ impl SelfRepair {
         }
     }
 
-    /// Returns the damage, if the stores were read and are not whole.
+    /// Verifies stores that are recorded as corrupt, and withdraws their rebuild if they are
+    /// intact. Returns the damage, if it found any.
     fn withdraw_if_whole(&self) -> Result<Option<StorageError>, StorageError> {
         let record = self.record();
         let Some(rebuild) = record.suspected_corruption() else { return Ok(None) };
@@ -183,7 +187,8 @@ impl SelfRepair {
         // This checks the closed files. A bad tail is dealt with when the log opens.
         recovery::find_bad_tail(&log_path)?;
         let log = recovery::verify_without_tail(&log_path, |it| decode_entry(&it.bytes).map(drop))?;
-        // It may be the new log of an interrupted rebuild, whose folder was deleted.
+        // An empty log does not count as intact. An interrupted rebuild may have created it, and
+        // the rebuild's folder in `repairs/` may have been deleted since.
         if log == LogState::default() {
             return Err(corrupt("log", "it is empty"));
         }
@@ -228,7 +233,8 @@ impl SelfRepair {
     fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, OpenError> {
         let path = self.data.path();
         let found = mark::read(self.data.path())?;
-        // Releases that wrote no mark did not record their starts either.
+        // Old releases wrote no log mark, and recorded no starts either. So a missing log mark is a
+        // loss only if starts are recorded.
         let is_mark_lost = found.is_none() && !self.record().starts.is_empty();
         let mark = found.filter(|_| !DiskBug::IgnoreLostTail.is_active()).unwrap_or_default();
         let tail = recovery::find_bad_tail(&self.data.log_path())?;

@@ -68,15 +68,15 @@ struct ReadLog {
 pub struct StoppedNode {
     pub identity: NodeIdentity,
     pub committed: Committed,
-    /// Why the log could not be read in full. If only its last write is damaged, the entries before
-    /// that are known, and otherwise only the applied ones.
+    /// Why the log could not be read in full. If only its last write is damaged, the earlier
+    /// entries are still available. After any other error, only the applied entries are available.
     pub log_error: Option<StorageError>,
     log_condition: LogCondition,
     member_marks: Vec<MemberMark>,
     /// The audit records of the entries after the ledger's last, committed or not.
     unapplied: Vec<Vec<u8>>,
-    /// The orders that those entries changed, and the order of each payment that they recorded and
-    /// of each stamp that they used.
+    /// The orders that the unapplied entries changed. The next two maps give the order of each
+    /// payment that those entries recorded, and of each stamp that they used.
     unapplied_orders: BTreeMap<OrderId, Order>,
     unapplied_payments: BTreeMap<PaymentName, OrderId>,
     unapplied_stamps: BTreeMap<(SeriesCode, StampNumber), OrderId>,
@@ -157,7 +157,7 @@ impl StoppedNode {
         self.log_condition
     }
 
-    /// The node's knowledge of the members' disks.
+    /// Returns the node's membership records, which say what it knows of the members' disks.
     #[must_use]
     pub fn member_marks(&self) -> &[MemberMark] {
         &self.member_marks
@@ -260,7 +260,7 @@ async fn read_log(data: &DataDir, ledger: &LedgerMeta) -> Result<ReadLog, Storag
         Err(other) => return Err(other.into_storage_error()),
     };
     check_no_gap(&state, ledger)?;
-    // This follows the open, which notes a dropped tail in the mark.
+    // Read the log mark only now, because opening the log may have noted a dropped tail in it.
     let mark = mark::read(data.path())?;
     let condition = log_condition(mark.as_ref(), &state, error.is_some());
     let mark = mark.unwrap_or_default().moved_to(&state);
@@ -297,7 +297,8 @@ async fn read_entries(
     Ok((state, entries))
 }
 
-/// Leaves the damaged write in place, because it is evidence for the node's next start.
+/// Reads the entries before a damaged last write. It leaves the damaged write in place, because it
+/// is evidence for the node's next start.
 fn read_entries_before_tear(
     data: &DataDir,
     first: u64,

@@ -13,7 +13,7 @@ use crate::codec::{checked, corrupt, fixed_bytes, message, place, place_to_proto
 use crate::proto::change_endpoint::Change as Kind;
 use crate::{StorageError, proto};
 
-/// Stored as their positions here, counted from 1.
+/// A state is stored as its position in this list, counted from 1.
 const STATES: [EndpointState; 4] =
     [EndpointState::Active, EndpointState::Disabled, EndpointState::Gone, EndpointState::Removed];
 

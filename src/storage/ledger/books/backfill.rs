@@ -1,9 +1,9 @@
 //! Migration that builds the books from the audit trail.
 //!
-//! Earlier releases do not keep the books. So each flush records the log index up to which they are
-//! complete. If that is not the applied index, after an upgrade, a rollback or a snapshot from such
-//! a node, they are built again. The history has only grown, so the build overwrites every row that
-//! exists, and an interrupted one simply runs again.
+//! Earlier releases do not keep the books, so each flush records the log index up to which the
+//! books are complete. After an upgrade, a rollback or a snapshot from an older node, that index
+//! may differ from the applied index. The books are then built again. The history only grows, so
+//! the build overwrites every existing row, and an interrupted build can simply run again.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::ledger::source::{Layers, ReadSource as _};
 use crate::ledger::view::{PublishedState, RocksView, Watermarks};
 use crate::{LedgerMeta, StorageError, keys};
 
-/// Blocks for a scan of the audit trail if the books are incomplete.
+/// Builds the books if they are incomplete. That blocks for a scan of the whole audit trail.
 pub(in crate::ledger) fn complete(
     generation: &Arc<Generation>,
     meta: &LedgerMeta,

@@ -1,4 +1,4 @@
-//! Consistency check of the books, and the removal of faulty ones.
+//! Consistency check of the books, and the removal of faulty books.
 //!
 //! Every row must decode, the latest sums must equal the ledger's totals, and the stored movements
 //! must add up to their lines. The check does not read the audit trail.
@@ -19,7 +19,8 @@ use crate::ledger::indexes::rebuild::Writer;
 use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view::{self, RocksView};
 
-/// `source` and `view` show the same state.
+/// Returns whether the books are inconsistent. `source` and `view` must show the same state of the
+/// ledger.
 pub(in crate::ledger) fn are_faulty(
     source: &impl ReadSource,
     view: &RocksView,
@@ -34,7 +35,8 @@ pub(in crate::ledger) fn are_faulty(
     }
 }
 
-/// Checks what is on disk. Incomplete books are no fault, because a load builds them.
+/// Checks the books on disk. Incomplete books do not count as faulty, because they are built when
+/// the ledger is loaded.
 pub(in crate::ledger) fn are_faulty_in(generation: &Arc<Generation>) -> Result<bool, StorageError> {
     let view = backfill::flushed_view(generation, &view::stored_meta(generation)?)?;
     Ok(backfill::is_complete(&view)? && are_faulty(view.state(), &view)?)
@@ -43,7 +45,7 @@ pub(in crate::ledger) fn are_faulty_in(generation: &Arc<Generation>) -> Result<b
 fn add_up(source: &impl ReadSource, view: &RocksView) -> Result<bool, StorageError> {
     let records = Records::real(source);
     let mut latest = Sums::new();
-    // The rows of a line are in the order of their days.
+    // The rows of a line are sorted by day, so the last row inserted has the latest sum.
     for_each_row(&records, Table::RunningSums, |key, value| {
         let (line, _day) = keys::decode_running_sum(key)?;
         latest.insert(line, decode_running_sum(value)?);

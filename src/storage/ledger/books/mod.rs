@@ -5,8 +5,8 @@
 //! for any period of any ledger. An entry overwrites today's rows in the write buffer, and a flush
 //! writes each of them once.
 //!
-//! A measured movement has a row of its own. A routine one is read from the audit trail, so a sale
-//! adds no row.
+//! Payments and stampings are *routine* movements. They are read from the audit trail, so a sale
+//! adds no row. Every other movement is *measured*, and is stored in a row of its own.
 //!
 //! Like the secondary indexes, these rows are outside the state digest, exist at every feature
 //! level, and travel in snapshots and backups.
@@ -24,7 +24,8 @@ use super::source::ReadSource;
 use crate::codec::{encode_movement, encode_running_sum};
 use crate::{StorageError, keys};
 
-/// The writer of the books. It keeps the latest sums, so that an apply reads nothing for them.
+/// The writer of the books. It keeps the latest sums in memory, so that an apply need not read them
+/// from the database.
 #[derive(Default)]
 pub(super) struct BookKeeper {
     sums: Sums,

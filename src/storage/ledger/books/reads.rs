@@ -58,7 +58,8 @@ impl RocksView {
         books::match_totals(&sums, &self.of_ledger(None))
     }
 
-    /// Examines about [`limits::MOVEMENTS_EXAMINED_MAX`] commands or movements of the period.
+    /// Returns one page of matching movements. It examines at most about
+    /// [`limits::MOVEMENTS_EXAMINED_MAX`] commands or movements of the period.
     pub fn movements_page(&self, query: &MovementQuery) -> Result<MovementPage, StorageError> {
         let start = first_place(self.audit_index_at(start_of_day(query.days.start))?);
         let end = first_place(self.audit_index_at(start_of_day(query.days.end))?);
@@ -78,7 +79,8 @@ impl RocksView {
         Ok(page)
     }
 
-    /// It reads whole entries, so the page may be too long.
+    /// Reads movements from the audit trail. It reads whole log entries, so the caller must cut the
+    /// result to the page size.
     fn routine_movements(
         &self,
         places: Range<Place>,
@@ -148,7 +150,7 @@ pub(super) fn sums_before(source: &impl ReadSource, day: u64) -> Result<Sums, St
     let table = Table::RunningSums;
     let mut cursor = Records::real(source).range(table.start(), table.end());
     let mut sums = Sums::new();
-    // No name of a line begins with this byte.
+    // Start after the last line: no key has 0xff after the table's tag.
     let mut bound = vec![table as u8, u8::MAX];
     loop {
         cursor.seek_before(&bound);

@@ -21,8 +21,9 @@ pub(in crate::ledger) fn merge_small_files(db: &DB, files_max: usize) {
     }
 }
 
-/// Returns the most neighbours of one table that fit into one file. A run counts only if it is long
-/// or its result is no longer small, so that data is not rewritten for each new file.
+/// Returns the longest run of small adjacent files of one table that fits into one file. A run
+/// qualifies only if it has many files, or if the merged file would no longer be small. Otherwise
+/// the same data would be rewritten for each new file.
 fn longest_run(files: &[LiveFile]) -> Option<&[LiveFile]> {
     let is_small = |file: &LiveFile| (file.size as u64) < limits::LEDGER_TABLE_BYTES / 4;
     let table = |file: &LiveFile| file.start_key.as_ref().and_then(|key| key.first().copied());

@@ -5,8 +5,9 @@
 //! file that overlaps no stored key goes straight to the last level, where compaction leaves it
 //! alone. That is always so for the audit trail.
 //!
-//! Such a file is therefore compressed here, if the feature level allows it. The others have the
-//! records that are read most, and are compressed when a compaction takes them to the last level.
+//! A file that goes to the last level is therefore compressed here, if the feature level allows
+//! compression. The other files hold the records that are read most often. They are compressed only
+//! when a compaction moves them to the last level.
 
 pub(super) mod merge;
 
@@ -56,8 +57,8 @@ fn spans(file: &LiveFile, key: &[u8]) -> bool {
     (file.start_key.as_deref()..=file.end_key.as_deref()).contains(&Some(key))
 }
 
-/// Returns false, and writes no file, if the tables have no changes. `compresses` decides by the
-/// file's first key.
+/// Returns false, and writes no file, if the tables have no changes. `compresses` is given the
+/// file's first key, and decides whether to compress the file.
 fn write_file(
     path: &Path,
     buffer: &WriteBuffer,
@@ -102,13 +103,15 @@ fn write_file(
     Ok(true)
 }
 
-/// RocksDB drops the file that it writes from the page cache, but its orders are about to be paid.
+/// Reads a new file back into the page cache. RocksDB evicts the file as it writes it, but payments
+/// will soon look up the orders in it.
 fn warm_page_cache(path: &Path) -> std::io::Result<()> {
     let mut file = BufReader::with_capacity(limits::LEDGER_READ_BACK_BYTES, File::open(path)?);
     std::io::copy(&mut file, &mut std::io::sink()).map(drop)
 }
 
-/// Honours RocksDB's write stalls, which it does not apply to ingestion itself.
+/// Waits while RocksDB stalls or throttles writes. RocksDB does not apply these limits to ingested
+/// files.
 fn wait_for_compaction(generation: &Generation, bytes: usize) -> Result<(), StorageError> {
     let mut stats = StoreStats::of(generation)?;
     while stats.is_write_stopped {

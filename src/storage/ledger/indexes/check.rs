@@ -68,7 +68,8 @@ impl fmt::Display for IndexFault {
 
 #[derive(Default)]
 struct Tally {
-    /// The expected entries minus the stored ones, so zero if they are the same.
+    /// The hashes of the expected entries minus the hashes of the stored entries. It is zero if the
+    /// index is correct.
     difference: StateDigest,
     stored_entries: u64,
     expected_entries: u64,
@@ -87,8 +88,8 @@ pub(crate) fn index_faults_of_checkpoint(dir: &Path) -> Result<Vec<IndexFault>, 
     faults_of_database(&open_checkpoint(dir)?)
 }
 
-/// Checks a database that no node has loaded. If an earlier release wrote it last, the indexes
-/// that a load builds are rightly missing or stale.
+/// Checks a database that no node has loaded. If an earlier release wrote it last, the indexes that
+/// are built at start-up may be missing or stale. Those are not reported as faults.
 pub(super) fn faults_of_database(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
     let is_complete = rebuild::is_complete(db, &view::stored_meta(db)?)?;
     Ok(faults(db)?
@@ -166,7 +167,7 @@ mod tests {
             // The books have a check of their own.
             Table::RunningSums,
             Table::Movements,
-            // These are checked with the rows of their accounts.
+            // The pages of orders are checked together with the rows of their accounts.
             Table::OrderPages,
         ]
         .map(|table| table as u8);

@@ -1,7 +1,7 @@
-//! Checks of index rows against the records, which an apply makes before anyone sees its result.
+//! Checks of index rows against the records. An apply runs them before it publishes its result.
 //!
-//! Each runs only after a repeat, a refusal or a surplus payment. Each fails only on a row that a
-//! rebuild corrects, because any other failure would stop every node.
+//! A check runs only after a repeated request, a refusal or a surplus payment. It may fail only on
+//! a row that a rebuild would correct, because any other failure would stop every node.
 
 use stampede_base::planted::{self, DiskBug};
 use stampede_domain::{
@@ -15,7 +15,8 @@ use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view;
 use crate::{StorageError, limits};
 
-/// A drill must be the one to detect a planted bug.
+/// The checks are off for some planted bugs, so that the drill detects the damage before the node
+/// repairs it.
 pub(in crate::ledger) fn is_enabled() -> bool {
     !DiskBug::SkipIndexCheck.is_active() && !planted::disables_repair()
 }
@@ -36,7 +37,8 @@ pub(in crate::ledger) fn found_alias(
     require(payment.is_some_and(|it| it.aliases.contains(&alias.payment_id)), "alias index")
 }
 
-/// Without its alias, a repeat of the order's payment passes for a second one, and is refunded.
+/// Checks that every alias of the payment that paid `order` is indexed. If an alias were lost, a
+/// repeat of that payment would look like a second payment, and would be refunded.
 pub(super) fn unapplied_payment(
     records: &Records<'_, impl ReadSource>,
     order: OrderId,
@@ -61,7 +63,8 @@ pub(in crate::ledger) fn found_stamping(
     require(is_own && has_key, "index of stampings by account")
 }
 
-/// Without its row, a repeat of a stamping uses another stamp, and overwrites the record.
+/// Checks that a stamping that was overwritten has its index row. If the row were lost, a repeated
+/// request would use another stamp and overwrite the first stamping.
 pub(super) fn replaced_stamping(
     records: &Records<'_, impl ReadSource>,
     before: &Stamping,
@@ -72,8 +75,9 @@ pub(super) fn replaced_stamping(
     require(row.is_some(), "index of stampings by account")
 }
 
-/// The oldest stamps are used first, so the newest orders are the likeliest to have some left. The
-/// walk also fails on a page whose row is lost.
+/// Checks an account for which the index shows no unused stamps. Only its newest orders are read,
+/// because the oldest stamps are used first. The check also fails if the account has a page of
+/// orders but has lost its row.
 pub(in crate::ledger) fn empty_balance(
     records: &Records<'_, impl ReadSource>,
     account: &AccountId,

@@ -32,14 +32,16 @@ impl Index {
         Self { is_of_drills, tag: key[if is_of_drills { keys::DRILL_PREFIX_BYTES } else { 0 }] }
     }
 
-    /// Earlier releases do not maintain these (`rebuild`).
+    /// Whether earlier releases do not maintain this index, so that a starting node may have to
+    /// build it (`rebuild`).
     pub(super) const fn is_built_at_start(self) -> bool {
         self.tag >= Table::Accounts as u8
     }
 }
 
-/// Visits the stored key and the value of each index entry that one ledger's records call for. The
-/// entries of a group or an account are plain (`groups`, `accounts::plain`).
+/// Derives the index entries from one ledger's records, and passes each full key and value to
+/// `visit`. Entries are not combined into groups or account rows here (see `groups` and
+/// `accounts::plain`).
 pub(super) fn for_each_entry(
     records: &Records<'_, impl ReadSource>,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>,
@@ -98,7 +100,7 @@ fn of_order(
     )
 }
 
-/// Visits a table in key order. The keys are those within its ledger.
+/// Visits a table in key order. The keys are passed without a drill's prefix.
 pub(in crate::ledger) fn for_each_row(
     records: &Records<'_, impl ReadSource>,
     table: Table,

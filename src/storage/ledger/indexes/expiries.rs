@@ -1,7 +1,8 @@
 //! Count of the real ledger's unpaid orders by expiry, which shows that their index is complete.
 //!
-//! A node that missed an expiry would have other stock than its peers, and give serials to other
-//! orders. The count follows the records, so it reveals a lost row before any order is expired.
+//! If a node missed an expiry, its stock would differ from its peers' stock, and it would give
+//! serials to different orders. The count is updated from the orders themselves, so it reveals a
+//! lost index row before any order is expired.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,8 @@ use crate::ledger::view;
 pub(in crate::ledger) struct Expiries(BTreeMap<LedgerTime, u64>);
 
 impl Expiries {
-    /// Reads the order of each row. The totals show whether those are all unpaid orders.
+    /// Counts the orders that the expiry index lists. Fails if their number differs from the number
+    /// of unpaid orders in the totals.
     pub(in crate::ledger) fn count(
         records: &Records<'_, impl ReadSource>,
     ) -> Result<Self, StorageError> {

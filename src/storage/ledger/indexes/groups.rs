@@ -8,8 +8,9 @@
 //! | 12 | an order | Empty. It may outlive the entries |
 //! | 1b | an account and a document | The first entry, in place of its own key |
 //!
-//! A single record does not determine a head. So `derive` yields *plain* entries, a
-//! rebuild turns those into groups, and a check turns groups back into them.
+//! A head cannot be derived from a single record. So `derive` yields *plain* entries, which have no
+//! heads. A rebuild turns plain entries into groups, and a check turns groups back into plain
+//! entries.
 
 use super::derive::for_each_row;
 use super::rebuild::Writer;

@@ -1,10 +1,10 @@
 //! Secondary indexes by account and by order: their upkeep, their rebuild and their look-ups.
 //!
-//! They derive from the records alone, and the state digest does not cover them. So they exist at
-//! every feature level, also for records that an earlier release wrote (`rebuild`). Their upkeep,
-//! and what a sale or a stamping reads, takes only point look-ups (`accounts`, `groups`).
+//! The indexes derive from the records alone, and the state digest does not cover them. So they
+//! exist at every feature level, even for records that an earlier release wrote (`rebuild`). Sales
+//! and stampings read and update them with point look-ups only (`accounts`, `groups`).
 //!
-//! `check` and `repair` cover these and the indexes that `entry_writer` maintains.
+//! `check` and `repair` cover these indexes, and also the indexes that `entry_writer` maintains.
 
 mod accounts;
 pub(super) mod check;
@@ -39,14 +39,14 @@ use crate::{StorageError, keys};
 /// Updates the indexes with the edits of one entry.
 #[derive(Default)]
 pub(super) struct IndexWriter {
-    /// Each with whether it is new.
+    /// The stampings that the entry wrote. The flag is true for a new stamping.
     stampings: Vec<(Option<DrillId>, Stamping, bool)>,
     /// The orders whose stamps were used, so that their stampings need not decode them again.
     stamped: HashMap<(Option<DrillId>, OrderId), Order>,
     accounts: AccountWriter,
     /// The stampings that were changed, as they were before.
     replaced: Vec<(Option<DrillId>, Stamping)>,
-    /// The orders that a new payment names without issuing them.
+    /// The orders for which a new payment was recorded that issued no stamps.
     unapplied: Vec<(Option<DrillId>, OrderId)>,
 }
 
@@ -83,7 +83,8 @@ impl IndexWriter {
         }
     }
 
-    /// Writes the entries that depend on others. Call it when `store` has all of the edits.
+    /// Writes the index entries that depend on other records. Call it after all edits have been
+    /// written to `store`.
     pub(super) fn finish(mut self, store: &WriteBehind) -> Result<(), StorageError> {
         for (drill, before) in self.replaced {
             cross_check::replaced_stamping(&Records { source: store, drill }, &before)?;
@@ -112,7 +113,8 @@ impl IndexWriter {
     }
 }
 
-/// Reads all that the indexes need for an order that was just placed or issued.
+/// Reads the account's row, which is all that the indexes need for a newly placed or issued order.
+/// The row is then in memory when the entry is written.
 pub(super) fn read_for_sale(
     records: &Records<'_, WriteBehind>,
     order: &Order,

@@ -81,7 +81,8 @@ impl RocksView {
         let mut found =
             if has_unapplied { self.unapplied_payments(id, limit)? } else { Vec::new() };
         if let Some(issue) = order.and_then(Order::issue) {
-            // After a correction, the name is free or belongs to a later payment.
+            // If a correction undid the payment, its name is now unused or belongs to a later
+            // payment. So compare the places too.
             found.extend(
                 self.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place),
             );
@@ -104,7 +105,8 @@ impl RocksView {
         {
             match records.read(key, decode_payment)?.filter(|payment| payment.order == id) {
                 Some(payment) => found.push(payment),
-                // Planted bug 3 forgets payments, which the drill must be the one to detect.
+                // Planted bug 3 forgets payments. Ignore the loss here, so that the drill detects
+                // it.
                 None if Bug::ForgetPaymentsOnRestart.is_active() => {}
                 None => {
                     return Err(corrupt(

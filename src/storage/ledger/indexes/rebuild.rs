@@ -1,15 +1,17 @@
 //! Migration that builds the secondary indexes from the records.
 //!
-//! Earlier releases do not maintain these indexes. So each flush records the log index up to which
-//! they are complete. If that is not the applied index, after an upgrade, a rollback or a snapshot
-//! from such a node, they are cleared and built again. An interrupted build simply runs again.
+//! Earlier releases do not maintain these indexes, so each flush writes a *marker*: the log index
+//! up to which they are complete. After an upgrade, a rollback or a snapshot from an older node,
+//! the marker may differ from the applied index. The indexes are then cleared and built again. An
+//! interrupted build simply runs again.
 //!
-//! Release 0.2.0 does the same with indexes and a marker of its own. The build removes both, so
-//! that release can still open the ledger.
+//! Release 0.2.0 has its own indexes and its own marker. The build removes both. After a rollback,
+//! that release therefore builds its indexes again.
 //!
-//! Release 0.3.0 has the same key for its marker, but not the [`LAYOUT`] in the value, so neither
-//! program trusts the other's. The key must be shared: that release deletes it before it clears
-//! tables 12 and 1b, and a marker elsewhere would outlive an interrupted build of those.
+//! Release 0.3.0 stores its marker under the same key, but without [`LAYOUT`] in the value, so
+//! neither program trusts the other's marker. The key must be the same, because release 0.3.0
+//! deletes it before clearing tables 12 and 1b. A marker under another key would survive if that
+//! release were interrupted, and would declare half-built tables complete.
 
 use rocksdb::DB;
 
@@ -57,7 +59,7 @@ pub(super) fn is_complete(db: &DB, meta: &LedgerMeta) -> Result<bool, StorageErr
     Ok(is_marked && db.find(keys::RELEASED_INDEXED_THROUGH, |_| ())?.is_none())
 }
 
-/// Blocks for a scan of the records if the indexes are incomplete.
+/// Builds the indexes if they are incomplete. That blocks for a scan of all records.
 pub(in crate::ledger) fn complete(
     generation: &Generation,
     meta: &LedgerMeta,
@@ -72,7 +74,7 @@ pub(in crate::ledger) fn complete(
         "indexing the ledger by account and by order"
     );
     let mut writer = Writer::new(generation);
-    // The markers go first, so that no release trusts what a crash leaves.
+    // Delete the markers first, so that no release trusts half-built indexes after a crash.
     [keys::INDEXED_THROUGH, keys::RELEASED_INDEXED_THROUGH]
         .into_iter()
         .try_for_each(|key| writer.delete(key))?;
@@ -123,7 +125,8 @@ pub(super) fn rebuild(
     writer.flush()
 }
 
-/// Writes one ledger's wanted entries. Those of the accounts are sorted in temporary files first.
+/// Writes one ledger's wanted entries. The entries of the index by account are sorted in temporary
+/// files first.
 fn write_entries(
     records: &Records<'_, DB>,
     is_wanted: &impl Fn(Index) -> bool,

@@ -60,7 +60,7 @@ pub(in crate::ledger) fn copy_generation(
 ) -> Result<Generation, StorageError> {
     let number = old.number + 1;
     let dir = Generation::path(ledger_dir, number);
-    // A failed install may have left it.
+    // A failed snapshot install may have left this directory behind.
     remove_dir(&dir)?;
     Checkpoint::new(old)
         .and_then(|it| it.create_checkpoint(scratch))

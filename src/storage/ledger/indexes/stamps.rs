@@ -1,7 +1,8 @@
 //! Pages of the stamps that an account has used.
 //!
-//! No index has them in the order of time. The whole list follows the account's orders, and sorts
-//! the stampings of one order at a time. A filter reads the index of stampings by account.
+//! No index lists the stamps by time. An unfiltered list therefore walks the account's orders, and
+//! sorts the stampings of one order at a time. A filtered list reads the index of stampings by
+//! account.
 
 use std::cmp::Reverse;
 
@@ -30,10 +31,10 @@ pub struct UsedStamp {
 /// A stamp's position in a list. It is the same on every node, and never changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StampCursor {
-    /// Where its order was placed. A filtered list ignores this.
+    /// The position of the command that placed the stamp's order. A filtered list ignores it.
     pub order: Place,
     pub stamping: Place,
-    /// How many of the stamping's serials come before it.
+    /// How many of the stamping's serials come before this stamp.
     pub serial: usize,
 }
 
@@ -54,8 +55,8 @@ pub struct StampQuery {
 }
 
 impl RocksView {
-    /// Returns a page of an account's used stamps. It reads up to
-    /// [`limits::LIST_RECORDS_EXAMINED_MAX`] records, and then only the rest of one order.
+    /// Returns a page of an account's used stamps. After reading
+    /// [`limits::LIST_RECORDS_EXAMINED_MAX`] records, it finishes the current order and stops.
     pub fn stamps_page(&self, query: &StampQuery) -> Result<StampPage, StorageError> {
         match query.reference.map(DocumentRef::index_key).or(query.document) {
             Some(key) => self.stamps_under(key, query),
@@ -63,13 +64,15 @@ impl RocksView {
         }
     }
 
-    /// The newest order first, and its newest stamping first.
+    /// Lists the stamps by order, newest order first. Within an order, the newest stamping comes
+    /// first.
     fn stamps_by_order(&self, query: &StampQuery) -> Result<StampPage, StorageError> {
         let account = &query.account;
         let from = query.from;
         let index = AccountIndex::new(&self.records(), account);
         let mut orders = index.newest_orders(from.map(|from| from.order))?;
-        // A receipt can add a stamping that its order does not count.
+        // After a restore, even an order that counts no used stamps may have a stamping, which a
+        // recovery receipt added.
         let is_restored = self.totals()?.recovery.has_begun();
         let mut page = StampPage::default();
         let mut examined = 0;
@@ -109,7 +112,8 @@ impl RocksView {
         key: DocumentDigest,
         query: &StampQuery,
     ) -> Result<StampPage, StorageError> {
-        // A page that starts within the first stamping starts at the head.
+        // The first stamping is stored as the group's head, whose key has no place. A page that
+        // continues that stamping must therefore start at the head.
         let head = Key::account_stamping(&query.account, key, None);
         let first = self.records().read(head, |value| {
             keys::decode_place(value.get(..keys::PLACE_BYTES).unwrap_or_default())
@@ -120,7 +124,8 @@ impl RocksView {
         let mut cursor = self.records().range(start, end);
         let mut page = StampPage::default();
         cursor.seek_to_first();
-        // Only a reference's other documents are skipped, and each of those needs a restore.
+        // This loop needs no limit on the rows that it skips. It skips only other documents with
+        // the same reference, and only a restore can create those.
         while page.next.is_none()
             && let Some(value) = cursor.value()
         {

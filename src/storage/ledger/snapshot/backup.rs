@@ -61,7 +61,8 @@ impl TableHashes {
     }
 }
 
-/// A checkpoint that was deleted fails its backup, but must not stop the node.
+/// Reports a missing file as a lost copy. A deleted checkpoint then fails the backup, but does not
+/// stop the node.
 fn lost_if_deleted(error: StorageError) -> StorageError {
     if is_missing_file(&error) {
         corrupt(LOST_COPY, format_args!("it was deleted, so take the backup again: {error}"))

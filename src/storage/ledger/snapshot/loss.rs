@@ -1,7 +1,8 @@
 //! Loss of a snapshot: damage that leaves the live ledger intact.
 //!
-//! A lost snapshot is never read again. It stays the newest until the ledger's thread has built
-//! another, because consensus stops if it finds none for a purged log.
+//! A lost snapshot is never read again. It still counts as the newest snapshot until the ledger's
+//! thread has built a replacement, because consensus stops if the log is purged and there is no
+//! snapshot.
 
 use std::fs::{self, Metadata};
 use std::io::ErrorKind;
@@ -68,7 +69,8 @@ pub(super) fn find_file(path: &Path) -> Result<Option<Metadata>, StorageError> {
     }
 }
 
-/// RocksDB reports a missing file only as text, which is the C library's for `ENOENT`.
+/// Matches the C library's message for `ENOENT`, because RocksDB reports a missing file only as
+/// text.
 pub(crate) fn is_missing_file(error: &StorageError) -> bool {
     error.to_string().contains("No such file or directory")
 }

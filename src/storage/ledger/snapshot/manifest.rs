@@ -1,7 +1,8 @@
 //! Stored form of a snapshot's manifest.
 //!
-//! A checksum comes first, so that a damaged hash is not taken for a damaged table of the ledger.
-//! It is encoded as a protobuf field, which earlier releases skip. Their manifests have none.
+//! The manifest starts with a checksum, so that a damaged hash in the manifest is not mistaken for
+//! a damaged table of the ledger. The checksum is encoded as a protobuf field that earlier releases
+//! skip. The manifests that those releases wrote have no checksum.
 
 use std::fs;
 use std::path::Path;
@@ -16,9 +17,9 @@ use crate::files::{io, read_file, replace_file};
 use crate::format::FORMAT_VERSION_READ_MIN;
 use crate::proto::SnapshotManifest;
 
-/// Field 15, of four bytes: the CRC-32C of all that follows.
+/// The protobuf tag of field 15, whose four bytes are the CRC-32C of the rest of the file.
 const CHECKSUM_TAG: u8 = 0x7d;
-/// Field 1, with which a manifest without a checksum begins.
+/// The protobuf tag of field 1. A manifest without a checksum begins with this byte.
 const FORMAT_TAG: u8 = 0x08;
 const WHAT: &str = "snapshot manifest";
 
@@ -56,7 +57,8 @@ fn decode(bytes: &[u8]) -> Result<SnapshotManifest, StorageError> {
         return Err(corrupt(WHAT, "it fails its checksum"));
     }
     let manifest = SnapshotManifest::decode(bytes).map_err(|error| corrupt(WHAT, error))?;
-    // RocksDB's own manifest is listed after all tables.
+    // RocksDB's own `MANIFEST-` file is listed after all tables, so a list that has it has lost no
+    // table to truncation.
     let is_whole = manifest.files.iter().any(|file| file.name.starts_with("MANIFEST-"));
     if !is_whole || manifest.format_version < FORMAT_VERSION_READ_MIN {
         return Err(corrupt(WHAT, "it is incomplete"));

@@ -77,9 +77,10 @@ struct Shared {
     meta: LedgerMeta,
     /// The directory is deleted when the last clone is dropped.
     retired: AtomicBool,
-    /// Its files were compared with the manifest.
+    /// Whether the snapshot's files have been compared with the manifest.
     files_verified: AtomicBool,
-    /// Set once its records were compared with its digest and indexes. Locked meanwhile.
+    /// The faulty indexes, or `None` until the snapshot's records have been checked. The lock is
+    /// held during the check, so that callers share one scan.
     index_faults: Mutex<Option<Vec<IndexFault>>>,
     condition: Arc<Condition>,
 }
@@ -345,7 +346,8 @@ impl Snapshots {
         lock(&self.kept).last().is_some_and(RocksSnapshot::is_lost)
     }
 
-    /// Has the newest snapshot replaced. No transfer begins with an older one.
+    /// Marks the newest snapshot as lost, so that the ledger builds a replacement. Older snapshots
+    /// do not matter, because a transfer always starts with the newest.
     pub(super) fn discard_newest(&self, cause: &str) {
         if let Some(newest) = self.newest() {
             newest.lose(cause);
@@ -361,7 +363,8 @@ impl Snapshots {
         }
     }
 
-    /// Allows another attempt after a build whose files were deleted under it.
+    /// Decides whether to retry a failed build. It returns `Ok` if the build's files were deleted
+    /// while it ran, and attempts remain.
     pub(super) fn check_retry(error: StorageError, failures: u32) -> Result<(), StorageError> {
         if !is_missing_file(&error) || failures >= limits::SNAPSHOT_BUILD_ATTEMPTS {
             return Err(error);
@@ -412,11 +415,13 @@ impl Snapshots {
         manifest::write(building, &manifest)?;
         crash_point::reach("snapshot.build.before_rename");
         if self.newest().is_some_and(|newest| sort_key(newest.meta()) > sort_key(&meta)) {
-            // It is outdated already, and a retired snapshot may still have its final name.
+            // A newer snapshot exists, so this one keeps its temporary name. A retired snapshot may
+            // still occupy the final name.
             return RocksSnapshot::new(building.to_owned(), manifest, true, &self.ledger);
         }
         if let Some(lost) = self.find(&name_of(&meta)) {
-            // Its handles get an unused path, so that the last one does not delete the new files.
+            // Point the lost snapshot at an unused path. Otherwise dropping its last handle would
+            // delete the new snapshot, which takes the same name.
             let mut dir = lock(&lost.shared.dir);
             remove(&dir);
             *dir = self.building_path();

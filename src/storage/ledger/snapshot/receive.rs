@@ -134,7 +134,7 @@ impl SnapshotReceiver {
 
 struct Transfer {
     snapshot: RocksSnapshot,
-    /// The next byte belongs to the first of these.
+    /// The files that have yet to arrive. The next byte belongs to the first file.
     missing: VecDeque<SnapshotFile>,
     open: Option<IncomingFile>,
     /// `None` if the sender cannot resume.

@@ -23,7 +23,7 @@ pub(super) const RECEIVED_TABLES: &str = "incoming-tables";
 
 pub(super) struct ReceivedTables {
     dir: PathBuf,
-    /// Also held while the directory changes, but never while a file is read.
+    /// This lock is also held while the directory changes, but never while a file is read.
     state: Mutex<State>,
 }
 
@@ -104,7 +104,7 @@ impl ReceivedTables {
         Ok(false)
     }
 
-    /// Removes all other tables, so that the cache never outgrows one snapshot.
+    /// Removes every table that is not in `keys`, so that the cache never outgrows one snapshot.
     fn retain(&self, keys: &HashSet<String>) -> Result<(), StorageError> {
         let mut state = self.state.lock();
         state.verified.retain(|key| keys.contains(key));
@@ -124,7 +124,8 @@ impl ReceivedTables {
         }
     }
 
-    /// A transfer is never resumed if the next leader has a log that reaches further back.
+    /// Clears a cache that has been unused for too long. A transfer may never resume, for example
+    /// if the next leader can send log entries instead.
     pub(super) fn clear_if_abandoned(&self, now: Instant) {
         let unused_for = now.saturating_duration_since(self.state.lock().used_at);
         if unused_for > limits::SNAPSHOT_RESUME_TIMEOUT {

@@ -62,7 +62,8 @@ impl Scrubber {
         now: Instant,
     ) -> Result<(), StorageError> {
         snapshot.shared.condition.check()?;
-        // Every step looks, so that a deleted snapshot is back before a follower needs it.
+        // Look for the manifest in every step, so that a deleted snapshot is replaced before a
+        // follower needs it.
         if find_file(&snapshot.dir().join(MANIFEST))?.is_none_or(|found| found.len() == 0) {
             return Err(snapshot.lose("its manifest is missing or empty"));
         }

@@ -56,7 +56,8 @@ impl RocksSnapshot {
         let Some(fault) = faults.first() else { return Ok(()) };
         let condition = &self.shared.condition;
         condition.check()?;
-        // The snapshot has its indexes from the ledger, so the next one would be faulty too.
+        // The snapshot's indexes are a copy of the ledger's indexes. Without a rebuild, the next
+        // snapshot would be faulty too.
         condition.ledger.requests.request_rebuild();
         Err(self.lose(&fault.to_string()))
     }
@@ -68,7 +69,8 @@ impl RocksSnapshot {
         }
         let scanned = self.scan_records();
         if scanned.is_err() {
-            // RocksDB also calls it corruption if the files were deleted meanwhile.
+            // RocksDB also reports corruption if the files were deleted during the scan. Verifying
+            // the files distinguishes a lost snapshot from a corrupt ledger.
             self.verify_files()?;
         }
         Ok(known.insert(scanned?).clone())
@@ -120,7 +122,8 @@ impl VerifyingReader {
         let what = format!("{} of snapshot {}", expected.name, snapshot.name());
         let condition = Arc::clone(&snapshot.shared.condition);
         let opened = File::open(snapshot.dir().join(&expected.name));
-        // After the open, because the replacement of a lost snapshot may have taken its path.
+        // Check for a loss only after opening the file, because the replacement of a lost snapshot
+        // may have taken over the path.
         condition.check()?;
         let file = opened.map_err(|error| match error.kind() {
             ErrorKind::NotFound => condition.lose(format!("{what} is missing")),
@@ -158,7 +161,8 @@ impl VerifyingReader {
     }
 
     fn damaged(&self, cause: &str) -> StorageError {
-        // RocksDB may link its options file too, but never reads it.
+        // Only a shared table can damage the live ledger. The options file may be a hard link too,
+        // but RocksDB never reads it.
         let is_live = if is_table(&self.expected) {
             self.condition.ledger.links_to(&self.expected.name, &self.metadata)
         } else {

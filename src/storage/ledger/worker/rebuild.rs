@@ -30,7 +30,7 @@ use crate::{CommittedEntry, StorageError, limits};
 #[derive(Default)]
 pub(super) struct Upkeep {
     pub(super) scrub: Option<IndexScrub>,
-    /// When a check last held up the applies and found nothing.
+    /// When a rebuild last delayed the applies without finding a fault.
     false_alarm_at: Option<Instant>,
     /// The thread that builds a snapshot in place of a lost one.
     replacing: Option<JoinHandle<Result<(), StorageError>>>,
@@ -40,7 +40,8 @@ pub(super) struct Upkeep {
 
 impl Drop for Upkeep {
     fn drop(&mut self) {
-        // A closed ledger must write nothing. If the build fails, the next start makes up for it.
+        // Wait for the snapshot build, because nothing may be written after the ledger closes. If
+        // the build fails, the next start builds the snapshot.
         let _ = self.replacing.take().map(JoinHandle::join);
     }
 }
@@ -93,7 +94,8 @@ impl Faults {
     }
 }
 
-/// Loads the current generation, after a rebuild if a faulty row prevents that.
+/// Loads the current generation. If a faulty row makes the load fail, rebuilds the derived data and
+/// loads the result.
 pub(super) fn load_or_rebuild(
     generation: Generation,
     ledger_dir: &Path,
@@ -109,7 +111,7 @@ pub(super) fn load_or_rebuild(
     Faults::find(&old)?.replace(&old, ledger_dir, snapshots)
 }
 
-/// Turns a fault that has outlived a rebuild into one that stops the node.
+/// Turns the error of a row that is still faulty after a rebuild into an error that stops the node.
 fn beyond_repair(error: StorageError) -> StorageError {
     if is_faulty_row(&error) {
         corrupt("the ledger", format_args!("a rebuild does not help: {error}"))
@@ -128,7 +130,8 @@ impl Worker {
             return applied;
         }
         self.roll_back()?;
-        // One at a time, because an earlier one of these entries may have written the faulty row.
+        // Apply the entries one at a time. One of them may have written the faulty row, and a
+        // rebuild can correct that row only after its entry is applied.
         let mut replies = Vec::with_capacity(entries.len());
         for entry in entries.chunks(1) {
             replies.extend(self.run_or_rebuild(|worker| worker.apply(entry))?);
@@ -177,11 +180,13 @@ impl Worker {
                 faults.replace(self.store.generation(), &self.ledger_dir, &self.snapshots)?;
             self.switch_to(loaded);
         }
-        // No decision depends on the books, so the node goes on, and its reports show the fault.
+        // The books may be faulty even after a rebuild. No command depends on them, so the node
+        // keeps running, and its reports show the fault.
         if faults.in_books && books::check::are_faulty_in(self.store.generation())? {
             self.requests.give_up_books();
         }
-        // Readers of the old state have repeated the request meanwhile.
+        // Clear the request last, because readers of the old state may have repeated it during the
+        // rebuild.
         self.requests.clear_rebuild();
         Ok(())
     }

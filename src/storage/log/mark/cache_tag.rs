@@ -1,4 +1,4 @@
-//! Tag that binds the mark's file to the page cache through which it is written.
+//! Tag that shows whether the log mark's file may have lost unsynced writes from the page cache.
 //!
 //! A file whose tag is valid has every write that was made to it, synced or not. The tag is a hash
 //! of the boot, the mount and the file's identity, so it does not survive a reboot, a new mount or
@@ -14,7 +14,8 @@ use super::FILE_BYTES;
 
 const OFFSET: usize = FILE_BYTES - blake3::OUT_LEN;
 
-/// Tags a file whose mark takes `used_bytes`. A mark that grows over the tag invalidates it.
+/// Writes the tag to a file whose log mark occupies `used_bytes`. If the log mark later grows into
+/// the tag's bytes, the tag becomes invalid.
 pub(super) fn write(file: &File, used_bytes: usize) -> io::Result<()> {
     match current(file) {
         Some(tag) if used_bytes <= OFFSET => file.write_all_at(tag.as_bytes(), OFFSET as u64),
@@ -33,9 +34,9 @@ pub(super) fn is_valid(file: &File) -> io::Result<bool> {
     Ok(true)
 }
 
-/// Invalidates the tag after a failed write-back, and returns the error to report. The kernel may
-/// drop the page and read an older one, which has the same tag. So this changes the file's length,
-/// which is not stored in that page.
+/// Invalidates the tag after a failed write-back, and returns the error to report. Overwriting the
+/// tag would not be enough: the kernel may drop the page, and read an older version with a valid
+/// tag from disk. So this function changes the file's length, which is not stored in that page.
 pub(super) fn revoke(file: &File, failure: io::Error) -> io::Error {
     match file.metadata().and_then(|metadata| file.set_len(metadata.len() + 1)) {
         Ok(()) => failure,
@@ -52,11 +53,12 @@ fn check_write_back(file: &File) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns `None` if any part is unknown. The mark is then a lower bound, which is always safe.
+/// Computes the tag that `file` should have now. Returns `None` if any input is unavailable. The
+/// log mark is then treated only as a lower bound, which is always safe.
 pub(super) fn current(file: &File) -> Option<blake3::Hash> {
     let metadata = file.metadata().ok().filter(|metadata| metadata.len() == FILE_BYTES as u64)?;
     let boot_id = fs::read("/proc/sys/kernel/random/boot_id").ok().filter(|id| !id.is_empty())?;
-    // Inode numbers are reused.
+    // Inode numbers are reused, so the file's identity includes its creation time.
     let created = metadata.created().ok()?.duration_since(UNIX_EPOCH).ok()?;
     let mut hasher = blake3::Hasher::new();
     hasher.update(&boot_id);
@@ -67,9 +69,9 @@ pub(super) fn current(file: &File) -> Option<blake3::Hash> {
     Some(hasher.finalize())
 }
 
-/// A number that changes whenever the file system is read from its device again. ext4 and XFS then
-/// create a new folder in sysfs. A mount id would also change with each container and each start
-/// under systemd.
+/// Returns a number that changes whenever the file system is mounted afresh from its device. It is
+/// the inode of the sysfs folder that ext4 and XFS create at that moment. A mount id would change
+/// too often: with each container, and with each start under systemd.
 fn mount_number(file: &File) -> Option<u64> {
     let device = rustix::fs::fstat(file).ok()?.st_dev;
     let major = rustix::fs::major(device);

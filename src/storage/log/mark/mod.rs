@@ -1,12 +1,12 @@
-//! The log's mark: a lower bound of its last entry and term, in a file of its own.
+//! The log mark: a lower bound of the log's last entry and term, kept in a separate file.
 //!
 //! A log that was truncated or zeroed looks intact, but ends before its mark. The file is
-//! overwritten in the page cache after each sync of the log, and a thread syncs it later. So no
-//! commit waits for the disk on its account, and it lags only if the page cache is lost. The
-//! file's [`cache_tag`] tells whether that may have happened.
+//! overwritten in the page cache after each sync of the log, and a thread syncs it later. So the
+//! mark adds no disk wait to a commit, and it falls behind the log only if the page cache is lost.
+//! The file's [`cache_tag`] tells whether that may have happened.
 //!
-//! The mark also has the commit position, so that the log needs no unsynced writes, and what this
-//! node knows of the other members' disks.
+//! The file also holds the commit position, so that the log needs no unsynced writes. Finally, it
+//! holds the membership records, which say what this node knows of the other members' disks.
 
 mod cache_tag;
 
@@ -63,8 +63,9 @@ impl LogPosition {
 }
 
 impl LogMark {
-    /// Whether the mark has the last entry and the term of `log`. The mark is written between any
-    /// two writes of the log, so one that is behind the write before a bad tail is out of date.
+    /// Whether the mark has exactly the last entry and the term of `log`. The mark is updated after
+    /// each write to the log, before the next write starts. So if a bad tail follows `log`, a mark
+    /// that is behind `log` must have lost updates.
     pub fn ends_with(&self, log: &LogState) -> bool {
         self.synced == log.last && self.term == log.vote.map_or(0, |vote| vote.term)
     }
@@ -89,9 +90,10 @@ impl LogMark {
         }
     }
 
-    /// The mark of an intact log in this state.
+    /// Returns the mark that an intact log in the state `log` would have.
     pub(crate) fn moved_to(self, log: &LogState) -> Self {
-        // After a loss, the entry at the commit position may be one that was replaced.
+        // If the log has lost data, drop the mark's commit position. The log may now have an older
+        // entry at that index, which a leader had since replaced.
         let committed = self.committed.filter(|_| self.missing_from(log).is_none());
         let committed = [committed, log.committed].into_iter().flatten().max_by_key(|at| at.index);
         let term = log.vote.map_or(0, |vote| vote.term);
@@ -99,7 +101,7 @@ impl LogMark {
     }
 }
 
-/// The mark of an open log. A log that is opened offline keeps it in memory only.
+/// The mark of an open log. A log that is opened offline keeps its mark in memory only.
 pub(super) struct OpenLogMark {
     /// Never locked during I/O, because consensus locks it too.
     value: Mutex<LogMark>,
@@ -108,7 +110,7 @@ pub(super) struct OpenLogMark {
 
 struct MarkFile {
     file: File,
-    /// The value that was written last, and whether it is synced. Locked during a write.
+    /// The last write to the file. The lock is held during each write.
     written: Mutex<(LogMark, bool)>,
     /// A failure in the background, which the next write reports.
     failure: OnceLock<StorageError>,

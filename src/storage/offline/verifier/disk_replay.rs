@@ -1,8 +1,9 @@
 //! Replay of audit records into a ledger on disk, a page at a time. One page is applied while the
 //! caller reads and decodes the next.
 //!
-//! Each replayed entry writes its audit record again. The hash of the last one equals that of its
-//! source only if all records so far are equal, so one comparison verifies a whole page.
+//! Each replayed entry produces its audit record again. The records form a hash chain, so the last
+//! hash matches the original only if all records so far match. One comparison therefore verifies a
+//! whole page.
 
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
@@ -51,7 +52,8 @@ impl DiskReplay {
         Self::open(dir)
     }
 
-    /// Queues the next record. An error may be that of an earlier one.
+    /// Queues the next record. Records are replayed in the background, so an error may concern an
+    /// earlier record.
     pub(super) fn feed(&mut self, record: &AuditRecord, bytes: &[u8]) -> Result<(), VerifyError> {
         let entry = record.entry();
         let raises_level = matches!(&entry.body, EntryBody::Commands(batch) if matches!(batch.cluster, Some(ClusterCommand::RaiseLevel { .. })));
@@ -59,7 +61,8 @@ impl DiskReplay {
         self.page.records.push(bytes.to_vec());
         self.page.size_bytes += bytes.len();
         if raises_level {
-            // The records after it may follow rules that this program lacks.
+            // Check the new feature level now, because later records may follow rules that this
+            // program lacks.
             self.flush()
         } else if self.page.size_bytes >= limits::VERIFY_PAGE_BYTES {
             self.submit()
@@ -92,7 +95,7 @@ impl DiskReplay {
             .map_or(Ok(()), |page| page.join().unwrap_or_else(|panic| resume_unwind(panic)))
     }
 
-    /// Checks the invariants, and that the records which they read are those of the state digest.
+    /// Checks the invariants. It also checks that the stored records match the state digest.
     pub(super) fn violations(&self) -> Result<Vec<Violation>, StorageError> {
         let scan = self.ledger.scan();
         thread::scope(|scope| {

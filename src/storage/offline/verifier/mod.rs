@@ -3,7 +3,8 @@
 //!
 //! A replay can resume, because its audit head is the hash of records that the rules produced. A
 //! history that has the same hash at that index therefore replays correctly up to it, however the
-//! earlier run ended. No verdict is reused: each run checks the invariants on the whole ledger.
+//! earlier run ended. No verification result is reused: each run checks the invariants on the whole
+//! ledger.
 
 mod disk_replay;
 pub(super) mod failure;
@@ -73,7 +74,7 @@ pub struct Verifier {
     store: Store,
     state_dir: Option<StateDir>,
     _scratch: Option<ScratchDir>,
-    /// Heads from the state folder that the history has yet to show.
+    /// Audit heads from the state folder that the history must contain, and has not reached yet.
     expected: Vec<Head>,
     resumed_after: Option<u64>,
     chain: Chain,
@@ -185,7 +186,7 @@ impl Verifier {
             .chain
             .follow(bytes)
             .map_err(|error| VerifyError::Record { index, cause: error.into() })?;
-        // With `<=`, a history that starts after a head fails too.
+        // Compare with `<=`, so that a history that starts after an expected head also fails.
         for Head { index, hash } in
             self.expected.extract_if(.., |head| head.index <= record.position.index)
         {
@@ -249,8 +250,9 @@ impl Verifier {
         Ok(())
     }
 
-    /// Ends a run that failed. If it added to the replay in a state folder, the replay is removed,
-    /// or it would contradict the true history. The verified head stays.
+    /// Ends a run that failed. If the run added records to the replay in a state folder, the replay
+    /// is removed, because those records could contradict the true history. The verified head
+    /// stays.
     ///
     /// # Errors
     /// The state folder could not be written.

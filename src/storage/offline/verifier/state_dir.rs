@@ -85,7 +85,8 @@ impl StateDir {
         replace_file(&self.path, VERIFIED, format!("{index} {hash}\n").as_bytes(), || ())
     }
 
-    /// The replay must be closed. It is renamed first, so that a kill leaves no part of it in use.
+    /// Removes the replay, which must be closed. Its folder is renamed first, so that a crash
+    /// cannot leave a partly deleted replay for the next run.
     pub(super) fn discard_replay(&self) -> Result<(), StorageError> {
         fs::rename(self.replay_dir(), self.path.join(DISCARDED))
             .map_err(io("rename a directory"))?;

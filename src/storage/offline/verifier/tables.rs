@@ -148,7 +148,8 @@ impl Tables for DiskTables<'_> {
             self.for_each(Table::Payments, |_, value| {
                 let payment = decode_payment(value)?;
                 let id = payment.name.payment_id.as_str().as_bytes();
-                // No name has a space, so it keeps a key from being the prefix of another.
+                // End the key with a space, which no name contains, so that no sort key is a prefix
+                // of another.
                 payment
                     .alias_names()
                     .try_for_each(|alias| insert(format!("{alias} ").into_bytes(), id))
@@ -198,7 +199,8 @@ impl Tables for DiskTables<'_> {
                 let order = decode_order(value)?;
                 order.quota_holders().filter(|_| order.is_awaiting_payment()).try_for_each(
                     |holder| {
-                        // No name has a space, so it keeps a key from being the prefix of another.
+                        // End the key with a space, which no name contains, so that no sort key is
+                        // a prefix of another.
                         let key = [&Key::quota(&holder)[..], b" "].concat();
                         insert(
                             key,

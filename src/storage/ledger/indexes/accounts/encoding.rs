@@ -7,8 +7,10 @@
 //! entry   issued position order id(16) code(3) stamps
 //! ```
 //!
-//! Numbers are varints, and a place is two of them. A part in `[]` follows a 1, or is replaced by
-//! a 0. An entry whose order is in its row's page has the position there, from 1, and no order id.
+//! Numbers are varints, and a place is two varints. A part in `[]` is optional: it is preceded by
+//! the byte 1 if present, and replaced by the byte 0 if absent. If an entry's order is also in the
+//! row's page, `position` is the order's position in that page, counted from 1, and the order id is
+//! omitted. Otherwise `position` is 0.
 
 use prost::encoding::{decode_varint, encode_varint};
 use stampede_domain::{OrderId, Place, SeriesCode};
@@ -16,11 +18,11 @@ use stampede_domain::{OrderId, Place, SeriesCode};
 use super::{Ends, Link, OrderPage, Placed, Row, Unused, broken};
 use crate::StorageError;
 
-/// Enough for any link, and so for any entry.
+/// A capacity that fits any encoded link. It also fits any entry, because a link contains an entry.
 const LINK_BYTES: usize = 72;
 
 impl Row {
-    /// Replaces the contents of `value`.
+    /// Encodes the row into `value`, replacing its contents.
     pub(super) fn encode_into(&self, value: &mut Vec<u8>) {
         value.clear();
         put_page(value, &self.placed);
@@ -85,7 +87,7 @@ impl Link {
         value
     }
 
-    /// A link that points the wrong way is malformed, so every walk ends.
+    /// Rejects a link whose neighbours are out of order, so that following links can never loop.
     pub(super) fn decode(value: &[u8]) -> Result<Self, StorageError> {
         read_whole(value, |input| {
             let previous = input.optional_place()?;
@@ -151,7 +153,7 @@ fn read_whole<T>(
     decoded.filter(|_| input.0.is_empty()).ok_or_else(|| broken("a value is malformed"))
 }
 
-/// The unread part of a value. A method returns `None` if that is malformed.
+/// The unread part of a value. Each method returns `None` if the bytes are malformed.
 struct Input<'a>(&'a [u8]);
 
 impl Input<'_> {

@@ -1,15 +1,16 @@
-//! Index of each account's orders: a list of all in the order of their placing, and a queue of
-//! those with unused stamps in the order of their issue.
+//! Index of each account's orders. It has two parts. The *list* has all orders, sorted by when they
+//! were placed. The *queue* has the orders with unused stamps, sorted by when they were issued.
 //!
 //! One row for each account has the newest part of both, so a sale reads no other key. Older
 //! parts move out of the row, which bounds its size:
 //!
-//! - The list moves to pages, which never change. The first order gets a page at once, as the
-//!   evidence that tells a lost row from an account without orders.
+//! - The list moves to pages, which never change. An account's first order gets a page at once. If
+//!   the row is lost, that page proves that the account has orders.
 //! - The queue moves to a doubly linked list with one key for each order, because a stamping or a
 //!   void may name any order. A range read would have to visit every level-0 file.
 //!
-//! Replicas may split a queue at different points, but they read the same from it.
+//! Replicas may divide a queue differently between the row and the linked list, but reads return
+//! the same entries on all of them.
 
 mod encoding;
 pub(super) mod plain;
@@ -61,11 +62,13 @@ impl Unused {
     }
 }
 
-/// The default is the row of an account without orders, which is not stored.
+/// The newest part of an account's list and queue. An account without orders has the default row,
+/// which is not stored.
 #[derive(Default)]
 struct Row {
     placed: OrderPage,
-    /// The ends of the linked part of the queue. While there is one, `unused` has one entry.
+    /// The ends of the linked part of the queue. Whenever this is set, `unused` has exactly one
+    /// entry.
     linked: Option<Ends>,
     /// The rest of the queue, oldest first.
     unused: Vec<Unused>,
@@ -73,7 +76,7 @@ struct Row {
 
 #[derive(Default)]
 struct OrderPage {
-    /// The place of the account's last order before these.
+    /// The place of the account's last order before this page.
     previous: Option<Place>,
     /// Oldest first.
     orders: Vec<Placed>,
@@ -95,7 +98,8 @@ struct Ends {
 #[derive(Clone, Copy)]
 struct Link {
     previous: Option<Place>,
-    /// The last link names the row's entry, so it need not change when that moves out.
+    /// The place of the next entry. The last link points to the entry in the row, so it needs no
+    /// update when that entry becomes a link too.
     next: Place,
     entry: Unused,
 }

@@ -1,7 +1,9 @@
-//! Plain entries of the index by account, each of which a single order determines.
+//! Plain entries of the index by account. A plain entry is derived from a single order, whereas a
+//! stored row combines many orders.
 //!
-//! They are never stored. A rebuild sorts them and forms rows, and a check turns rows back into
-//! them. The key is that of the account's row, then a kind and a place.
+//! Plain entries are never stored in the ledger. A rebuild sorts them and combines them into rows,
+//! and a check splits rows back into plain entries. A plain entry's key is the key of the account's
+//! row, followed by a kind and a place.
 
 use stampede_domain::{AccountId, Order, Place};
 
@@ -31,7 +33,7 @@ pub(in crate::ledger::indexes) fn entries(order: &Order) -> impl Iterator<Item =
 }
 
 impl Entry {
-    /// Passes its key and its value to `visit`.
+    /// Passes the entry's encoded key and value to `visit`.
     pub(in crate::ledger::indexes) fn encode<T>(
         self,
         account: &AccountId,
@@ -80,8 +82,9 @@ pub(in crate::ledger::indexes) fn form(
     Ok(())
 }
 
-/// Visits the plain entries that one ledger stores, and any malformed row as it is. Returns
-/// whether they are all in order, and can be reached from their accounts' rows.
+/// Splits one ledger's stored index into plain entries, and passes each to `visit`. A malformed row
+/// is passed on unchanged. Returns whether all entries are correctly sorted and reachable from
+/// their accounts' rows.
 pub(in crate::ledger::indexes) fn check(
     records: &Records<'_, impl ReadSource>,
     visit: impl FnMut(Vec<u8>, &[u8]),
@@ -101,8 +104,9 @@ pub(in crate::ledger::indexes) fn check(
 
 struct Check<V> {
     visit: V,
-    /// Each reference is added at its source and removed at its target. They all point one way,
-    /// so a sum of zero leaves each account one chain of pages and one of links.
+    /// A sum of hashes of the references between rows, pages and links. Each reference is added at
+    /// its source and subtracted at its target. References cannot form a cycle, so a sum of zero
+    /// proves that each account has one chain of pages and one chain of links.
     references: StateDigest,
     is_sound: bool,
 }

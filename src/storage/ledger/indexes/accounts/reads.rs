@@ -35,8 +35,8 @@ impl<'a, S: ReadSource> AccountIndex<'a, S> {
         self.find_link(issued)?.ok_or_else(|| broken("an order with unused stamps is missing"))
     }
 
-    /// Returns the entries of the queue that were issued after `after`, oldest first. The first
-    /// comes quickly if `after` is `None`, or the place of an entry.
+    /// Returns the entries of the queue that were issued after `after`, oldest first. If `after` is
+    /// not the place of an entry, this may have to walk the queue from its start.
     pub(in crate::ledger) fn unused_after(
         &self,
         after: Option<Place>,

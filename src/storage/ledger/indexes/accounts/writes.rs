@@ -24,7 +24,8 @@ pub(super) enum Event {
 }
 
 impl Event {
-    /// A receipt places and issues an order at the same place.
+    /// Sorts by place, and then puts placing before issuing. The tie arises when a recovery receipt
+    /// places and issues an order in one command.
     const fn sort_key(&self) -> (Place, bool) {
         match self {
             Self::Placed(placed) => (placed.place, false),
@@ -33,7 +34,7 @@ impl Event {
     }
 }
 
-/// An account, with the drill whose ledger has it.
+/// An account, and the drill that it belongs to. The drill is `None` for the real ledger.
 type Owner = (Option<DrillId>, AccountId);
 
 /// The changes of one log entry, in any order.
@@ -62,7 +63,8 @@ impl AccountWriter {
         }
     }
 
-    /// `source` must read from `buffer`.
+    /// Writes the collected changes to `buffer`. Reads from `source` must see the writes to
+    /// `buffer`.
     pub(in crate::ledger::indexes) fn finish(
         mut self,
         source: &impl ReadSource,
@@ -71,7 +73,7 @@ impl AccountWriter {
         self.events.sort_unstable_by(|(owner, event), (other_owner, other)| {
             owner.cmp(other_owner).then_with(|| event.sort_key().cmp(&other.sort_key()))
         });
-        // All accounts share this memory.
+        // Reuse these allocations for all accounts.
         let mut row = Row::default();
         let mut value = Vec::new();
         for events in self.events.chunk_by(|(owner, _), (next, _)| owner == next) {
@@ -124,7 +126,8 @@ impl Row {
             return Err(broken("it has an order that is newer than the ledger"));
         }
         self.unused.push(new);
-        // Once there are links, a longer row would save no key.
+        // A short queue stays in the row. Once the queue has links, every entry except the newest
+        // moves out at once, because a longer row would not reduce the number of keys written.
         if self.linked.is_none() && self.unused.len() <= limits::ACCOUNT_ROW_ORDERS_MAX {
             return Ok(());
         }
@@ -183,7 +186,7 @@ impl<S: ReadSource> Editor<'_, S> {
             return Ok(());
         }
         self.row.unused.remove(at);
-        // The last link names the entry that is gone, so it takes that entry's place.
+        // The last link points to the entry that was just removed, so move that link into the row.
         if let Some(ends) = self.row.linked {
             let link = self.index.link(ends.last)?;
             self.buffer.delete(&self.link_key(ends.last));
