@@ -10,14 +10,15 @@
 //! orders cannot use the capacity reserved for payments by carrying one. To be shed last, send
 //! payments alone.
 //!
-//! Portals share each limit fairly (`fair_share`), less the payments that are queued. So a portal
-//! that fills the queue gets only its own requests shed, and the nesting holds for each portal.
-//! Callers without a portal's credentials have one share together.
+//! Queued payments count against each limit first, and the portals share the rest fairly
+//! (`fair_share`). So a portal that fills the queue gets only its own requests shed, and the
+//! nesting holds for each portal. Callers without a portal's credentials have one share together.
 //!
 //! The leader classifies a forwarded batch by its contents and does not rely on the follower. If it
 //! sheds the batch, the follower rejects the requests at once. The leader cannot tell coalesced
 //! orders from client batches, so both have the limit of new orders. A batch with the commands of
-//! several portals is admitted if any of them has room; followers have few batches in flight.
+//! several portals is admitted if any of those portals has room. The excess is small, because a
+//! follower has few batches in flight.
 //!
 //! Most overload is shed earlier: the adaptive concurrency limit in `transport::admission` admits
 //! only as many new orders as complete in time.
@@ -111,7 +112,8 @@ pub(super) fn portals_of(commands: &[Command]) -> Shares<PortalName> {
     portals
 }
 
-/// Returns the portal whose turn in the queue a request takes: the one that gave most of it.
+/// Returns the portal with the most commands in a request. The request waits in that portal's
+/// lanes.
 pub(super) fn main_portal(commands: &[Command], from_peer: bool) -> PortalName {
     let portal = match from_peer {
         true => portals_of(commands)
@@ -124,7 +126,8 @@ pub(super) fn main_portal(commands: &[Command], from_peer: bool) -> PortalName {
     portal.unwrap_or(PortalName::NONE)
 }
 
-/// The account id does not decide, because all batches of a stream must stay in one portal's lanes.
+/// Returns the portal that gave the command. The caller's name decides, not the account id, because
+/// all batches of a stream must stay in one portal's lanes to keep their order.
 fn portal_of(command: &Command) -> PortalName {
     let name = command.caller().filter(|caller| caller.role == Role::Portal).map(Caller::name);
     name.and_then(|name| PortalName::new(name).ok()).unwrap_or(PortalName::NONE)

@@ -47,14 +47,14 @@ impl NodeSettings {
     }
 }
 
-/// Limits of the log in bytes of encoded entries. Those in [`NodeSettings`] apply as well.
+/// Limits of the log, in bytes of encoded entries. The entry counts in [`NodeSettings`] apply too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogBudget {
-    /// Most log between two snapshots.
+    /// A snapshot is due once the log has grown by this many bytes since the last snapshot.
     pub snapshot_after_bytes: u64,
-    /// Most log kept behind the newest snapshot.
+    /// Maximum bytes of log that are kept although the newest snapshot covers them.
     pub kept_bytes: u64,
-    /// The same, while a node that was sent a snapshot needs it.
+    /// Replaces `kept_bytes` while a node that was sent a snapshot still needs older entries.
     pub catch_up_bytes: u64,
 }
 
@@ -283,7 +283,7 @@ pub struct NodeStatus {
     pub initialized: bool,
     /// This node is drained or stopping.
     pub draining: bool,
-    /// This node's free disk space is below its floor.
+    /// This node's free disk space is below the minimum.
     pub disk_low: bool,
     /// The leader rejects new orders, on every node, because too few nodes have enough disk space.
     pub refuses_new_orders: bool,
@@ -326,7 +326,7 @@ pub struct MemberStatus {
     pub matched: Option<u64>,
     /// On the leader: how far the member's clock is ahead of cluster time, in milliseconds.
     pub clock_ahead_ms: Option<i64>,
-    /// On the leader: whether the member's free disk space is below its floor.
+    /// On the leader: whether the member's free disk space is below the minimum.
     pub disk_low: Option<bool>,
     /// The log index at which this node first saw the member's ledger differ from that of a
     /// majority of the voters. `None` if it does not differ.

@@ -1,9 +1,10 @@
 //! Max-min fair shares of a limit: the one rule by which load shedding tells callers apart.
 //!
 //! Below the limit, everyone is admitted, so a lone caller can use all of it. At the limit, only a
-//! caller that holds less than its share is admitted. The total then exceeds the limit until the
-//! others' work has ended, and they are shed meanwhile. What counts is what a caller holds, not how
-//! often it asks. A ceiling, or a limit further out, bounds that overdraft.
+//! caller that holds less than its share is admitted. The total then exceeds the limit, and the
+//! other callers are shed until enough of their work has ended. Only what a caller holds counts,
+//! not how often it asks. The code that uses these shares must bound the excess with a second,
+//! higher limit.
 //!
 //! Bertsekas and Gallager, *Data Networks*, section 6.5.2.
 

@@ -22,8 +22,9 @@ pub const NODE_NAME_CHARS_MAX: usize = 64;
 /// Replication lag, in entries, that the target of a leadership transfer may have. It catches up on
 /// that many almost at once.
 pub const TRANSFER_LAG_ENTRIES_MAX: u64 = 100;
-/// In an early election, a voter skips a round of turns for each of these that its unapplied
-/// entries exceed. The first is more than the batches that a node has in flight.
+/// Thresholds of apply lag in an early election. For each threshold that its lag exceeds, a voter
+/// waits one more round before it campaigns. The first threshold is above the number of batches
+/// that a node normally has in flight.
 pub(crate) const CAMPAIGN_LAG_STEPS_ENTRIES: [u64; 3] = [16, 48, 144];
 
 // Log and replication
@@ -40,11 +41,11 @@ pub const APPEND_BYTES_MAX: usize = 1 << 20;
 /// Timeout of an AppendEntries call. It is sized for a sync on a stalled disk, not for detecting a
 /// dead peer.
 pub const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a follower may learn a commit late, so that the next entry can carry it. A lone
-/// client's next call arrives well within it.
+/// How long the leader delays the news of a commit, so that the next entry can carry it. Even a
+/// single client's next call arrives well within this time.
 pub(crate) const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(2);
-/// How long frequent heartbeats share a stream. A new one has the peer's current address and
-/// certificate.
+/// How long frequent heartbeats share a stream. Opening a new stream picks up the peer's current
+/// address and certificate.
 pub(crate) const HEARTBEAT_STREAM_AGE_MAX: Duration = Duration::from_secs(1);
 /// Commits that may wait for the ledger before Raft itself waits: several seconds of load, which
 /// outlasts a replay.
@@ -68,38 +69,42 @@ pub const RAFT_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 // Snapshots and log compaction
 
-/// Default bytes of log between two snapshots, and behind the newest. Each is 37 seconds of 60,000
-/// orders a second.
+/// Default bytes of log between two snapshots, and default bytes kept behind the newest snapshot.
+/// At 60,000 orders a second, the log grows by this much in 37 seconds.
 pub const LOG_BYTES_DEFAULT: u64 = 256 << 20;
-/// Default bytes of log kept for a node that catches up by snapshot: 20 minutes at the same rate.
+/// Default bytes of log kept for a node that catches up by snapshot: 20 minutes of log at 60,000
+/// orders a second.
 pub const CATCH_UP_LOG_BYTES_DEFAULT: u64 = 8 << 30;
 /// A node with a low disk divides its byte limits by this. With no log at all, it would snapshot
 /// continuously, and send the whole ledger to a follower that lags for a moment.
 pub const LOW_DISK_LOG_DIVISOR: u64 = 16;
-/// Interval at which the log is compared with its limits. Under full load it grows by 1 MiB.
+/// Interval at which the log is compared with its limits. Under full load the log grows by 1 MiB in
+/// this time.
 pub const LOG_COMPACTION_INTERVAL: Duration = Duration::from_millis(100);
 /// Resolution of the index of the log's size. It takes 256 KiB of memory for each GiB of log.
 pub const LOG_SIZE_MARK_BYTES: u64 = 64 << 10;
 /// Entries read after a start to estimate the size of the stored log: 30 MiB of full batches.
 pub const LOG_SIZE_SAMPLES: u64 = 512;
-/// Percentage of a limit from which the first member may take its snapshot, and how much earlier
-/// each further member may. The remaining quarter lasts a round of turns under full load.
+/// The first member may take its snapshot once the log reaches this percentage of a limit. Each
+/// further member's percentage is one step lower. Under full load, every member gets a turn before
+/// the remaining quarter is used up.
 pub const SNAPSHOT_EARLY_PERCENT: u64 = 75;
 pub const SNAPSHOT_EARLY_PERCENT_STEP: u64 = 4;
-/// Length of a member's turn to take a snapshot, and the part of it in which one may start. The
-/// rest is for the flush, and for clock skew.
+/// Length of a member's turn to take a snapshot. A snapshot may start only in the first
+/// `SNAPSHOT_TURN_START_MS` of the turn, which leaves time for the flush and for clock skew.
 pub const SNAPSHOT_TURN_MS: u64 = 2_000;
 pub const SNAPSHOT_TURN_START_MS: u64 = 500;
 /// Delay before a pending snapshot request is repeated.
 pub const SNAPSHOT_TRIGGER_INTERVAL: Duration = Duration::from_millis(200);
 /// Default bytes per second of one snapshot transfer: half of a slow network volume.
 pub const SNAPSHOT_RATE_DEFAULT: u64 = 64 << 20;
-/// The lowest rate. Several chunks fit in [`SNAPSHOT_STALL_TIMEOUT`].
+/// Minimum bytes per second of a snapshot transfer. At this rate, several chunks still arrive
+/// within [`SNAPSHOT_STALL_TIMEOUT`].
 pub const SNAPSHOT_RATE_MIN: u64 = 64 << 10;
 /// How long a transfer, or the replication after it, may make no progress. A slow disk must be
 /// able to sync one table file in this time.
 pub const SNAPSHOT_STALL_TIMEOUT: Duration = Duration::from_secs(30);
-/// The same with a peer of release 0.1.0, which is silent while it scans the whole ledger.
+/// The stall timeout for a peer of release 0.1.0, which is silent while it scans the whole ledger.
 pub const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 /// Longest backoff after a refused snapshot, which is how long freed disk space may go unnoticed.
 pub const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(10);
@@ -160,22 +165,25 @@ pub const DISK_LOW_TRANSFER_INTERVAL: Duration = Duration::from_secs(5);
 
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.
 
-/// Refused commands that the leader keeps between two ticks. The others are noted when retried.
+/// Commands refused for lack of a serial lease that the leader remembers until it next checks its
+/// leases. A command beyond this limit is noticed when its client retries.
 pub(crate) const LEASE_REFUSALS_MAX: usize = 256;
 
 // CLI
 
 /// Interval of the check whether a drained node is the leader.
 pub const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// Lifetime of a drain by a drill, which may be killed before it undoes the drain. It is far longer
-/// than a fault needs, and leaves slack for a promise of five minutes.
+/// Time after which a drill's drain of a node expires, in case the drill is killed before it undoes
+/// the drain. It is far longer than a fault needs, and safely below the promised five minutes.
 pub(crate) const DRILL_DRAIN_MAX: Duration = Duration::from_secs(4 * 60);
 
 // Peer probes and timing
 
-/// Scales the timeout of an exchange between peers to their distance, for which the heartbeat
-/// interval stands. The timeouts are sized for heartbeats of up to 100 ms, and grow with longer
-/// ones to four times their value, which `raft.profile = "region"` reaches.
+/// Scales the timeout of an exchange between peers to the network latency, as the heartbeat
+/// interval indicates it.
+///
+/// A timeout is unchanged for heartbeats of up to 100 ms. Above that it grows in proportion, to at
+/// most four times its value. `raft.profile = "region"` reaches that maximum.
 #[must_use]
 pub fn scaled_timeout(timeout: Duration, heartbeat: Duration) -> Duration {
     timeout.mul_f64(heartbeat.div_duration_f64(Duration::from_millis(100)).clamp(1.0, 4.0))
@@ -187,25 +195,27 @@ pub fn scaled_timeout(timeout: Duration, heartbeat: Duration) -> Duration {
 pub const TRANSFER_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(500);
 
 // Fair shares (`consensus::fair_share`). A caller below its share is admitted beyond a limit, up to
-// that limit's ceiling.
+// a hard maximum.
 
-/// Ceiling of the queued commands. It reserves half of the queue for payments.
+/// Queued commands at which even a portal below its fair share is shed. The other half of the queue
+/// is reserved for payments.
 pub(crate) const QUEUE_COMMANDS_OVERDRAFT_MAX: usize = QUEUE_COMMANDS_MAX / 2;
 
 // Bounds of the detection and repair of disk faults.
 
-/// Interval between a node's inspections of its peers, while one is silent or in repair. It is
-/// about what a repair adds to a restart. Scaled with the heartbeat.
+/// Interval between a node's inspections of its peers, while a peer is silent or in repair. A
+/// repair makes a restart longer by about this time. Scaled with the heartbeat.
 pub(crate) const INSPECT_INTERVAL: Duration = Duration::from_millis(50);
-/// Interval at which a node saves its evidence and marks, and looks whether its repair is finished.
+/// Interval at which a node saves its membership records and any evidence of a fault, and checks
+/// whether its repair is finished.
 pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// Time for a node to replace its stores and respond again, after a leader has permitted that. No
 /// other node gets a permit meanwhile.
 pub(crate) const REBUILD_START_MAX: Duration = Duration::from_secs(60);
 /// Timeout of one inspection, which may read a record from disk. Scaled with the heartbeat.
 pub(crate) const INSPECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// Upper bound of that timeout when members are given up. An absent member may use all of it, and
-/// the command line waits three seconds for a response.
+/// Upper bound of the scaled [`INSPECT_TIMEOUT`] while members are given up. A call to an absent
+/// member may take this long, and the command line waits only three seconds for its response.
 pub(crate) const GIVE_UP_CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 // Deadlines and retries

@@ -112,13 +112,14 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
         within: Duration,
     ) -> impl Future<Output = Result<DigestResponse, LinkError>> + Send;
 
-    /// Whether the peer's machine responds that nothing listens at its address. Silence, or any
-    /// other failure, is no such response.
+    /// Whether the peer's machine responds that nothing listens at its address. A timeout or any
+    /// other failure gives false.
     fn refuses_connections(&self, _within: Duration) -> impl Future<Output = bool> + Send {
         std::future::ready(false)
     }
 
-    /// No node is repaired over a link that does not implement this call.
+    /// Asks the peer for its state. Repairs need this call, and the default implementation refuses
+    /// it.
     fn inspect(
         &self,
         _request: InspectRequest,
@@ -127,8 +128,8 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
         std::future::ready(Err(LinkError::Refused("this link has no inspections".to_owned())))
     }
 
-    /// A peer whose program lacks this call counts as responding with level 0 throughout, and so
-    /// does every peer of a link that does not implement it.
+    /// Asks the peer for its feature levels. A peer whose program lacks this call counts as level 0
+    /// in every field. The default implementation gives the same response.
     fn level(
         &self,
         _request: LevelRequest,

@@ -142,7 +142,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         self: &Arc<Self>,
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<u64, ReadError> {
-        // Until a round fails, nothing is wrong with a known leader.
+        // The reason to report at the deadline. A known leader counts as healthy until a round
+        // fails.
         let mut failure = if self.leadership().leader().is_some() {
             RetryReason::NotInTime
         } else {
@@ -207,7 +208,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         if is_first {
             drop(TypeConfig::<RT>::spawn(run(self.clone())));
         }
-        // A shorter wait than an election timeout says nothing about the leader.
+        // If the caller waits for less than an election timeout, a missed deadline does not show
+        // that the leader is unreachable.
         let is_short = deadline
             < TypeConfig::<RT>::now()
                 + Duration::from_millis(self.raft.config().election_timeout_min);

@@ -135,8 +135,8 @@ pub fn publish_members(status: &NodeStatus, peers: &[(u64, String)]) {
     );
 }
 
-/// Only the leader knows the lag; elsewhere the series stay, at 0. A new leader knows nothing of a
-/// peer's log until the peer responds.
+/// Only the leader knows the lag. Other nodes publish 0, so that the time series does not
+/// disappear. A new leader knows nothing of a peer's log until the peer responds.
 fn replication_lag(status: &NodeStatus, node_id: u64) -> f64 {
     match status.members.iter().find(|member| member.node_id == node_id) {
         _ if !status.leads() => 0.0,

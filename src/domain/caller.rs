@@ -156,7 +156,8 @@ pub struct Caller {
 
 impl Caller {
     /// # Errors
-    /// The name breaks the limits of a gateway's name, which it may have to equal.
+    /// The name breaks the limits of a gateway's name. The limits are the same, because a gateway
+    /// records payments under its name as a caller.
     pub fn new(role: Role, name: &str, credential: Credential) -> Result<Self, InvalidValue> {
         Gateway::new(name)?;
         Ok(Self {
@@ -190,7 +191,7 @@ impl Caller {
         if self.credential_id.is_some() { FeatureLevel::TWO } else { self.role.level() }
     }
 
-    /// What all credentials of one holder have in common.
+    /// Returns the role and the name, which identify a caller whichever credential it uses.
     pub fn role_and_name(&self) -> (&'static str, &str) {
         (self.role.name(), self.name())
     }
@@ -200,7 +201,8 @@ impl Caller {
         self.name.as_str()
     }
 
-    /// The prefix of a portal's account ids, unless it is the default: the name and a dot.
+    /// Returns the prefix of a portal's account ids. `None` means the default prefix, which is the
+    /// portal's name and a dot.
     #[must_use]
     pub fn accounts(&self) -> Option<&str> {
         self.accounts.as_ref().map(ShortText::as_str)

@@ -156,7 +156,8 @@ impl Command {
         Self::RecordDetailedPayment { payment, order, amount, details: Box::new(details) }
     }
 
-    /// Returns the command that stamps a document. Without a reference it is one of the releases'.
+    /// Returns the command that stamps a document. Without a reference it returns `StampDocument`
+    /// or `StampFromAccount`, which lower feature levels also accept.
     pub fn stamp(
         source: StampSource,
         document: DocumentDigest,
@@ -209,7 +210,7 @@ impl Command {
         }
     }
 
-    /// Returns the name, order, amount and details of the payment that it reports.
+    /// Returns the name, order, amount and details of the payment that this command reports.
     pub fn as_payment(&self) -> Option<(&PaymentName, OrderId, Rupiah, Option<&PaymentDetails>)> {
         match self {
             Self::RecordPayment { payment, order, amount } => {
@@ -242,7 +243,7 @@ impl Command {
         }
     }
 
-    /// Returns the order that it asks to void.
+    /// Returns the order that this command asks to void.
     pub const fn as_void(&self) -> Option<OrderId> {
         match self {
             Self::VoidOrder { order } | Self::VoidForSellerFault { order } => Some(*order),
@@ -270,8 +271,8 @@ impl Command {
         }
     }
 
-    /// Returns the payment, amount and reference of the transfer to a buyer that it reports. A
-    /// refund through a gateway's API is a reversal instead.
+    /// Returns the payment, amount and reference of the transfer to a buyer that this command
+    /// reports. A refund through a gateway's API is a reversal instead.
     pub fn as_settlement(&self) -> Option<(&PaymentName, Rupiah, &SettlementReference)> {
         match self {
             Self::SettleRefund { payment, amount, reference } => {
@@ -335,7 +336,7 @@ impl Command {
         }
     }
 
-    /// Returns the sealed file that it records, or puts back after a restore.
+    /// Returns the sealed file that this command records, or puts back after a restore.
     pub fn as_seal(&self) -> Option<&SealedFile> {
         match self {
             Self::Document(command) => match &**command {
@@ -387,8 +388,8 @@ impl Command {
         Self::Drill(Box::new((drill, self)))
     }
 
-    /// The drill whose ledger the command is for, if any, and the command without that or its
-    /// caller.
+    /// Returns the drill whose ledger the command is for, if any, and the command without its
+    /// `Drill` and `Attributed` wrappers.
     #[must_use]
     pub fn in_ledger(&self) -> (Option<DrillId>, &Self) {
         let action = self.action();
@@ -527,8 +528,8 @@ impl Command {
         })
     }
 
-    /// Whether the command has the highest priority: money has already moved, or it is an
-    /// operator's.
+    /// Whether the command has the highest priority: money has already moved, or an operator gave
+    /// the command.
     pub fn is_confirmation(&self) -> bool {
         match self {
             Self::Attributed(attributed) => attributed.1.is_confirmation(),
@@ -651,7 +652,8 @@ impl Caller {
         }
     }
 
-    /// What a gateway's books show is recorded by a node alone, without a caller.
+    /// Whether the role allows this refund command. No caller may record the progress of an
+    /// attempt: a node reads it from the gateway's books, and proposes it without a caller.
     fn may_take(&self, command: &RefundCommand) -> bool {
         let (payment, step) = match command {
             RefundCommand::Of(payment, step) => (payment, step),

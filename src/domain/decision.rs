@@ -35,7 +35,7 @@ pub enum Change {
     Approval(Box<Approval>),
     Seals(Seals),
     Quota(Quota),
-    /// Its holder has neither unpaid stamps nor a setting.
+    /// Removes a quota whose holder has neither unpaid stamps nor a setting.
     QuotaRemoved(QuotaHolder),
     Endpoint(Box<Endpoint>),
 }
@@ -121,7 +121,7 @@ pub enum Outcome {
     },
     Recovery(Box<RecoveryOutcome>),
     Refund(Box<RefundOutcome>),
-    /// `count` is that of the stamp's seals up to and including this one.
+    /// `count` is the number of the stamp's seals, up to and including this seal.
     SealRecorded {
         count: u32,
     },

@@ -13,11 +13,11 @@
 //! - **series**: a range of serial numbers with one face value, opened by the operator.
 //! - **order**: an account's request for a quantity of stamps of one series, under an id that the
 //!   caller chose.
-//! - **payment**: one receipt of money, identified by the gateway and its payment id.
+//! - **payment**: money that was received, identified by the gateway and its payment id.
 //! - **refund**: money to be returned for one payment. It is *due* until it is *settled*.
 //! - **fee**: the part of a payment that the buyer paid on top of the price.
 //! - **reversal**: money that went back to the buyer at the gateway. It pays a refund or *revokes*
-//!   unused stamps. What it covers in neither way is *lost*.
+//!   unused stamps. The rest comes out of the held money and the fee, or is *lost*.
 //! - **failed transfer**: a reversal or a settlement whose money came back, or never left.
 //! - **attempt**: one try to pay a refund through a gateway. A **claim** reserves it for a clerk.
 //! - **correction**: an entry that undoes a wrong payment or settlement.
@@ -29,7 +29,7 @@
 //!   allowed. The money that is not refunded is *held*.
 //! - **quota**: a limit on the stamps that the unpaid orders of a portal or an account reserve.
 //! - **gap**: serial numbers that the history lost in a [restore] may have issued. They are never
-//!   issued again. A series whose gap reaches its end is *sealed*.
+//!   issued again. A series whose gap reaches its end is *retired*.
 //! - **unconfirmed** stamp: one that was sold before a restore, and so may be on a lost document.
 //!   Its first use gets a **replacement** serial.
 //! - **ceiling**: with serial leases, the number below which a series may issue.

@@ -53,16 +53,17 @@ pub const EXPIRE_ORDERS_MAX: u32 = 1_000;
 pub const ACCOUNT_PREFIX_CHARS_MAX: usize = 40;
 /// Characters in the audit record of an operator's request: a verb and two node ids.
 pub const REQUEST_CHARS_MAX: usize = 64;
-/// API keys, and revoked certificates, each. They are part of the metadata that every apply writes.
+/// API keys in a cluster. The same limit applies to revoked certificates. Both are part of the
+/// metadata that every apply writes.
 pub const API_KEYS_MAX: usize = 256;
 /// Names whose credentials are all revoked. None is ever dropped, because nothing tells when the
-/// last certificate of a name expires. Each adds about 30 bytes to the same metadata.
+/// last certificate of a name expires. Each adds about 30 bytes to the ledger's metadata.
 pub const REVOKED_NAMES_MAX: usize = 1_024;
 /// A revoked name also refuses certificates that become valid this much later, because the CA's
 /// clock may be fast.
 pub const REVOKED_NAME_MARGIN_MS: u64 = 5 * 60 * 1_000;
-/// Recorded keys of node certificates, which are in the same metadata. Daily renewals fill it only
-/// if each stays valid for weeks, and then displace the oldest of them.
+/// Keys of node certificates that the ledger's metadata records. Daily renewals reach this limit
+/// only if each certificate stays valid for weeks. A new key then displaces the oldest.
 pub const NODE_KEYS_MAX: usize = 256;
 /// Further ids in one report of a payment. A Xendit notification has at most two.
 pub const PAYMENT_OTHER_IDS_MAX: usize = 3;
@@ -70,15 +71,16 @@ pub const PAYMENT_OTHER_IDS_MAX: usize = 3;
 pub const PARTIAL_REVERSALS_MAX: usize = 16;
 /// Failed transfers of one payment: far more than its reversals, disputes and attempts.
 pub(crate) const FAILED_TRANSFERS_MAX: usize = 256;
-/// A payment with so many takes no failure of a transfer that it does not know. That leaves room
-/// for the ones that move money.
+/// Once a payment has this many failed transfers, it accepts no more failures of unknown transfers.
+/// That leaves room for the failures that move money.
 pub(crate) const UNRECORDED_FAILURES_MAX: usize = 64;
-/// Disputes of one payment. Card schemes allow a few stages of one.
+/// Disputes of one payment. Card schemes allow a few stages of a dispute.
 pub(crate) const DISPUTES_MAX: usize = 16;
-/// Transfers that a gateway may fail for one refund before it goes another way.
+/// Transfers that a gateway may fail for one refund before the refund goes to a payout link or a
+/// clerk.
 pub const REFUND_FAILURES_MAX: u32 = 5;
-/// Upper bounds of the buckets of the time from due to paid: from 10 s, which a gateway's API
-/// meets, to 30 days, which even a clerk should.
+/// Upper bounds of the histogram buckets for the time from due to paid. They range from 10 s, which
+/// is enough for a gateway's API, to 30 days, which should be enough for a clerk.
 pub const REFUND_WAIT_BOUNDS_MS: [u64; 10] = [
     10_000,
     60_000,

@@ -132,7 +132,7 @@ impl OrderId {
     /// # Errors
     /// `text` is not a UUID in hyphenated form.
     pub fn parse(text: &str) -> Result<Self, InvalidValue> {
-        // The hyphenated form alone; its digits may be of either case and name the same id.
+        // Accept only the hyphenated form. Upper-case and lower-case digits name the same id.
         if text.len() != 36 {
             return Err(InvalidValue::Uuid);
         }
@@ -279,7 +279,7 @@ impl Percent {
     }
 }
 
-/// Whole rupiah; there are no sen. Never negative: debts have names of their own.
+/// An amount in whole rupiah. It is never negative: a debt is kept in a field of its own.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Rupiah(u64);
 
@@ -325,7 +325,7 @@ impl Rupiah {
         Self(u64::try_from(share).expect("at most 100 percent"))
     }
 
-    /// The price of so many stamps.
+    /// Returns the price of `quantity` stamps of this face value.
     #[must_use]
     pub(super) fn times(self, quantity: Quantity) -> Self {
         Self(self.0.saturating_mul(quantity.get().into()))

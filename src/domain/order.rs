@@ -30,7 +30,7 @@ pub struct Order {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Revoked {
     pub stamps: u32,
-    /// When their number last grew.
+    /// When a stamp was last revoked.
     pub at: LedgerTime,
 }
 
@@ -82,14 +82,14 @@ impl Order {
         matches!(self.state, OrderState::Issued { .. })
     }
 
-    /// The quotas that it counts against while it awaits its payment.
+    /// Returns the quotas that the order counts against while it awaits payment.
     pub fn quota_holders(&self) -> impl Iterator<Item = QuotaHolder> {
         self.portal.into_iter().flat_map(|portal| {
             [QuotaHolder::Portal(portal), QuotaHolder::Account(self.account.clone())]
         })
     }
 
-    /// What was issued, also if it was voided since.
+    /// Returns the issue of the order's stamps, even if the order was voided since.
     #[must_use]
     pub const fn issue(&self) -> Option<&Issue> {
         match &self.state {
@@ -100,7 +100,7 @@ impl Order {
         }
     }
 
-    /// Its stamps, once issued: they stay its own, also when they are void.
+    /// Returns the order's serials, once it is issued. Void serials still belong to the order.
     #[must_use]
     pub fn serials(&self) -> Option<SerialRange> {
         self.issue().map(|issue| SerialRange {
@@ -110,7 +110,7 @@ impl Order {
         })
     }
 
-    /// Whether the serial is in its own range.
+    /// Whether the serial is in the range that was issued to this order.
     pub fn holds(&self, series: SeriesCode, number: StampNumber) -> bool {
         self.serials().is_some_and(|serials| serials.contains(series, number))
     }
@@ -148,7 +148,7 @@ impl Order {
         StampNumber::new(issue.first.get() + u64::from(nth)).ok()
     }
 
-    /// The price of so many of its stamps.
+    /// Returns the price of `stamps` stamps of this order.
     #[must_use]
     pub fn value_of(&self, stamps: u32) -> Rupiah {
         Rupiah::from_idr(self.amount.as_idr() / u64::from(self.quantity.get()) * u64::from(stamps))
@@ -164,8 +164,8 @@ impl Order {
         }
     }
 
-    /// The last step from state to state: issue, cancel, expiry or void. None while it waits for
-    /// its payment.
+    /// Returns the position and time of the order's last change of state, or `None` while it awaits
+    /// payment.
     #[must_use]
     pub const fn settled(&self) -> Option<(Place, LedgerTime)> {
         match &self.state {

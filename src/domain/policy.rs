@@ -5,7 +5,7 @@
 use crate::limits;
 use crate::names::{InvalidValue, LedgerTime, Percent, Place, Rupiah, checked_range};
 
-/// What the operator asks for; the body that a repeated `SetPolicy` is compared with.
+/// The terms that an operator sets. A repeated `SetPolicy` must have the same terms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PolicyTerms {
     version: u32,
@@ -51,7 +51,7 @@ impl PolicyTerms {
         Ok(Self { version, void_refund_percent, void_window_ms })
     }
 
-    /// 1, 2, 3 and so on without a gap; 0 of [`Self::INITIAL`].
+    /// Versions count up from 1 without a gap. Only [`Self::INITIAL`] has version 0.
     #[must_use]
     pub const fn version(&self) -> u32 {
         self.version
@@ -68,8 +68,8 @@ impl PolicyTerms {
         self.void_window_ms
     }
 
-    /// An order that was issued at `issued_at` may be voided at `now`. The last moment of the
-    /// window is within it: "within 3 days" has not passed before more than 3 days have.
+    /// Whether an order that was issued at `issued_at` may be voided at `now`. The end of the
+    /// window is inclusive.
     #[must_use]
     pub const fn allows_void(&self, issued_at: LedgerTime, now: LedgerTime) -> bool {
         now.0 <= issued_at.0.saturating_add(self.void_window_ms)

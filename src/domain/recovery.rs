@@ -26,12 +26,13 @@ use super::payment::{Correction, Payment, PaymentDetails, PaymentOutcome};
 use super::series::{SerialRange, Series};
 use super::stamping::{DocumentRef, SealedFile};
 
-/// The part of the totals that concerns restores. Its default is that of a ledger without any.
+/// The part of the totals that concerns restores. A ledger that was never restored, and never had
+/// serial leases, has the default value.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Recovery {
     /// The log index at which the latest recovery began, or 0.
     pub began_at_index: u64,
-    /// As the latest restore gave them. `Resume` clears `holds_traffic`.
+    /// The terms of the latest restore. `Resume` clears `holds_traffic`.
     pub terms: RecoveryTerms,
     /// Set until the payouts of the lost history are reconciled.
     pub open: Option<OpenRecovery>,
@@ -53,10 +54,12 @@ pub struct OpenRecovery {
 /// What is known, and what cannot be known, of the lost histories.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RecoveryCounts {
-    /// Stamps that may be on a lost document although the buyer can use them again: those that were
-    /// unused at the latest restore or whose sale was put back, less those that a receipt explains.
+    /// Stamps that may be on a lost document although the buyer can use them again. The count
+    /// includes stamps that were unused at the latest restore, and stamps whose sale was put back.
+    /// It falls when a receipt shows how such a stamp was used.
     pub unconfirmed_stamps: u64,
-    /// An upper bound of their value, which is exact if all series have one face value.
+    /// An upper bound of the value of the unconfirmed stamps, which is exact if all series have one
+    /// face value.
     pub unconfirmed_value: Rupiah,
     /// Stampings that were put back when their order had no unused stamp left. They are a loss.
     pub surplus_stamps: u64,
@@ -86,7 +89,7 @@ impl Recovery {
     }
 
     /// Whether a lost history may have put the unused serials of `order` on documents. `series` is
-    /// the order's.
+    /// the order's series.
     #[must_use]
     pub fn is_unconfirmed(&self, order: &Order, series: &Series) -> bool {
         let is_from_before = |issue: &Issue| {
@@ -107,7 +110,7 @@ impl Recovery {
     /// Whether the series may issue `stamps` more.
     #[must_use]
     pub fn lease_covers(&self, series: &Series, stamps: u64) -> bool {
-        // The ceiling is exclusive, as is the sum.
+        // The sum is one past the last number to issue, and the ceiling is exclusive too.
         self.leases.target.is_none()
             || series.next_number() + stamps <= series.recovery.ceiling
             || RestoreBug::IssueAboveCeiling.is_active()
@@ -147,7 +150,8 @@ impl From<RecoveryCommand> for Command {
 pub struct RecoveryTerms {
     /// Orders, payments, stampings and voids are refused until `Resume`.
     pub holds_traffic: bool,
-    /// They are refused for good, and so are receipts. No later restore clears this.
+    /// The restore is only a rehearsal, so traffic and recovery receipts are refused permanently.
+    /// No later restore clears this flag.
     pub is_rehearsal: bool,
     /// Leases prove that no lost history issued a series that the ledger lacks, so a new series
     /// needs no floor.
@@ -183,7 +187,8 @@ pub struct LostStamping {
 /// New values for [`SerialLeases`] and for the ceilings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaseChange {
-    /// The revision that it replaces. It is refused at any other.
+    /// The revision that this change replaces. The change is refused if the leases have another
+    /// revision.
     pub revision: u64,
     /// `None` ends the leases, and clears every ceiling.
     pub target: Option<Arc<str>>,
@@ -196,9 +201,9 @@ pub struct LeaseChange {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::large_enum_variant, reason = "an outcome has it in a box")]
 pub enum RecoveryOutcome {
-    /// The command says all that happened. It is also the outcome of every replay of a sale.
+    /// There is nothing more to report. A replayed `RestoreSale` also has this outcome.
     Done,
-    /// Of `RestoreSale` and `ReapplyPayment`.
+    /// The outcome of `RestoreSale` and `ReapplyPayment`.
     Sold(SaleEffects),
     /// A lost payout was the refund of a lost void. The order is voided, and its refund settled.
     VoidedAndSettled { order: OrderId },
@@ -216,14 +221,15 @@ pub struct SaleEffects {
     pub order: OrderId,
     /// The price of the order, if the ledger lacked it. It is placed as one that has expired.
     pub placed: Option<Rupiah>,
-    /// The earlier record of the payment, as a refund due, which is undone.
+    /// The correction that removed the payment's earlier record as a refund due.
     pub corrected: Option<Correction>,
     /// The payment as it is recorded now: its name, amount, fee and outcome.
     pub recorded: Option<(PaymentName, Rupiah, Rupiah, PaymentOutcome)>,
 }
 
 impl LostSale {
-    /// The sale of an issued order. `payment` is the one that issued it, unless that was corrected.
+    /// Returns the sale of an issued order. `payment` is the payment that issued the order, or
+    /// `None` if a correction has removed it.
     pub fn from_order(order: &Order, payment: Option<&Payment>) -> Option<Self> {
         Some(Self {
             order: order.id,
@@ -231,7 +237,8 @@ impl LostSale {
             serials: order.serials()?,
             payment: order.issue()?.paid_by.clone(),
             amount: payment.map_or(order.amount, |payment| payment.amount),
-            // A receipt has no method. The gateway names it again when a refund is due.
+            // A receipt does not carry the payment method. If a refund falls due, the gateway
+            // reports the method again.
             details: PaymentDetails {
                 method: None,
                 ..payment.map(Payment::details).unwrap_or_default()

@@ -1,8 +1,8 @@
 //! The serial rule of a restore: no number that the lost history may have issued is issued again.
 //!
-//! Nothing that survives a disaster shows how far the lost history went. So each series is sealed,
-//! unless the operator knows a *floor*: a number above all that were issued. Records that survive
-//! but are not kept can prove a floor wrong, never right.
+//! Nothing that survives a disaster shows how far the lost history went. So each series is retired,
+//! unless the operator knows a *floor*: a number above all that were issued. Surviving records from
+//! after the recovery point can prove that a floor is too low, but never that it is high enough.
 
 use std::collections::BTreeMap;
 
@@ -18,17 +18,18 @@ use super::totals::Totals;
 /// What the surviving records after the recovery point show of the lost history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Discarded {
-    /// Payments that they recorded.
+    /// The number of payments in the discarded records.
     pub payments: u64,
     opened: BTreeMap<SeriesCode, SeriesTerms>,
-    /// The number after the highest that they issued or skipped.
+    /// For each series, the number after the highest that the discarded records issued or skipped.
     next_numbers: BTreeMap<SeriesCode, u64>,
-    /// The serial keys that they used, oldest first. A key may repeat.
+    /// The serial keys that the discarded records used, oldest first. A key may repeat.
     keys: Vec<KeyCheck>,
 }
 
 impl Discarded {
-    /// Takes note of a command that was executed with `outcome`. Test stamps need no gap.
+    /// Takes note of a command that was executed with `outcome`. A drill's commands are ignored,
+    /// because test stamps need no gap.
     pub fn note(&mut self, command: &Command, outcome: &Outcome) {
         if command.in_ledger().0.is_some() {
             return;
@@ -134,7 +135,7 @@ impl LostStamping {
 pub struct SeriesGap {
     pub series: SeriesCode,
     pub gap: SerialGap,
-    /// The gap reaches the end of the series.
+    /// The gap reaches the end of the series, so the series is retired.
     pub is_sealed: bool,
     /// The command that makes the gap.
     pub command: Command,
@@ -209,7 +210,8 @@ pub fn gaps(
 #[must_use]
 pub fn commands(kept_keys: &[KeyCheck], discarded: &Discarded, gaps: &[SeriesGap]) -> Vec<Command> {
     let keys = discarded.keys_after(kept_keys);
-    // The current key of the kept ledger, or the key of the first series if it has none.
+    // Start at the kept ledger's current key. If that ledger has no key, start at the key of the
+    // first discarded series.
     let keys = &keys[kept_keys.len().saturating_sub(1)..];
     let rotations =
         keys.windows(2).map(|pair| Command::RotateSerialKey { from: pair[0], to: pair[1] });

@@ -58,7 +58,8 @@ impl SerialKey {
         blake3::derive_key(context, &self.0)
     }
 
-    /// The tag of a recovery receipt. Its input is longer than that of any stamp's tag.
+    /// The tag of a recovery receipt. Its input is longer than the input of any stamp's tag, so one
+    /// kind of tag can never pass for the other.
     pub fn receipt_tag(&self, content: &[u8]) -> [u8; RECEIPT_TAG_BYTES] {
         let hash = blake3::Hasher::new_keyed(&self.0)
             .update(b"recovery receipt v1")
@@ -148,7 +149,8 @@ pub fn normalize(typed: &str) -> Result<SerialCode, Forged> {
     else {
         return Err(Forged::Malformed);
     };
-    // The check character is base 36, so it may really be O, I or L. The others determine which.
+    // The check character is base 36, so it may really be O, I or L. Compute it from the other
+    // characters, and accept any look-alike of the result.
     code[CHECK_AT] =
         check_character(&code[..CHECK_AT]).expect("the alphabet of codes is within 0-9 A-Z");
     if as_digit(char::from(code[CHECK_AT])) == last {
@@ -173,7 +175,8 @@ fn significant(typed: &str) -> impl DoubleEndedIterator<Item = char> {
         .map(|character| character.to_ascii_uppercase())
 }
 
-/// White space, dashes, and the invisible marks that come with text copied from a PDF or a chat.
+/// White space, dashes, and the invisible characters that come with text copied from a PDF or a
+/// chat.
 fn is_separator(character: char) -> bool {
     let is_dash = matches!(
         character,

@@ -35,7 +35,8 @@ pub fn of_records(totals: &Totals, any_series: Option<&Series>) -> Vec<KeyCheck>
     original.into_iter().chain(rotations.iter().map(|rotation| rotation.to)).collect()
 }
 
-/// The secret keys of one node: at least one, and each once. The ledger decides what each is for.
+/// The secret keys of one node. The ring is never empty, and has no duplicates. The ledger decides
+/// which series uses which key.
 #[derive(Debug, Clone)]
 pub struct KeyRing(Vec<(KeyCheck, SerialKey)>);
 

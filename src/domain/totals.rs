@@ -60,8 +60,8 @@ pub struct Totals {
     pub payouts: Payouts,
 }
 
-/// Recorded payments by what became of them. All but the applied ones fell due, whether they are
-/// paid back or corrected by now or not.
+/// Recorded payments by outcome. Every payment that was not applied became a refund due. A payment
+/// stays in these counts after it is refunded or corrected.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct PaymentCounts {
     pub applied: u64,
@@ -149,7 +149,7 @@ impl Totals {
         RefundContext { payouts: self.payouts, is_recovery_open: self.recovery.open.is_some(), now }
     }
 
-    /// Counts an order that is new (`before` is none) or took a step from state to state.
+    /// Counts an order that is new (`before` is `None`) or has changed its state.
     pub fn count_order(&mut self, before: Option<&OrderState>, after: &Order) {
         if let Some(before) = before {
             *self.orders_in(before) -= 1;

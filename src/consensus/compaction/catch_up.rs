@@ -1,4 +1,4 @@
-//! Holds on the log for nodes that are catching up by snapshot.
+//! Holds that keep log entries from being purged while a node catches up by snapshot.
 //!
 //! Without a hold, the entries after a snapshot could be purged during its transfer, and the node
 //! would be sent one snapshot after another for as long as the load lasts. A hold ends when the
@@ -20,7 +20,7 @@ pub(crate) struct CatchUps<RT: AsyncRuntime>(Mutex<BTreeMap<u64, Hold<RT>>>);
 struct Hold<RT: AsyncRuntime> {
     /// The first entry that the node needs.
     needed: u64,
-    /// Alive while the snapshot is in flight.
+    /// Has a strong reference only while the snapshot is being sent.
     transfer: Weak<()>,
     progressed_at: InstantOf<TypeConfig<RT>>,
 }
@@ -30,7 +30,8 @@ impl<RT: AsyncRuntime> CatchUps<RT> {
         Self(Mutex::default())
     }
 
-    /// Holds the entries from `needed` on while `transfer` runs, and afterwards unless it fails.
+    /// Keeps the entries from index `needed` on for this node, and runs `transfer`. The hold
+    /// outlasts a successful transfer, because the node must then receive those entries.
     pub(crate) async fn hold<T, E>(
         &self,
         node_id: u64,
@@ -44,14 +45,17 @@ impl<RT: AsyncRuntime> CatchUps<RT> {
             progressed_at: TypeConfig::<RT>::now(),
         };
         self.0.lock().insert(node_id, hold);
-        // The node may have a newer hold by now.
+        // On a failure, remove only this transfer's hold. A later transfer to the same node may
+        // have replaced it by now.
         transfer.await.inspect_err(|_| {
             self.0.lock().retain(|_, hold| hold.transfer.as_ptr() != Arc::as_ptr(&running))
         })
     }
 
-    /// Updates the holds, and returns the first entry that one of them needs. None may reach below
-    /// `floor`. `matched_end` is `None` for a node to which this one does not replicate.
+    /// Updates the holds, and returns the oldest log index that any hold still needs.
+    ///
+    /// A hold that needs an entry before `oldest_allowed` is dropped. `matched_end` returns the
+    /// index after a node's last replicated entry, or `None` if this node does not replicate to it.
     pub(crate) fn advance(
         &self,
         floor: u64,

@@ -1,4 +1,4 @@
-//! Sparse index from log positions to byte offsets, interpolated between its marks.
+//! Sparse index from log positions to byte offsets, interpolated between sampled entries.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -12,16 +12,16 @@ struct EntryOffset {
     offset: u64,
 }
 
-/// Entries outside the known range count as empty.
+/// The approximate sizes of the log's entries. Entries outside the known range count as empty.
 pub(crate) struct LogSizes {
-    /// Ascending, and all before `end`.
+    /// Sampled entries in ascending order. All of them come before `end`.
     marks: VecDeque<EntryOffset>,
     end: EntryOffset,
 }
 
 impl LogSizes {
     pub(crate) fn starting_at(index: u64) -> Self {
-        // The offset leaves room for `prepend`.
+        // Offsets start in the middle of their range, so that `prepend` can subtract from them.
         Self { marks: VecDeque::new(), end: EntryOffset { index, offset: u64::MAX / 2 } }
     }
 
@@ -70,7 +70,8 @@ impl LogSizes {
         self.offset(entries.end).saturating_sub(self.offset(entries.start))
     }
 
-    /// The index from which the entries before `end` take `bytes`, or 0 if all of them take less.
+    /// Returns the index that lies `bytes` bytes of log before index `end`, or 0 if the known log
+    /// is shorter than that.
     pub(crate) fn index_before(&self, end: u64, bytes: u64) -> u64 {
         if bytes == 0 {
             return end;
@@ -83,7 +84,8 @@ impl LogSizes {
         self.interpolate(index, |mark| (mark.index, mark.offset)).unwrap_or(self.mark(0).offset)
     }
 
-    /// Returns y at `x` on the line through the marks, or `None` before the first mark.
+    /// Interpolates linearly between the two samples around `x`. `point` maps a sample to its (x,
+    /// y) pair. Returns `None` if `x` lies before the first sample.
     fn interpolate(&self, x: u64, point: fn(EntryOffset) -> (u64, u64)) -> Option<u64> {
         let after = self.marks.partition_point(|mark| point(*mark).0 <= x);
         let (x0, y0) = point(self.mark(after.checked_sub(1)?));

@@ -1,14 +1,15 @@
 //! Snapshot and purge policy, as pure functions of the log's size.
 //!
 //! All members have the same log, so they would reach a limit together, and flush and hash at the
-//! same moment. Each therefore takes its snapshot early, at a share of the limit that depends on
-//! its rank, and in its own turn on the wall clock. At the limit it no longer waits for its turn.
+//! same moment. To avoid that, the members take turns by the wall clock. In its turn, a member
+//! takes its snapshot early, at a percentage of the limit that depends on its rank. A member that
+//! reaches the full limit does not wait for its turn.
 
 use super::log_sizes::LogSizes;
 use crate::api::{LogBudget, NodeSettings};
 use crate::limits;
 
-/// This node's place among the members, and the time.
+/// The inputs that decide whether it is this node's turn to take a snapshot.
 #[derive(Clone, Copy)]
 pub(crate) struct Turn {
     /// The number of members with a lower id.
@@ -18,7 +19,7 @@ pub(crate) struct Turn {
 }
 
 impl Turn {
-    /// The share of a limit from which a snapshot is due now.
+    /// Returns the percentage of a limit that the log must reach for a snapshot to be due now.
     fn due_percent(self) -> u64 {
         let is_mine =
             (self.now_ms / limits::SNAPSHOT_TURN_MS).checked_rem(self.members) == Some(self.rank);
@@ -31,7 +32,8 @@ impl Turn {
     }
 }
 
-/// The index after the last entry that is purged, in the newest snapshot, and applied.
+/// Three exclusive ends in the log: of the purged entries, of the newest snapshot, and of the
+/// applied entries.
 #[derive(Clone, Copy)]
 pub(crate) struct LogEnds {
     pub(crate) purged: u64,
@@ -75,7 +77,8 @@ impl Policy {
             .min(self.kept_from(sizes, ends))
     }
 
-    /// The last entry to purge now, if any. Nodes that are catching up need those from `needed` on.
+    /// Returns the last entry to purge now, if any. `needed` is the oldest entry that a node still
+    /// needs to catch up.
     pub(crate) fn purge_through(
         &self,
         sizes: &LogSizes,
@@ -84,7 +87,8 @@ impl Policy {
     ) -> Option<u64> {
         let kept_from = self.kept_from(sizes, ends);
         let end = match needed.filter(|needed| *needed < kept_from) {
-            // Each purge starts a compaction, so follow such a node only in large steps.
+            // Each purge starts a compaction of the store. So while a node catches up, purge the
+            // entries behind it only in large steps.
             Some(needed) if sizes.bytes(ends.purged..needed) < self.budget.snapshot_after_bytes => {
                 return None;
             }
@@ -105,7 +109,8 @@ impl Policy {
 mod tests {
     use super::*;
 
-    /// Ten minutes with the defaults. An entry stands for 100 ms of 60,000 orders a second.
+    /// Simulates ten minutes with the default limits. Each entry stands for 100 ms of load at
+    /// 60,000 orders a second.
     #[test]
     fn under_full_load_members_take_turns_and_keep_thirty_seconds_of_log() {
         let policy = Policy {

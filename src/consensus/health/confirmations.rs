@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
-/// When a request was sent. A later one compares higher.
+/// The term and the read round in which a request was sent. A later request compares higher.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SentAt {
     term: u64,
@@ -31,7 +31,7 @@ impl Confirmations {
         self.round.fetch_add(1, Ordering::SeqCst) + 1
     }
 
-    /// Call it before a request of `term` leaves.
+    /// Returns the send time for a request of `term`. Call it before the request is sent.
     pub(crate) fn now(&self, term: u64) -> SentAt {
         SentAt { term, round: self.round.load(Ordering::SeqCst) }
     }

@@ -6,8 +6,8 @@
 //! response. The leader decides for the cluster and sends its decision with each append. A node
 //! that reports nothing runs a version without this feature and counts as not low.
 //!
-//! See also `operations::disk_floor` (computes the floor), `node::tasks::disk_floor` (the periodic
-//! check) and [`FirstFailure`](crate::raft::first_failure::FirstFailure) (a disk that
+//! See also `operations::disk_floor` (computes the minimum), `node::tasks::disk_floor` (the
+//! periodic check) and [`FirstFailure`](crate::raft::first_failure::FirstFailure) (a disk that
 //! fills up anyway stops its node).
 
 use std::collections::BTreeSet;
@@ -99,8 +99,8 @@ pub(crate) fn decide(me: u64, voters: &[Voter], may_hand_over: bool) -> LowDiskA
         let is_majority = with_space.len() > voters.len() / 2;
         return if is_majority { LowDiskAction::AcceptOrders } else { LowDiskAction::RejectOrders };
     }
-    // A successor may reach voters that this node does not, so a transfer is futile only if too
-    // many are known to be low.
+    // The leader's own disk is low. Another leader may reach voters that this node cannot, so a
+    // transfer is futile only if the voters that are not low are no majority.
     if voters.iter().filter(|voter| !voter.is_low).count() <= voters.len() / 2 {
         return LowDiskAction::RejectOrders;
     }

@@ -48,9 +48,12 @@ impl DivergenceState {
         self.lock().is_undecided
     }
 
-    /// Whether the findings mean anything yet; a restart forgets them. They do after a round that
-    /// two voters answered, or that this node ran as the leader, which must be able to repair a
-    /// member even if no other responds.
+    /// Whether this node has compared digests since its start. Until then, a lack of findings
+    /// proves nothing.
+    ///
+    /// A round counts if it had the digests of two voters. Any round that this node ran as the
+    /// leader counts too, because a leader must be able to repair a member even if no other
+    /// responds.
     pub(crate) fn has_compared(&self) -> bool {
         // With a planted bug no rounds run.
         self.lock().has_compared || planted::disables_repair()

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 pub(crate) struct DrainState {
     /// Stays set until the operator undoes the drain or the process exits.
     pub(crate) is_drained: AtomicBool,
-    /// Set by a drill. It is apart from the operator's drain, which a drill thus cannot undo.
+    /// Set by a drill. The flag is separate, so that a drill cannot undo an operator's drain.
     pub(crate) is_drained_by_drill: AtomicBool,
     pub(crate) is_stopping: AtomicBool,
     /// The state that each peer reported in its last response.

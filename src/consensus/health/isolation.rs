@@ -58,9 +58,10 @@ impl<RT: AsyncRuntime> IsolationDetector<RT> {
 
     /// Whether this node is in contact with a leader or, as leader, with a quorum.
     ///
-    /// Contact ends the outage, unless it is with the same leader that this node was isolated from
-    /// or lost only briefly. On a flapping link the next silence belongs to the same outage.
-    /// Otherwise requests would wait for detection each time, or it would never happen.
+    /// Contact normally ends the outage. A follower keeps the outage if the term is unchanged, and
+    /// the outage either reached isolation or was seen recently. The link may be flapping then, and
+    /// the next silence must count towards the same outage. Otherwise detection would start again
+    /// with each silence, and might never finish.
     fn check_contact(&self) -> bool {
         let (leads, term) = {
             let metrics = self.metrics.borrow_watched();
@@ -104,7 +105,8 @@ impl<RT: AsyncRuntime> IsolationDetector<RT> {
         let now = TypeConfig::<RT>::now();
         let term = self.metrics.borrow_watched().current_term;
         let mut outage = self.outage();
-        // If no request saw the outage for a whole request deadline, this may be a separate one.
+        // If no request saw the outage for a whole request deadline, the present silence counts as
+        // a new outage.
         let is_same_outage = |outage: &&Outage<RT>| {
             outage.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT || self.is_recent(outage)
         };

@@ -3,11 +3,12 @@
 //! This happens when a node starts on an older copy of its disk, or when its disk lies about syncs.
 //! The follower cannot detect it alone, and could vote for a candidate that lacks entries committed
 //! with its acknowledgement. So the leader sends the follower's match index with each append, and a
-//! follower that lacks any entry up to that index stops for a repair. Only then does it report the
-//! conflict, which makes the leader's openraft replicate the entries again.
+//! follower that lacks any entry up to that index stops for a repair. Only after it has restarted
+//! in repair does the follower report the conflict, which makes the leader's openraft replicate the
+//! entries again.
 //!
-//! A leader that was elected while the follower was down knows no match index for it. The members'
-//! marks cover that case (`repair::gate`).
+//! A leader that was elected while the follower was down knows no match index for it. The
+//! membership records cover that case (`repair::gate`).
 
 use std::collections::BTreeMap;
 

@@ -91,7 +91,7 @@ where
         }
     }
 
-    /// A held leader must not extend its history.
+    /// Proposes the record, unless proposals are held: the leader must not extend its history then.
     async fn propose_record(
         &self,
         command: ClusterCommand,

@@ -3,9 +3,10 @@
 //! openraft warns that `SetNodes` can split a cluster if the new address leads to another node,
 //! which then counts as two. Here every call names its recipient, and any other node refuses it.
 //!
-//! That leaves two processes with one id: the member at its old address, and a copy of its disk at
-//! the new one. So the member must be stopped first, and the other voters commit the change. If the
-//! old process returns, only candidates without that entry call it, and they cannot win.
+//! The remaining risk is two processes with one id: the member at its old address, and a copy of
+//! its disk at the new one. So the member must be stopped first, and the other voters commit the
+//! change. If the old process returns, only candidates without that entry call it, and they cannot
+//! win.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -92,8 +93,9 @@ where
         self.propose_addresses(self.plan_addresses(nodes, deadline).await?, deadline).await
     }
 
-    /// Whether the member is running, and `address` is another spelling of its peer address. It
-    /// keeps the spelling of its configuration, without which it would not start again.
+    /// Whether the member is running, and `address` is another spelling of its peer address. The
+    /// membership must then keep the spelling in the member's configuration, or the member would
+    /// not start again.
     async fn runs_at(&self, node_id: u64, address: &str) -> bool {
         let is_respelt = |member: Member| {
             member.peer_address != address && endpoint::is_same(&member.peer_address, address)
@@ -107,8 +109,8 @@ where
                 .any(|asked| asked.node_id == node_id && asked.levels.is_some())
     }
 
-    /// Checks that the other voters are a quorum, and that the member has stopped. It asks them
-    /// all, because heartbeats would count a node that died a moment ago.
+    /// Checks that the other voters are a quorum, and that the member has stopped. It calls every
+    /// member, because heartbeats would count a node that died a moment ago.
     async fn check_stopped_and_spare(
         &self,
         node_id: u64,

@@ -62,7 +62,8 @@ where
         Ok(())
     }
 
-    /// Only the leader knows whether another node is draining, and only if that node responds.
+    /// Checks that all voters are in service, and that another voter can take over. This node must
+    /// be the leader, because only the leader learns from responses which nodes are draining.
     fn check_drill_may_drain(&self) -> Result<(), String> {
         let status = self.status();
         let draining = &self.inner.draining;

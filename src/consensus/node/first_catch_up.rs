@@ -1,7 +1,7 @@
 //! A node's first catch-up after its start.
 //!
-//! Until then its ledger may be empty or of any age, however few entries it lacks. Its API keys,
-//! its revocations and its feature level then say nothing about the cluster's.
+//! Until a node has caught up once, its ledger may be empty or arbitrarily old, even if it lacks
+//! only a few entries. Its API keys, revocations and feature level may then all be out of date.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,7 +11,8 @@ type Position = (u64, u64);
 
 #[derive(Default)]
 pub(super) struct FirstCatchUp {
-    /// The first commit that a leader reported. Under load, a node never reaches the latest.
+    /// The first commit position that a leader reported. The target is fixed, because under load a
+    /// node never reaches the latest commit position.
     target: OnceLock<Position>,
     is_done: AtomicBool,
 }
@@ -22,7 +23,8 @@ impl FirstCatchUp {
     }
 
     pub(super) fn note_applied(&self, applied: Position, leader_term: u64) {
-        // Any entry of the leader's term follows all that earlier leaders have committed.
+        // Without a reported commit, any entry of the leader's term will do. Such an entry comes
+        // after everything that earlier leaders have committed.
         let target = self.target.get().copied().unwrap_or((leader_term, 0));
         if applied >= target {
             self.is_done.store(true, Ordering::Release);

@@ -1,4 +1,4 @@
-//! Hooks for serial leases and the history guard, which `operations::backup::leases` drives.
+//! Hooks for serial leases and the history guard, which `backup::leases` drives.
 
 use std::time::Duration;
 
@@ -20,7 +20,8 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    /// While it is held, this node as the leader keeps all commands in its queue.
+    /// Holds or releases proposals. While they are held, this node as the leader leaves all
+    /// commands in its queue.
     pub fn hold_proposals(&self, is_held: bool) {
         self.inner.proposer.set_held(is_held);
     }

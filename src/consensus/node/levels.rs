@@ -95,7 +95,8 @@ where
     ) -> Result<(FeatureLevel, FeatureLevel), MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         if self.leadership().my_term().is_none() {
-            // The leader may run a program that has no such call, so name it here.
+            // The leader may run a program that is too old to know this call. Report the outdated
+            // members here, instead of redirecting the caller to that leader.
             let survey = self.survey_levels().await;
             survey.check_responding(survey.highest_supported())?;
         }
@@ -106,7 +107,8 @@ where
     /// that all members support.
     ///
     /// # Errors
-    /// The last obstacle, if it outlasted `within` or another node became the leader.
+    /// The error of the last attempt, once `within` has passed, another node has become the leader,
+    /// or this node has stopped.
     pub async fn raise_initial_level(&self, within: Duration) -> Result<(), MemberError> {
         if self.level() > FeatureLevel::BASE
             || self.inner.ledger.supported_level() == FeatureLevel::BASE
@@ -182,8 +184,9 @@ where
         Ok(())
     }
 
-    /// Makes a learner pledge the cluster's level before it becomes a voter. It may have been
-    /// rolled back after its admission, before it received anything of that level.
+    /// Makes a learner pledge the cluster's level before it becomes a voter. The learner may have
+    /// been rolled back to an older program after it joined, and before it received any data of
+    /// that level.
     pub(super) async fn pledge_learner(&self, node_id: u64) -> Result<(), MemberError> {
         let level = self.level();
         if level == FeatureLevel::BASE {

@@ -267,8 +267,9 @@ where
         Ok(ChangeGuard { flag: flag.clone(), term })
     }
 
-    /// Begins a change, and applies the entries of earlier leaders. The applied members and level
-    /// are then the newest, and stay so in the guard's term while it is held.
+    /// Begins a change, and waits until the entries of earlier leaders are applied. The applied
+    /// membership and feature level are then current. They stay current as long as the guard is
+    /// held and its term lasts.
     pub(super) async fn begin_change_when_current(
         &self,
         deadline: InstantOf<TypeConfig<RT>>,
@@ -483,8 +484,8 @@ where
     }
 }
 
-/// Translates a plan into openraft's changes. For a change that has already started, an empty one
-/// completes the joint configuration.
+/// Translates a plan into openraft's changes. For a change that has already started, an empty list
+/// of new voters completes the joint configuration.
 fn raft_changes(change: MemberChange, plan: &MemberPlan, facts: &MembershipView) -> Changes {
     if plan.is_begun {
         return ChangeMembers::AddVoterIds([].into());

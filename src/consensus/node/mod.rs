@@ -414,7 +414,7 @@ where
         PeerError::Stopped(why.to_string())
     }
 
-    /// Sets whether free disk space is below the floor. Peers learn it from the next responses.
+    /// Sets whether free disk space is below the minimum. Peers learn it from the next responses.
     pub fn set_disk_low(&self, is_low: bool) {
         self.inner.low_disks.set_local_low(is_low);
     }

@@ -87,7 +87,8 @@ where
         let time = self.inner.time.clone();
         let low_disks = self.inner.low_disks.clone();
         let draining = self.inner.draining.clone();
-        // As of the stream's start, because a response may be computed before a repair finishes.
+        // Read the repair phase once, when the stream starts. A response that was computed during a
+        // repair may be sent after the repair has finished.
         let gate = self.inner.gate.clone();
         let is_in_repair = self.inner.gate.phase() != Phase::Trusted;
         let replay = self.inner.replay.clone();
@@ -228,7 +229,7 @@ where
         Ok(TransferLeaderResponse { accepted: accepted.is_ok() })
     }
 
-    /// Whether this node refuses entries and snapshots, so that none is worth receiving.
+    /// Whether this node refuses entries and snapshots. The transport then need not receive them.
     pub fn refuses_leaders(&self) -> bool {
         self.inner.gate.is_closed()
     }
@@ -245,7 +246,8 @@ where
         snapshot: S::Snapshot,
     ) -> Result<SnapshotResponse, PeerError> {
         self.inner.gate.started().await;
-        // The check compares the snapshot with all that this node has committed.
+        // Wait for the replay, so that `check_snapshot` compares the snapshot with everything that
+        // this node has committed.
         if !self.replayed().await {
             return Err(PeerError::Stopped("the replay of the log has stopped".to_owned()));
         }

@@ -29,12 +29,13 @@ where
         let replay = async move {
             let replayed = replaying.await;
             node.inner.replay.finish();
-            // The state machine has recorded a failure.
+            // On an error, the state machine has already recorded the cause, so only stop Raft.
             if replayed.is_err() || !node.replayed().await {
                 return drop(node.inner.raft.shutdown().await);
             }
             node.inner.gate.started().await;
-            // The start has compared only the history before the replay with the peers'.
+            // Compare histories with the peers again. The comparison at the start did not cover the
+            // entries that were replayed since.
             let _in_time = TypeConfig::<RT>::timeout(
                 node.inner.settings.election_timeout_max,
                 repair::inspect_all(&node),
@@ -57,7 +58,8 @@ where
         self.inner.replay.completes(&self.inner.ledger).await
     }
 
-    /// Even a stale read must not show less than this node did before its restart.
+    /// Waits until the replay has ended. Even a stale read must not return older data than this
+    /// node returned before its restart.
     pub(super) async fn wait_for_replay(&self, within: Duration) -> Result<(), ReadError> {
         if self.is_replaying() && TypeConfig::<RT>::timeout(within, self.replayed()).await.is_err()
         {

@@ -1,9 +1,9 @@
 //! First start on a restored ledger.
 //!
 //! A restore writes one node's data directory, with the new cluster's members and a vote for no
-//! node. The other members start empty. That node holds no election until `init` has bound them all
-//! to the cluster, because an empty node cannot safely be bound once there is a leader. It then
-//! wins its first election, and sends them its snapshot.
+//! node. The other members start empty. The restored node holds no election until `init` has bound
+//! all members to the cluster, because an empty node cannot safely be bound once there is a leader.
+//! The restored node then wins its first election, and sends them its snapshot.
 
 use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;

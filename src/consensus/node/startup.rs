@@ -10,7 +10,7 @@ use crate::raft::log_store::RaftLog;
 use crate::raft::replay::Replay;
 use crate::repair::gate::Gate;
 
-/// Opens the log, and begins a run on it and `ledger`.
+/// Opens the log, checks it against `ledger`, and records this start of the node.
 pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     node_id: u64,
     log: L,
@@ -24,8 +24,8 @@ pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     Ok((log, gate))
 }
 
-/// Returns what to replay in the background. That is nothing if the node cannot vote anyway, or if
-/// openraft first has to install a snapshot.
+/// Returns what to replay in the background. The replay is empty if the node is in repair and so
+/// cannot vote anyway, or if openraft first has to install a snapshot.
 pub(super) fn background_replay<L: LogStore, S: LedgerStore>(
     log: &RaftLog<L>,
     ledger: &S,

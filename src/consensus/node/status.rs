@@ -28,7 +28,8 @@ where
     pub fn status(&self) -> NodeStatus {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
-        // Read in the order metrics, applied, committed, so that no value is ahead of a later one.
+        // Read the metrics, then the applied position, then the commit position. In this order, the
+        // status never shows more entries as applied than as committed.
         let ledger = self.inner.ledger.meta();
         let (committed, last) = self.inner.log.committed_and_last();
         let membership = metrics.membership_config.membership();
@@ -94,8 +95,8 @@ where
         }
     }
 
-    /// Whether this node is in a repair that evidence has caused. Its log may be empty, but it has
-    /// been a member.
+    /// Whether this node is in repair because of evidence of a loss, not just a distrusted restart.
+    /// Such a node was a member before, even if its log is empty now.
     pub(super) fn has_lost_data(&self) -> bool {
         self.inner.gate.current_repair().is_some_and(|repair| repair.cause != RepairCause::Restart)
     }

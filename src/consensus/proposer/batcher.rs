@@ -23,10 +23,11 @@ pub(crate) struct Batcher<RT: AsyncRuntime> {
     pub(crate) paused_until: Option<InstantOf<TypeConfig<RT>>>,
     /// When expired requests were last removed.
     pub(crate) swept_at: Option<InstantOf<TypeConfig<RT>>>,
-    /// Why the last attempt had no effect, if so, and the leader and term that it was made under.
+    /// The reason why the last attempt had no effect, with the leader and term of that attempt.
     pub(crate) last_failure: Option<(RetryReason, LeaderTerm)>,
     pub(crate) stopped: Option<String>,
-    /// As the leader, this node proposes nothing yet. It still forwards.
+    /// While this is set, the node proposes nothing as the leader. As a follower, it still
+    /// forwards.
     is_held: bool,
 }
 

@@ -27,8 +27,8 @@ pub(crate) struct InFlightBatches {
     forwards: [usize; PriorityClass::ALL.len()],
     /// Batches in flight that contain stream requests.
     stream_batches: usize,
-    /// The leader and term under which this node proposed all of those, in order. `None` if one was
-    /// forwarded or has failed.
+    /// The leader and term under which this node proposed all `stream_batches`, in order. `None` if
+    /// any of them was forwarded or has failed.
     streams_leader_term: Option<LeaderTerm>,
 }
 

@@ -237,7 +237,8 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         let leadership = self.target.leadership();
         let Some(current) = leadership.current() else { return RetryReason::NoLeader };
         match last_failure {
-            // An earlier leader's failure is irrelevant, and an admitted request was not shed.
+            // Report the last failure only if it happened under the current leader. Never report
+            // `Overloaded`, because this request was admitted.
             Some((reason, leader_term))
                 if leader_term == current && reason != RetryReason::Overloaded =>
             {
@@ -306,8 +307,8 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
                     .await
                 }
             };
-            // Clear only a pause that was slept through: the attempt that sets one also wakes this
-            // task.
+            // Clear the pause only if this task has just slept for it. An attempt that sets a new
+            // pause also wakes this task, and that pause must stay.
             if paused_until.is_some() {
                 self.queue().paused_until = None;
             }

@@ -28,7 +28,7 @@ use crate::fair_share::Shares;
 use crate::limits;
 
 const LANES: usize = PriorityClass::ALL.len();
-/// The lanes that each portal has: all but the first, which is that of payments.
+/// The lanes that each portal has for itself. The first lane, for payments, is common to all.
 const SHARED_LANES: std::ops::RangeFrom<usize> = 1..;
 
 /// Ordering state of one stream: its admitted batches that have no response yet. Clones refer to
@@ -108,7 +108,7 @@ struct PortalLanes<RT: AsyncRuntime> {
     portal: PortalName,
     /// The lanes of [`SHARED_LANES`].
     lanes: [Lane<RT>; LANES - 1],
-    /// The virtual time, in commands, at which its next request is due.
+    /// The virtual time, in commands, at which this portal's next request is due.
     turn: u64,
 }
 
@@ -190,7 +190,8 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
         self.commands() == 0
     }
 
-    /// Whether the queue is below the limit of the request's class, or its portal below its share.
+    /// Whether the queue is below the limit of the request's class, or the request's portal is
+    /// below its fair share.
     pub(crate) fn has_room_for(&self, request: &Request<RT>) -> bool {
         let queued = self.commands();
         let limit = request.class.queue_commands_max();
@@ -246,7 +247,8 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
             self.portals.iter_mut().filter_map(|portal| Some((portal.first(eligible)?, portal)));
         let ((lane, position), portal) = ready.min_by_key(|(_, portal)| portal.turn)?;
         let request = portal.lanes[lane].take_if(position, fits)?;
-        // A portal saves no credit while its requests are not eligible.
+        // Count the portal's next turn from the current virtual time, so that a portal gains no
+        // extra turns from a period in which its requests were not eligible.
         self.turn = self.turn.max(portal.turn);
         portal.turn = self.turn + request.count as u64;
         let now = self.turn;

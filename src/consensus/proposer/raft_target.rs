@@ -166,7 +166,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
             record: None,
         };
         let link = self.links.get(leader, &member);
-        // A paused leader sends no reset, so the election that replaces it ends the wait.
+        // A paused leader does not close the connection, so also stop waiting when the leader
+        // changes.
         match TypeConfig::<RT>::select2(
             link.propose(request, within),
             leadership.wait_until_lost(leader, term),

@@ -1,5 +1,5 @@
-//! Two savings on the leader's AppendEntries streams: the commit position rides on the next entry,
-//! and frequent heartbeats share one stream.
+//! Two optimisations of the leader's AppendEntries streams: a new commit position is sent together
+//! with the next entry, and frequent heartbeats share one stream.
 
 use std::time::Duration;
 
@@ -19,8 +19,9 @@ use crate::types::TypeConfig;
 
 pub(super) type Responses = BoxStream<'static, Result<AppendResponse, LinkError>>;
 
-/// Delays a request without entries, and drops it if another follows in time. It has only the
-/// commit position, which the next one has too. openraft matches responses by their log id.
+/// Delays a request without entries, and drops it if another request follows in time. Such a
+/// request carries only the commit position, which the next request carries too. openraft does not
+/// miss the response, because it matches responses by log id.
 pub(super) fn delay_commit_notices<RT: AsyncRuntime>(
     requests: impl Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + Send + Unpin,
 ) -> impl Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + Send {
@@ -39,11 +40,11 @@ pub(super) fn delay_commit_notices<RT: AsyncRuntime>(
 /// Sender of the heartbeats to one peer.
 ///
 /// Each round of linearizable reads is a heartbeat, and opening a stream costs more than a message.
-/// So a stream stays open while heartbeats follow each other closely. The next periodic one ends
-/// it.
+/// So a stream stays open while heartbeats follow each other closely. The first heartbeat after a
+/// pause ends the stream.
 pub(super) struct Heartbeats<RT: AsyncRuntime> {
     last_sent: Option<InstantOf<TypeConfig<RT>>>,
-    /// The mutex only makes it `Sync`, as openraft requires; it is never locked.
+    /// The mutex only makes this struct `Sync`, as openraft requires. It is never locked.
     open: Mutex<Option<OpenStream<RT>>>,
 }
 
@@ -58,8 +59,9 @@ impl<RT: AsyncRuntime> Heartbeats<RT> {
         Self { last_sent: None, open: Mutex::new(None) }
     }
 
-    /// Returns a stream of the one response. Dropping the future closes the stream, so a late
-    /// response is never taken for that of the next heartbeat.
+    /// Sends one heartbeat, and returns a stream that yields its response. Dropping the future
+    /// closes the stream, so a late response is never mistaken for the response to the next
+    /// heartbeat.
     pub(super) async fn send(
         &mut self,
         link: &impl PeerLink,
@@ -91,7 +93,7 @@ impl<RT: AsyncRuntime> Heartbeats<RT> {
             return Ok(open.responses);
         }
         let response = open.responses.next().await;
-        // The peer ends the stream after any other response.
+        // Reuse the stream only after `Matched`. The peer ends it after any other response.
         if matches!(
             &response,
             Some(Ok(AppendResponse { result: Some(append_response::Result::Matched(_)), .. }))

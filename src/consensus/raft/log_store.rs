@@ -124,7 +124,7 @@ impl<L: LogStore> RaftLog<L> {
         self.tail().vote
     }
 
-    /// The term of that vote.
+    /// The term of the vote that is on disk.
     pub(crate) fn term(&self) -> u64 {
         self.vote().map_or(0, |vote| vote.leader_id.term)
     }
@@ -417,7 +417,8 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
         let mut tail = self.tail();
         tail.committed = committed;
         tail.committed_is_queued = false;
-        // No append may follow, and a recovery from a minority keeps only the marked entries.
+        // Everything is committed, so there may be no next append to carry the commit position.
+        // Save it now: a recovery from a minority keeps only entries that are saved as committed.
         if committed == tail.last {
             drop(tail);
             self.save_committed_now();

@@ -75,8 +75,8 @@ impl<P: Peers> Links<P> {
         self.members.lock().get(&node_id).map(|member| self.get(node_id, member))
     }
 
-    /// Follows the membership until Raft stops, and drops the links that it outdates. Existing
-    /// clones stay valid, so openraft can finish a replication.
+    /// Follows the membership until Raft stops, and drops the links to members that were removed or
+    /// moved. Existing clones stay valid, so openraft can finish a replication.
     pub(crate) async fn track_membership<RT: AsyncRuntime>(
         self: Arc<Self>,
         mut metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,
@@ -202,7 +202,7 @@ fn rpc_error<RT: AsyncRuntime>(error: LinkError) -> RPCError<TypeConfig<RT>> {
     }
 }
 
-/// Keeps a message from leaving a node whose gate is closed.
+/// Converts a refusal by this node's gate into an error that makes openraft back off.
 fn withheld<RT: AsyncRuntime>(error: PeerError) -> RPCError<TypeConfig<RT>> {
     RPCError::Unreachable(Unreachable::from_string(error))
 }
@@ -214,7 +214,8 @@ fn invalid_message<RT: AsyncRuntime>(error: WireError) -> RPCError<TypeConfig<RT
 }
 
 impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
-    /// openraft keeps a client for a whole term, during which the peer's address may change.
+    /// Returns the link to the peer's current address. openraft keeps a client for a whole term,
+    /// during which the address may change.
     fn link(&mut self) -> &P::Link {
         if let Some(current) = self.links.current(self.target) {
             self.link = current;
@@ -222,8 +223,8 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
         &self.link
     }
 
-    /// Makes one attempt. After a failure it backs off before it returns, so that openraft picks
-    /// the snapshot for the next attempt afterwards.
+    /// Makes one attempt to send a snapshot. After a failure it backs off before it returns, so
+    /// that openraft's next attempt uses the snapshot that is newest after the backoff.
     async fn send_snapshot(
         &mut self,
         vote: Vote,
@@ -309,7 +310,7 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
         let target = self.target;
         let heard = self.heard.clone();
         let is_heartbeat = self.append_answer_within.is_none();
-        // One for each request in flight. Each gets one response, in order.
+        // The send times of the requests in flight. Each request gets one response, in order.
         let in_flight = Arc::new(Mutex::new(VecDeque::new()));
         let sent = in_flight.clone();
         let to_wire = move |request: AppendEntriesRequest<TypeConfig<RT>>| {

@@ -1,9 +1,10 @@
 //! Replay of the committed log at a start, in the background.
 //!
-//! After a crash the ledger lacks its write buffers. openraft applies those entries again before it
-//! handles any message, and meanwhile the node would be missing from every quorum. So the state
-//! machine skips them at first, and applies them once Raft runs. Until then its other work waits,
-//! and the node votes and appends, but neither campaigns nor serves a read.
+//! A crash loses the entries that were only in the ledger's write buffers. openraft would apply
+//! those entries again before it handles any message, and meanwhile the node would be missing from
+//! every quorum. So the state machine skips them at first, and applies them once Raft runs. Until
+//! the replay ends, the state machine's other work waits. The node votes and appends, but neither
+//! campaigns nor serves a read.
 
 use stampede_storage::{LedgerState as _, LedgerStore};
 use tokio::sync::Semaphore;

@@ -36,7 +36,8 @@ impl SnapshotRetry {
             SnapshotSendError::Link(LinkError::Refused(_)) => {}
             SnapshotSendError::Unread(StorageError::Io { .. })
                 if self.read_failures < limits::SNAPSHOT_READ_ATTEMPTS => {}
-            // The ledger is building another, and fails by itself if it cannot.
+            // The ledger is building a new snapshot to replace the lost one. If that build fails,
+            // the ledger reports the failure itself.
             SnapshotSendError::Unread(error) if is_lost_copy(error) => {}
             SnapshotSendError::Unread(error) => return Err(error.clone()),
         }

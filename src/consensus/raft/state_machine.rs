@@ -50,8 +50,8 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
         (Self { ledger, metrics, failure, applied_end, replay }, receiver)
     }
 
-    /// Leaves the entries of `replay` to the returned future, which applies them from `log`. It
-    /// stops early if someone else finishes the replay.
+    /// Makes this state machine skip the entries of `replay`, and returns a future that applies
+    /// them from `log`. The future stops early if the replay is ended, as at a shutdown.
     pub(crate) fn defer<L: LogStore>(
         &mut self,
         replay: Arc<Replay>,
@@ -195,7 +195,8 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
         Strm:
             Stream<Item = Result<EntryResponder<TypeConfig<RT>>, io::Error>> + Unpin + OptionalSend,
     {
-        // openraft passes the entries of the replay only while it starts, and no others with them.
+        // Skip the entries that the background replay applies. openraft passes them only at its
+        // start, and never together with later entries, so the first entry decides for all.
         let Some(first) =
             entries.try_next().await?.filter(|(entry, _)| entry.log_id.index >= self.replay.end)
         else {
@@ -206,7 +207,8 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
-        // A snapshot of any position is valid, but an early one would be due again.
+        // Wait for the replay. An earlier snapshot would be valid, but the next one would be due
+        // right after it.
         self.replay.completes(&self.ledger).await;
         let ledger = self.ledger.clone();
         let mut building: Building<S> = async move { ledger.build_snapshot().await }.boxed();

@@ -15,13 +15,14 @@ use super::report::CurrentRepair;
 use crate::api::PeerError;
 use crate::types::LogId;
 
-/// The identity of one run of a node.
+/// The identity of one run of a node, which lasts from a start until the process ends.
 #[derive(Debug)]
 pub(crate) struct Run {
     pub(crate) node_id: u64,
     /// Random, so that it differs even between two runs on copies of one disk.
     pub(crate) nonce: u64,
-    /// `Integrity::starts`, which end with this one. Empty if the store does not keep them.
+    /// The node's recorded starts (`Integrity::starts`), of which the last is this run's. Empty if
+    /// the store does not record starts.
     pub(crate) starts: Vec<u64>,
 }
 
@@ -35,7 +36,8 @@ impl Run {
     }
 }
 
-/// Tells whether this node's log or ledger has so many entries.
+/// Tells whether this node's log or ledger reaches the given number of entries, counted from index
+/// 0.
 pub(crate) type Holds = Box<dyn Fn(u64) -> bool + Send + Sync>;
 
 pub(crate) struct Gate {
@@ -43,7 +45,8 @@ pub(crate) struct Gate {
     /// The repair that this run began with. A run has at most one.
     pub(crate) repair: Option<Repair>,
     holds: Holds,
-    /// Closed once the peers have had their chance to object to this start.
+    /// Closed after the first inspection of the peers, which may show that this node has started
+    /// from an old copy of its data.
     starting: Semaphore,
     state: Mutex<State>,
 }
@@ -51,7 +54,8 @@ pub(crate) struct Gate {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Phase {
     Waiting,
-    /// The node has a floor: this position, and its saved vote.
+    /// The node has its minimum vote. This is the position, and the term is in the node's saved
+    /// vote.
     CatchingUp(LogId),
     Trusted,
 }
@@ -65,7 +69,8 @@ struct State {
     leader_term: u64,
     /// A repair that needs a restart.
     next_repair: Option<(RepairCause, String)>,
-    /// Evidence of an old copy, which arrived while the restart was distrusted anyway.
+    /// Evidence of an old copy that arrived while the node was already in repair because of
+    /// `repair.distrust_restarts`.
     old_copy: Option<String>,
     fork: Option<Fork>,
     given_up: BTreeSet<u64>,
@@ -78,7 +83,8 @@ fn refused(why: &str) -> Result<(), PeerError> {
 }
 
 impl State {
-    /// Fails if this node takes no part in Raft. `bug` lets a waiting node do so.
+    /// Fails if this node takes no part in Raft. If the planted `bug` is active, a waiting node
+    /// passes the check.
     fn check(&self, bug: DiskBug) -> Result<(), PeerError> {
         match (&self.fork, &self.next_repair) {
             (Some(_), _) => refused("the cluster's history has forked"),
@@ -177,7 +183,7 @@ impl Gate {
     }
 
     /// Checks that this node may take entries or a snapshot from `leader`, which leads in `term`.
-    /// Returns the highest term of any such leader.
+    /// Returns the highest term that has passed this check.
     pub(crate) fn check_follow(&self, leader: u64, term: u64) -> Result<u64, PeerError> {
         self.check_peer(leader)?;
         let mut state = self.state.lock();
@@ -186,7 +192,7 @@ impl Gate {
         Ok(state.leader_term)
     }
 
-    /// Checks that this node may vote for a log that ends at `last`.
+    /// Checks that this node may vote for a candidate whose log ends at `last`.
     pub(crate) fn check_vote(&self, last: Option<LogId>) -> Result<(), PeerError> {
         let state = self.state.lock();
         state.check(DiskBug::VoteWhileWaiting)?;
@@ -210,7 +216,8 @@ impl Gate {
         refused("this node is in repair")
     }
 
-    /// Call it once the floor's term is saved.
+    /// Lets a node in repair catch up to `position`. The term of the minimum vote must already be
+    /// saved.
     pub(crate) fn set_floor(&self, position: LogId) {
         let mut state = self.state.lock();
         if state.phase != Phase::Trusted {
@@ -227,7 +234,7 @@ impl Gate {
         self.state.lock().waits_for = members;
     }
 
-    /// Returns true if that is news.
+    /// Records that acknowledged writes may be lost. Returns true if this was not known before.
     pub(crate) fn set_history_lost(&self) -> bool {
         !std::mem::replace(&mut self.state.lock().is_history_lost, true)
     }
@@ -282,7 +289,7 @@ impl Gate {
         self.state.lock().marks.retain(|node_id, _| is_member(*node_id));
     }
 
-    /// Adds what this node knows first hand.
+    /// Merges a membership record into the known ones, without checking it for evidence of a loss.
     pub(crate) fn record_mark(&self, mark: &MemberMark) {
         self.state.lock().merge(mark);
     }
@@ -300,10 +307,11 @@ impl Gate {
         self.state.lock().followers_in_repair.contains(&node_id)
     }
 
-    /// Adds a peer's marks.
+    /// Merges the membership records that a peer has sent.
     ///
     /// # Errors
-    /// This node's own mark shows that it runs on an old copy. The gate is closed then.
+    /// The peer's record of this node shows that this node runs on an old copy. The gate is closed
+    /// then.
     pub(crate) fn learn_marks<'a>(
         &self,
         marks: impl IntoIterator<Item = &'a MemberMark>,
@@ -332,7 +340,8 @@ impl Gate {
             return None;
         }
         // Before it installs a snapshot, openraft may truncate entries that this node had
-        // acknowledged. The node's own mark remembers them.
+        // acknowledged. Its own membership record still counts those entries, so their absence is
+        // no evidence of a loss.
         let own = self.mark_of(node_id).unwrap_or_default();
         let is_in_repair = self.phase() != Phase::Trusted;
         let cause = self.repair.as_ref().map(Repair::cause);
@@ -344,7 +353,8 @@ impl Gate {
                 mark.entries - 1
             ))
         } else {
-            // A finished repair covers all earlier runs.
+            // If this run has finished a repair, a forgotten start is harmless: the repair has
+            // covered whatever earlier runs promised.
             let is_forgotten =
                 (is_in_repair || cause.is_none()) && self.run.has_forgotten(mark.start);
             is_forgotten

@@ -52,8 +52,8 @@ pub enum GiveUpError {
     Storage(String),
 }
 
-/// Checks that the survey would give a floor without the members in its `given_up`. `silent` has
-/// all members that did not respond.
+/// Checks that the survey would give a minimum vote without the members in its `given_up`. `silent`
+/// has all members that did not respond.
 pub(crate) fn check(
     survey: &Survey<'_>,
     silent: &BTreeSet<u64>,
@@ -68,7 +68,8 @@ pub(crate) fn check(
     if survey.states.values().any(|state| state.leads) {
         return Err(GiveUpError::NotNeeded);
     }
-    // A node that lags may have an outdated membership, so it must not refuse on account of that.
+    // Redirect before the checks below. A node that lags may have an outdated membership, and could
+    // refuse wrongly.
     if let Some(best) = survey.best_voter().filter(|best| *best != survey.me) {
         return Err(GiveUpError::AskOther(best));
     }
@@ -83,7 +84,7 @@ pub(crate) fn check(
     }
     match survey.verdict(has_branches) {
         Some(RepairDecision::Floor(..)) => Ok(()),
-        // Without a verdict, no remaining voter has a log to go on from.
+        // There is no decision if no remaining voter has a log to continue from.
         Some(RepairDecision::HistoryLost) | None => Err(GiveUpError::HistoryLost),
     }
 }

@@ -1,7 +1,8 @@
 //! Comparison of two histories, which tells a fork from divergence.
 //!
 //! Each audit record holds the hash of the one before, so equal records mean equal histories up to
-//! there. Two records with different entries are a fork. With the same entry, one ledger is wrong.
+//! there. If two records at one index hold different entries, the history has forked. If they hold
+//! the same entry and still differ, one ledger has diverged.
 
 use bytes::Bytes;
 use prost::Message as _;
@@ -39,13 +40,13 @@ pub(crate) fn point(index: u64, record: Vec<u8>) -> Result<HistoryPoint, Storage
     })
 }
 
-/// Compares two histories up to `index`. `points` returns both points at an index, or `None` if one
-/// is unavailable, and then so does this.
+/// Compares two histories up to `index`. `points` returns the points of both histories at an index.
+/// The result is `None` if a point is unavailable.
 pub(crate) async fn compare<F>(index: u64, points: impl Fn(u64) -> F) -> Option<Comparison>
 where
     F: Future<Output = Option<[HistoryPoint; 2]>>,
 {
-    // The first differing record, if there is one, is within these.
+    // Binary search: the first differing record, if there is one, is within `candidates`.
     let mut candidates = 0..index + 1;
     let mut at = index;
     while !candidates.is_empty() {
@@ -64,7 +65,7 @@ where
     Some(Comparison::SameEntries(index))
 }
 
-/// Whether no log can hold both positions.
+/// Whether the two positions cannot be in the same log, where terms never fall as indexes rise.
 pub(crate) const fn contradicts(one: LogPosition, other: LogPosition) -> bool {
     one.index <= other.index && one.term > other.term
         || one.index >= other.index && one.term < other.term

@@ -1,5 +1,5 @@
-//! Metrics of repairs and forks. The count and the times come from the data directory, so they
-//! also show a repair that began and ended between two scrapes, with a restart.
+//! Metrics of repairs and forks. The count and the times come from the data directory, so they also
+//! show a repair that began and ended between two scrapes, even though the node restarted.
 
 use stampede_base::metrics::publish::{self, as_f64};
 use stampede_storage::proto::{HaltCause, RepairCause};

@@ -17,10 +17,10 @@ pub struct RepairReport {
 pub struct CurrentRepair {
     pub cause: RepairCause,
     pub detail: String,
-    /// The node neither votes nor acknowledges. Otherwise it is catching up.
+    /// True while the node neither votes nor acknowledges entries. False once it is catching up.
     pub is_waiting: bool,
-    /// While there is no leader: the members that do not respond. Those that are given up count
-    /// only if the rest are no majority.
+    /// While there is no leader: the members that do not respond. Members that are given up are
+    /// listed only if the remaining voters are no majority.
     pub waits_for: Vec<u64>,
     /// All remaining members respond, and none has all entries that may have been acknowledged.
     pub is_history_lost: bool,

@@ -1,4 +1,4 @@
-//! Floor of a cluster without a leader, derived from the states of all its members.
+//! Minimum vote for a cluster without a leader, derived from the states of all its members.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ pub(crate) struct Survey<'a> {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RepairDecision {
-    /// The term and the position of the floor.
+    /// The term and the position of the minimum vote.
     Floor(u64, LogPosition),
     HistoryLost,
 }
@@ -29,7 +29,9 @@ fn rank(position: Option<LogPosition>) -> Option<(u64, u64)> {
 }
 
 impl Survey<'_> {
-    /// The last entries of the members that may hold the only copy of one, or win an election.
+    /// Returns the last log position of each member that is a voter, by its own membership or by
+    /// the surveyor's. Such a member may hold the only copy of a committed entry, or win an
+    /// election.
     pub(crate) fn logs(&self) -> impl Iterator<Item = LogPosition> {
         let is_voter =
             |node_id: &u64| self.voter_sets.iter().any(|voters| voters.contains(node_id));
@@ -46,20 +48,23 @@ impl Survey<'_> {
         best.map(|(node_id, _)| *node_id)
     }
 
-    /// Whether the nodes that count are a majority of every voter set.
+    /// Whether the nodes that satisfy `counts` are a majority of every voter set.
     pub(crate) fn is_majority(&self, counts: impl Fn(u64) -> bool) -> bool {
         self.voter_sets.iter().filter(|voters| !voters.is_empty()).all(|voters| {
             2 * voters.iter().filter(|node_id| counts(**node_id)).count() > voters.len()
         })
     }
 
-    /// Whether too few voters remain for a floor, as after two commands that raced.
+    /// Whether the voters that are not given up are no majority. This can happen when two `member
+    /// give-up` commands race.
     pub(crate) fn has_given_up_too_many(&self) -> bool {
         !self.is_majority(|node_id| !self.given_up.contains(&node_id))
     }
 
-    /// Returns `None` if the verdict is another node's to give, or nothing needs one.
-    /// `has_branches` says that one of [`Self::logs`] is not in the surveyor's log.
+    /// Decides how the nodes in repair go on. Returns `None` if no node is in repair, if too many
+    /// voters are given up, or if this node is not the voter with the most up-to-date log.
+    ///
+    /// `has_branches` says that one of [`Self::logs`] is not in this node's log.
     pub(crate) fn verdict(&self, has_branches: bool) -> Option<RepairDecision> {
         let own = self.states.get(&self.me).filter(|own| own.is_voter)?.last?;
         let in_repair =
@@ -70,14 +75,16 @@ impl Survey<'_> {
         if self.has_given_up_too_many() {
             return None;
         }
-        // Unless the nodes that are in repair or given up are a quorum, a trusted one has every
-        // committed entry.
+        // Every committed entry is on a quorum. So some trusted node still has the entry, unless
+        // the nodes that are in repair or given up form a quorum by themselves.
         let is_quorum = |voters: &BTreeSet<u64>| {
             let repairing = in_repair().filter(|(id, _)| voters.contains(id)).count();
             let given_up = voters.intersection(self.given_up).count();
             2 * (repairing + given_up) > voters.len()
         };
-        // The entry with which a later leader committed another branch may be what was lost.
+        // A node in repair may have lost more than this node's log holds, in two cases. Either it
+        // had synced a later entry, or it followed a later leader while the logs have branches.
+        // That leader may have committed another branch with an entry that is now lost.
         let may_have_more = |state: &NodeState| {
             rank(state.had_synced) > Some(own.rank())
                 || has_branches && state.leader_term > own.term
@@ -111,7 +118,7 @@ mod tests {
         NodeState { phase: RepairPhase::Waiting.into(), ..trusted(term, last) }
     }
 
-    /// The verdict of node 1. Nodes 1 to 3 are its voters.
+    /// The decision of node 1. Nodes 1 to 3 are its voters.
     fn verdict(states: &[NodeState], has_branches: bool) -> Option<RepairDecision> {
         let states = (1..).zip(states.iter().copied()).collect();
         Survey {

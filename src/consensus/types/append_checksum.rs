@@ -21,7 +21,8 @@ pub(crate) fn is_intact(request: &AppendRequest, level: impl FnOnce() -> Feature
         Some(checksum) => {
             checksum == compute(request) && request.entries.iter().all(matches_checksum)
         }
-        // Only an older leader sends none. Otherwise a flipped bit has hidden it.
+        // Only a leader of an older release sends no checksum. If the feature level or the entries
+        // show a newer leader, a flipped bit has hidden the checksum.
         None => {
             level() < FeatureLevel::THREE
                 && request.entries.iter().all(|entry| entry.checksum.is_none())
@@ -29,8 +30,8 @@ pub(crate) fn is_intact(request: &AppendRequest, level: impl FnOnce() -> Feature
     }
 }
 
-/// This list of fields never changes. The request's encoding would not do, because a node drops
-/// the fields that a newer version adds.
+/// Computes the checksum over a list of fields that must never change. A checksum of the encoded
+/// request would not work, because a node drops the fields that a newer version adds.
 fn compute(request: &AppendRequest) -> u32 {
     let mut crc = Crc(0);
     let vote = request.vote.unwrap_or_default();

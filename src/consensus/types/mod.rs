@@ -58,7 +58,8 @@ pub(crate) struct Batch(Arc<BatchForms>);
 
 struct BatchForms {
     encoded: Bytes,
-    /// Computed at once, because a proposal waits in a queue before it becomes an entry.
+    /// Computed when the batch is created, so that it also detects damage while the proposal waits
+    /// in a queue.
     checksum: u32,
     decoded: Mutex<Option<CommandBatch>>,
 }

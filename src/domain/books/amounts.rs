@@ -4,7 +4,7 @@ use crate::names::Rupiah;
 use crate::series::Series;
 use crate::totals::Totals;
 
-/// The first eight are rupiah, as in [`Totals`]. The others are stamps.
+/// The first eight fields are in rupiah, as in [`Totals`]. The other fields count stamps.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Amounts {
     pub received: i64,
@@ -28,7 +28,8 @@ pub(super) const fn signed(amount: Rupiah) -> i64 {
 }
 
 impl Amounts {
-    /// The money and the used stamps. [`Self::of_series`] has the other columns.
+    /// Fills the columns of money and of used stamps. [`Self::from_series`] fills the other
+    /// columns.
     pub(super) fn of_totals(totals: &Totals) -> Self {
         Self {
             received: signed(totals.received),
@@ -70,7 +71,8 @@ impl Amounts {
         *self == Self::default()
     }
 
-    /// It wraps, because no sum of reported payments may stop a node.
+    /// Adds column by column. An overflow wraps, because huge reported payments must not stop a
+    /// node.
     #[must_use]
     pub fn plus(self, other: Self) -> Self {
         self.combine(other, i64::wrapping_add)

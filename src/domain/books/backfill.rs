@@ -75,7 +75,8 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         if let Command::SkipSerials { series, floor } = executed.command {
             self.take_stock_below(movement, *series, *floor);
         }
-        // Only a replacement has a number that was still in stock.
+        // A stamping reduces the stock only if it took a replacement serial. Any other serial left
+        // the stock when it was sold.
         if let Some((order, series, number)) = executed.stamping() {
             movement.order = Some(order);
             self.take_stock_below(movement, series, number.get() + 1);
@@ -168,7 +169,8 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         {
             return Ok(Some(payment.name));
         }
-        // A correction has since removed the payment, and this alias with it.
+        // The payment is not in the present ledger, because a later correction removed it with its
+        // aliases. Find it among the removed payments, by gateway and amount due.
         let mut removed = self.removed_later.iter().map(|name| &self.positions[name]);
         let found = removed.find(|position| {
             position.name.gateway == id.gateway && position.amounts().refund_due == signed(amount)
@@ -222,7 +224,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
     ) -> Result<(), V::Error> {
         let key = stamping_key(lost.document, lost.reference);
         let stamping = self.present.stamping(lost.order, key)?;
-        // A further serial on a document that already has one uses no stamp.
+        // A receipt that only adds a serial to an existing stamping uses no stamp.
         let is_new = stamping.is_some_and(|stamping| stamping.place == movement.place);
         movement.order = Some(lost.order);
         movement.amounts.used = is_new.into();
@@ -249,8 +251,10 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         Ok(())
     }
 
-    /// A missing record must not keep a node from starting. The books then differ from the totals,
-    /// which every report says.
+    /// Takes the payment's position out of `positions`, or else derives it from the present ledger.
+    ///
+    /// A missing payment gives `None` instead of an error, so that the node can still start. Every
+    /// report then says that the books differ from the totals.
     fn take_position(&mut self, name: &PaymentName) -> Result<Option<Position>, V::Error> {
         if let Some(position) = self.positions.remove(name) {
             return Ok(Some(position));
@@ -271,7 +275,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         Ok(())
     }
 
-    /// A receipt for a number that was still in stock seals its series.
+    /// A receipt for a number that was still in stock retires its series.
     fn seal_if_reached(&mut self, movement: &mut Movement, series: SeriesCode, number: u64) {
         movement.series = Some(series);
         if self.stock(series).contains(&number) {

@@ -90,7 +90,7 @@ impl<'a> Executed<'a> {
         Ok(movement.trimmed())
     }
 
-    /// The kind of its measured movement, if it can have one.
+    /// Returns the kind of this command's measured movement, or `None` if it never has one.
     pub(super) fn measured_kind(&self) -> Option<MovementKind> {
         Some(match self.outcome {
             Outcome::SeriesOpened => MovementKind::SeriesOpened,
@@ -134,7 +134,7 @@ impl<'a> Executed<'a> {
         }
     }
 
-    /// The position of the payment that it recorded.
+    /// Returns the position of the payment that this command recorded, if any.
     pub(super) fn new_position(&self) -> Option<Position> {
         let Outcome::PaymentRecorded(outcome) = self.outcome else { return None };
         let (name, order, amount, details) = self.command.as_payment()?;
@@ -142,7 +142,7 @@ impl<'a> Executed<'a> {
         Some(Position::new(name, order, amount, fee, outcome))
     }
 
-    /// The order whose stamp it used, and the serial that went onto the document.
+    /// For a stamping, returns the order whose stamp was used and the serial on the document.
     pub(super) fn stamping(&self) -> Option<(OrderId, SeriesCode, StampNumber)> {
         if let Outcome::StampedFromAccount { order, series, number } = *self.outcome {
             return Some((order, series, number));
@@ -171,7 +171,7 @@ fn name_subject(movement: &mut Movement, change: &Change) {
         Change::Payment(payment) => (&payment.name, payment.order),
         Change::Refund(refund) => (&refund.payment, refund.order),
         Change::Correction(correction) => (&correction.payment, correction.order),
-        // A void that owes nothing changes neither a payment nor a refund.
+        // A void with no refund changes only the order, so take the payment's name from there.
         Change::Order(order) if movement.kind == MovementKind::Void => {
             let Some(issue) = order.issue() else { return };
             (&issue.paid_by, order.id)

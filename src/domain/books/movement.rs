@@ -32,7 +32,8 @@ impl Movement {
     }
 }
 
-/// The numbers are stored, and are those of `stampede.admin.v1.MovementKind`, which describes each.
+/// The kind of a movement. The numbers are stored on disk. They equal the numbers of
+/// `stampede.admin.v1.MovementKind`, which describes each kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum MovementKind {

@@ -20,7 +20,7 @@ pub(super) struct Position {
     refunded: i64,
     /// The part of `refunded` that reversals account for.
     refunded_by_reversals: i64,
-    /// The rest of the reversals.
+    /// The part of the reversals that did not pay the refund.
     withdrawn: i64,
     /// The settlements that are not reversals, oldest first.
     payouts: Vec<(SettlementReference, i64)>,
@@ -105,7 +105,8 @@ impl Position {
         }
     }
 
-    /// The outcome says what fell due, but not which of the other transfers now pay the refund.
+    /// Undoes a failed transfer. The outcome says only how much fell due again, so this function
+    /// works out which of the remaining transfers now pay the refund.
     pub(super) fn fail_transfer(&mut self, failure: &FailedTransfer) {
         let index = self.payouts.iter().position(|(reference, _)| *reference == failure.reference);
         let mut gone = index.map_or(0, |index| self.payouts.remove(index).1);

@@ -83,7 +83,8 @@ pub struct Books {
 }
 
 impl Books {
-    /// Takes the sums of all movements before the period's start, and of all before its end.
+    /// Returns the books of a period. `start` sums all movements before the period, and `end` sums
+    /// all movements up to the period's end.
     pub fn between(start: &Sums, end: &Sums) -> Self {
         let mut books = Self::default();
         for (line, at_end) in end {

@@ -70,7 +70,7 @@ pub(super) fn refusal<V: LedgerView>(
         | Command::Drill(_)
         | Command::Portal(_) => return Ok(None),
     };
-    // To a portal, the order of another one does not exist.
+    // Another portal's order is reported as unknown, so that the caller learns nothing about it.
     Ok(view
         .order(order)?
         .filter(|order| !caller.sees_account(&order.account))

@@ -18,7 +18,7 @@ pub(super) fn decide<V: LedgerView>(
     };
     match order.state {
         OrderState::AwaitingPayment => {}
-        // Only a cancel leads to this state, and it has no body that could differ.
+        // This request repeats an earlier cancellation. It has no other field that could differ.
         OrderState::Cancelled { place, .. } => {
             return Ok(Decision::replayed(place, Outcome::OrderCancelled));
         }

@@ -69,7 +69,8 @@ fn refund_settled_at(records: &PaidRecords, entry: Place) -> Option<Refund> {
     (settled.place == entry).then(|| refund.clone())
 }
 
-/// The entry itself counts, because a reversal that settled a refund cannot be corrected.
+/// Whether the payment has a reversal at or after `entry`. A reversal at `entry` counts, because a
+/// settlement that a reversal made cannot be corrected.
 fn is_reversed_since(payment: &Payment, entry: Place) -> bool {
     payment.reversals.iter().any(|reversal| reversal.place >= entry)
 }
@@ -111,7 +112,7 @@ fn check_no_payout(payout: &Payout) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Makes what the settlement at `entry` paid due again.
+/// Undoes the settlement at `entry`, so that its amount is due again.
 fn undo_settlement(
     step: Step,
     records: &mut PaidRecords,
@@ -128,7 +129,8 @@ fn undo_settlement(
     refund.due = step.place;
     assert!(refund.paid().plus(amount) == paid_before, "only the settlement is due again");
 
-    // The money may have left all the same, so the leader does not pay it on its own.
+    // The buyer may have received the money despite the correction. So a clerk must check the
+    // refund before it is paid automatically.
     let is_link = settled.is_some_and(|settled| payment.paid_links.contains(&settled.reference));
     let is_automatic = records.totals.payouts.policy.covers(&payment.name.gateway);
     if is_link || is_automatic {
@@ -167,7 +169,8 @@ fn undo_payment<V: LedgerView>(
     if let Some(order) = &mut records.order
         && !order.is_issued()
     {
-        // The order's void loses its refund, so a repeat of that void has to be refused.
+        // The order was voided earlier, and step 2 removes the refund of that void. Mark the stamps
+        // as revoked, so that a repeated void is refused and does not report that refund.
         order.revoked = Some(Revoked { stamps: order.quantity.get(), at: step.now });
         records.changes.push(Change::Order(order.clone()));
     }

@@ -72,7 +72,7 @@ pub fn apply_at_level<V: LedgerView>(
     decide(view, Step { place, now, level }, None, command)
 }
 
-/// `caller` is the one whose rights were checked, if the command has any.
+/// Dispatches a command to its handler. If there is a `caller`, its rights are already checked.
 fn decide<V: LedgerView>(
     view: &V,
     step: Step,
@@ -80,8 +80,8 @@ fn decide<V: LedgerView>(
     command: &Command,
 ) -> Result<Decision, V::Error> {
     let place = step.place;
-    // Consensus proposes no such command. A history that claims to have executed one fails its
-    // replay here.
+    // Consensus never proposes a command above the level in force. If a history claims to have
+    // executed such a command, this refusal makes its replay fail.
     if step.level < command.level() {
         return Ok(Decision::refused(place, Refusal::LevelTooLow));
     }
@@ -141,7 +141,8 @@ fn decide<V: LedgerView>(
             match attributed::refusal(view, &attributed.0, &attributed.1)? {
                 Some(refusal) => Ok(Decision::refused(place, refusal)),
                 None => {
-                    // Two credentials of one name are one person, in every rule and record.
+                    // Drop the credential id. Rules and records treat all credentials with the same
+                    // name as one person.
                     let caller = &attributed.0.with_credential_id(None);
                     let action = &attributed.1;
                     refund::approval::require(
@@ -189,7 +190,7 @@ struct Step {
 }
 
 impl Step {
-    /// Returns the record of a payout that this step learns of.
+    /// Returns a settlement with this step's position and time.
     fn settlement(self, reference: &SettlementReference) -> Settlement {
         Settlement { reference: reference.clone(), place: self.place, at: self.now }
     }
@@ -214,7 +215,6 @@ fn find_payment<V: LedgerView>(
     if step.level >= FeatureLevel::ONE { payment_ids::find(view, name) } else { view.payment(name) }
 }
 
-/// The series of an order.
 fn series_of_order<V: LedgerView>(view: &V, code: SeriesCode) -> Result<Series, V::Error> {
     Ok(view
         .series(code)?

@@ -34,8 +34,8 @@ pub(super) fn decide<V: LedgerView>(
         }
         None => {}
     }
-    // A later restore opens the lost series before its recovery begins. And without a series, there
-    // is no key to replace.
+    // Two cases need no new key. A later restore reopens the lost series under their old keys,
+    // before its own recovery begins. And a ledger without a series has no key to replace.
     let is_restoring = totals.restored_at_index > recovery.began_at_index;
     if awaits_new_key(&totals) && !is_restoring && view.first_series()?.is_some() {
         return Ok(Decision::refused(step.place, Refusal::NewKeyRequired));
@@ -43,7 +43,7 @@ pub(super) fn decide<V: LedgerView>(
     Ok(Decision::done(step.place, Outcome::SeriesOpened, vec![Change::Series(series)]))
 }
 
-/// Whether the latest restore asked for a new serial key, and has not got one yet.
+/// Whether the latest restore asked for a new serial key, and the key has not been rotated since.
 pub(super) fn awaits_new_key(totals: &Totals) -> bool {
     let is_old = |rotation: &serial_keys::KeyRotation| {
         rotation.place.log_index < totals.recovery.began_at_index
@@ -62,8 +62,8 @@ fn first_difference(opened: &Series, terms: &SeriesTerms) -> Option<&'static str
     ])
 }
 
-/// No number below this one was or will be issued. Success with a higher floor would be a false
-/// promise.
+/// Returns the lowest number that the series has issued or may issue. A repeated request with a
+/// higher floor is refused, because the series does not respect that floor.
 fn lowest_issuable(series: &Series) -> u64 {
     series.gaps.iter().fold(series.first_number.get(), |lowest, gap| {
         if gap.first == lowest { gap.end } else { lowest }

@@ -76,7 +76,8 @@ impl PaidRecords {
         self.refund = Some(refund);
     }
 
-    /// Voids unused stamps, last first, until the revoked ones are worth `money` in whole stamps.
+    /// Voids unused stamps, last first, until the order has as many revoked stamps as `money` pays
+    /// for in full. Stamps that were revoked earlier count towards that number.
     pub(super) fn revoke<V: LedgerView>(
         &mut self,
         view: &V,

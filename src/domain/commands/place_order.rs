@@ -55,7 +55,8 @@ pub(super) fn decide<V: LedgerView>(
         Err(refusal) => return Ok(Decision::refused(step.place, refusal)),
     };
     let mut totals = view.totals()?;
-    // Reserved stamps are covered too, so that a lease never keeps a buyer who has paid waiting.
+    // The serial lease must cover all reserved stamps too, so that a buyer who pays never has to
+    // wait for a new lease.
     if !totals.recovery.lease_covers(&series, series.reserved + u64::from(quantity.get())) {
         return Ok(Decision::refused(step.place, Refusal::LeaseExhausted));
     }

@@ -43,8 +43,8 @@ pub(super) fn decide<V: LedgerView>(
     Ok(Decision::replayed(known.recorded, Outcome::PaymentRecorded(known.outcome)))
 }
 
-/// Records a payment that the ledger lacks. If it issues its order, the order gets the serials that
-/// it had in a `lost` history, or else new ones.
+/// Records a payment that the ledger lacks. If the payment issues its order, the order gets new
+/// serials, unless `lost` gives the serials that it had in a lost history.
 pub(super) fn record_new<V: LedgerView>(
     view: &V,
     step: Step,
@@ -139,7 +139,8 @@ pub(super) fn find_recorded<V: LedgerView>(
     {
         return Ok(Some(recorded));
     }
-    // Two payments may share such an id, so it counts only as the name of a payment of this order.
+    // Two payments may share one of the `other_ids`. So such an id identifies a payment only if the
+    // payment was recorded under that id, and for the same order.
     for id in &details.other_ids {
         if let Some(recorded) = payment_ids::recorded_as(view, &name.with_id(id.clone()))?
             .filter(|recorded| recorded.order == order)
@@ -186,11 +187,13 @@ enum PaymentDecision {
         series: Series,
     },
     RefundDue(PaymentOutcome),
-    /// It has them only above its ceiling. That is no reason for a refund, so the gateway retries.
+    /// The series has enough stamps, but its serial lease does not cover them yet. The payment is
+    /// refused instead of refunded, so that the gateway retries.
     AwaitLease,
 }
 
-/// The reasons in the order of [`PaymentOutcome`]: the first that applies is recorded.
+/// Decides what a new payment does. The reasons for a refund are checked in the order of
+/// [`PaymentOutcome`], and the first that applies is recorded.
 fn classify<V: LedgerView>(
     view: &V,
     recovery: &Recovery,
@@ -231,8 +234,10 @@ fn classify<V: LedgerView>(
     Ok(PaymentDecision::Issue { order, series })
 }
 
-/// A report that states no fee may give the amount with the fee, as a statement does, or without
-/// it, as a clerk does.
+/// Returns the first field in which a repeated report differs from the recorded payment.
+///
+/// A report that states no fee may give either amount: a gateway's statement includes the fee, and
+/// a clerk leaves it out.
 fn first_difference(
     recorded: &Payment,
     order: OrderId,

@@ -22,7 +22,7 @@ struct Transfer<'a> {
     reference: &'a SettlementReference,
     kind: ReversalKind,
     stated: ReversedAmount,
-    /// It is known to be the result of an attempt.
+    /// The transfer is known to come from an attempt by the leader or a portal.
     is_requested: bool,
 }
 
@@ -129,8 +129,9 @@ fn reverse<V: LedgerView>(
     let settles_refund = pay_refund(step, records, transfer.reference, refund_part);
     let rest = amount.minus(refund_part);
 
-    // 2. Void the stamps that this and the earlier reversals have paid for. An order with valid
-    // stamps has a refund only for those that an undone reversal voided, so the refund counts too.
+    // 2. Void the stamps that this and the earlier reversals have paid for. The refund counts too:
+    //    if an order still has valid stamps, its refund can only be for stamps that an undone
+    //    reversal voided.
     let withdrawn = before.reversed.plus(rest);
     let revoked = records.revoke(view, step, withdrawn.plus(refund_total))?;
     let valid = records.valid_value();
@@ -205,7 +206,7 @@ fn may_be_settlement(records: &PaidRecords, settled: &Settlement, transfer: Tran
     if transfer.kind == ReversalKind::Chargeback {
         return false;
     }
-    // A link is a transfer of its own.
+    // A payout link is always a separate transfer, so it never repeats another payout.
     let links = &records.payment.paid_links;
     if links.contains(transfer.reference) {
         return false;
@@ -254,7 +255,8 @@ fn repeated_reference(step: Step, payment: &Payment, transfer: Transfer<'_>) -> 
     Some(Decision::replayed(known.place, outcome(payment, known.clone())))
 }
 
-/// Answers a request whose total an earlier reversal has reached.
+/// Answers a request that states a running total, if earlier reversals already add up to that
+/// total.
 fn repeated_total(payment: &Payment, transfer: Transfer<'_>) -> Option<Decision> {
     let stated = match transfer.stated {
         ReversedAmount::Part(_) => return None,

@@ -6,7 +6,8 @@
 //! its fee. What the gateway has already returned is not owed again.
 //!
 //! After a restore, no buyer can void until the portals have had time to put the lost stampings
-//! back. That holds for new orders too, because a lost order that was sold again looks like one.
+//! back. That holds for new orders too, because a lost order that was sold again looks like a new
+//! order.
 
 use stampede_base::planted::RestoreBug;
 
@@ -71,7 +72,7 @@ fn repeated<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let refund = view.refund(paid_by)?;
     let refund = refund.filter(|refund| refund.reason != RefundReason::ReversalUndone);
-    // Only a buyer's void can owe nothing.
+    // Without a refund, the void was the buyer's: a void for the seller's fault always owes money.
     let original_reason = refund.as_ref().map_or(RefundReason::Void, |refund| refund.reason);
     if reason != original_reason {
         return Ok(Decision::refused(step.place, Refusal::OrderVoided));
@@ -84,7 +85,8 @@ fn repeated<V: LedgerView>(
     Ok(Decision::replayed(original, Outcome::OrderVoided { refund: owed_by_void }))
 }
 
-/// The caller has seen that the order is issued as `issue`, and that none of its stamps is used.
+/// Voids the order. The caller has checked that the order is issued as `issue`, and that none of
+/// its stamps is used.
 pub(super) fn void<V: LedgerView>(
     view: &V,
     step: Step,
@@ -95,7 +97,7 @@ pub(super) fn void<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let mut totals = view.totals()?;
     let payment = payment_of(view, &order, &issue)?;
-    // An undone reversal leaves a refund for some of the stamps.
+    // The payment already has a refund if a reversal voided some stamps and was then undone.
     let earlier = view.refund(&payment.name)?;
     let earlier_total = earlier.as_ref().map_or(Rupiah::ZERO, Refund::total);
     let valid_value = order.value_of(order.valid_stamps());

@@ -4,8 +4,8 @@
 //! Only [`contradictions`] uses the stored totals instead. Six predicates compare two states
 //! ([`order_transition_is_valid`], [`payment_never_changed`], [`refund_only_settled`],
 //! [`stamping_never_changed`], `seals_only_grew`, [`policy_never_changed`]). The rest check one
-//! state, and [`violations`] runs them all. [`violations_in`] runs those on records for any
-//! [`Tables`], in bounded memory.
+//! state, and [`violations`] runs them all. [`violations_in`] runs the predicates that need only
+//! records, on any [`Tables`], in bounded memory.
 //!
 //! Properties that are visible only from outside, such as lost acknowledgements or inconsistent
 //! responses, are checked by the drills.

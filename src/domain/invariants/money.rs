@@ -45,7 +45,7 @@ impl MoneySums {
         self.refunded += idr(refund.returned);
     }
 
-    /// `refund` is that of the issuing payment.
+    /// `issuing` is the payment that issued the order, and `refund` is that payment's refund.
     pub(super) fn add_order(
         &mut self,
         order: &Order,

@@ -26,7 +26,8 @@ pub fn payment_never_changed(
     Err(Violation::PaymentChanged { payment: before.name.clone(), changed })
 }
 
-/// A failed transfer moves its reversal aside, and may change what the others paid of the refund.
+/// Whether `after` still has every transfer of `before`. A failed transfer moves its reversal to
+/// the list of failures, and may raise the `refund_part` of the other reversals.
 fn keeps_transfers(before: &Payment, after: &Payment) -> bool {
     let is_kept = |old: &Reversal| {
         let mut all = after.reversals.iter().chain(after.undone_reversals());

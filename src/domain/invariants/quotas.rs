@@ -14,7 +14,7 @@ pub(super) fn find_wrong_quotas<T: Tables>(
 ) -> Result<(), T::Error> {
     let mut unpaid = tables.unpaid_by_holder();
     let mut next = unpaid.next().transpose()?;
-    // Sums the rows of the next holder, if that is not after `through`.
+    // Returns the next holder with the sum of its unpaid stamps, unless it sorts after `through`.
     let mut take = |through: Option<&QuotaHolder>| {
         let Some((holder, mut stamps)) =
             next.take_if(|(holder, _)| through.is_none_or(|through| &*holder <= through))

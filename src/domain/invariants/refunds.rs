@@ -81,8 +81,8 @@ fn conflict(
     }
 }
 
-/// After a reversal is undone, the buyer has or is owed the value of every stamp that it voided,
-/// and is owed nothing that would be a loss.
+/// Checks a payment with an undone reversal. The buyer must have received, or be owed, the value of
+/// every stamp that the reversal voided. No refund may be due for a stamp that is still valid.
 fn undone_conflict(
     policies: &[Policy],
     payment: &Payment,

@@ -1,5 +1,5 @@
-//! Seal invariants: seals belong to a stamp that is on a document, each is of another file, and
-//! their list only grows.
+//! Seal invariants: seals belong to a stamp that is on a document, each seal is for a different
+//! file, and a stamp's list of seals only grows.
 
 use super::findings::{Findings, Predicate};
 use super::{Tables, Violation};

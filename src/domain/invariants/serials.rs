@@ -37,8 +37,8 @@ pub(super) fn find_overlaps<T: Tables>(tables: &T, found: &mut Findings) -> Resu
 }
 
 /// Every stamp lies below its series' next number, and outside its gaps unless its sale was put
-/// back. With no stamp twice and as many stamps as the series says ([`super::stock_adds_up`]), no
-/// other number is left out.
+/// back. If no stamp is issued twice and the counts match ([`super::stock_adds_up`]), it follows
+/// that no number outside a gap was skipped.
 #[must_use]
 pub fn serials_within_their_series(ledger: &MemoryLedger) -> Vec<Violation> {
     found_by(Predicate::SerialsInRange, ledger)
@@ -54,7 +54,8 @@ pub(super) fn check_range(order: &Order, series: Option<&Series>) -> Option<Viol
         let past_last = range.first.get() + u64::from(range.quantity.get());
         let is_in_gap =
             series.gaps.iter().any(|gap| range.first.get() < gap.end && gap.first < past_last);
-        // The stock invariant counts the ranges that receipts have put back.
+        // A range may lie in a gap if a receipt put it back. The stock invariant checks how many
+        // such stamps there are.
         let is_put_back =
             series.recovery.restored > 0 && range.numbers().all(|number| series.is_skipped(number));
         range.first.get() < run.start || past_last > run.end || (is_in_gap && !is_put_back)

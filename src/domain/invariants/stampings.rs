@@ -35,7 +35,8 @@ pub(super) fn find_reused_stamps<T: Tables>(
     Ok(())
 }
 
-/// Only a receipt adds a stamping whose reference the account already has.
+/// Finds stampings that reuse a reference of their account. Only a stamping that a receipt put back
+/// may do so.
 pub(super) fn find_reused_references<T: Tables>(
     tables: &T,
     found: &mut Findings,
@@ -56,8 +57,8 @@ pub(super) fn find_reused_references<T: Tables>(
     Ok(())
 }
 
-/// Finds serials that are on a document by one order, and in the range of another. Only after a
-/// restore can [`check_owner`] not see that.
+/// Finds serials that one order has put on a document, but that lie in another order's range.
+/// [`check_owner`] finds these too, except in a restored ledger.
 pub(super) fn find_foreign_serials<T: Tables>(
     tables: &T,
     found: &mut Findings,
@@ -111,7 +112,7 @@ pub(super) fn check_owner(
 
 fn is_used(stamping: &Stamping, order: &Order) -> bool {
     let OrderState::Issued { issue, stamped } = &order.state else { return false };
-    // The used ones are the first of the range: the end is exclusive, because `stamped` counts.
+    // An order uses its stamps in order, so the first `stamped` numbers of its range are used.
     let used =
         issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.valid_stamps()));
     order.series == stamping.series && used.contains(&stamping.number.get())

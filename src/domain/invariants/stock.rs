@@ -80,8 +80,9 @@ impl StockCounts {
             compare("reserved", series.reserved, reserved);
             compare("restored", series.recovery.restored, restored);
             compare("replacements", series.recovery.replacements, replacements);
-            // The orders must not take more stamps than the series has.
-            // A gap may take the stamps that were reserved, so the two do not add up.
+            // The orders must not take more stamps than the series has. A gap may take the stamps
+            // that were reserved, so only the larger of the reserved and the skipped count is
+            // added.
             let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
             compare(
                 "capacity",

@@ -84,7 +84,8 @@ impl<T: Tables> Sweep<'_, T> {
         Ok(())
     }
 
-    /// Returns the payment that the order was issued for, if it is among them.
+    /// Checks the payments for order `id`. Returns the payment that issued the order, if it is one
+    /// of them.
     fn check_payments(
         &mut self,
         id: OrderId,
@@ -146,7 +147,8 @@ impl<T: Tables> Sweep<'_, T> {
 
     fn check_order(&mut self, order: &Order, joined: Option<WithRefund>) -> Result<(), T::Error> {
         let correction = order.issue().and_then(|issue| self.corrections.get(&issue.place));
-        // After a correction, the id of the payment may name another one.
+        // A correction frees the payment's id, which may since have been used for a different
+        // payment.
         let (payment, refund) = match (order.issue().filter(|_| correction.is_none()), joined) {
             (None, _) => (None, None),
             (Some(_), Some((payment, refund))) => (Some(payment), refund),

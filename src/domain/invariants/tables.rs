@@ -16,7 +16,7 @@ use crate::{
 /// A stream of rows. It is not read beyond its first error.
 pub type Rows<'a, T, E> = Box<dyn Iterator<Item = Result<T, E>> + 'a>;
 
-/// One state of one ledger, without those of its drills.
+/// One state of one ledger. It does not include the drill ledgers.
 pub trait Tables {
     type Error;
 
@@ -30,7 +30,7 @@ pub trait Tables {
     /// Each payment comes with the refund of the same name.
     fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), Self::Error>;
     fn stampings_by_order(&self) -> Rows<'_, Stamping, Self::Error>;
-    /// A stamping with several serials comes once with each.
+    /// A stamping with several serials appears once for each serial.
     fn stampings_by_stamp(&self) -> Rows<'_, Stamping, Self::Error>;
     /// The stamps of each order that has any, in ascending order.
     fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), Self::Error>;
@@ -38,19 +38,20 @@ pub trait Tables {
     fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), Self::Error>;
 
     /// The stampings that have a reference and an order, each with its account. Those of one
-    /// account and reference are adjacent, oldest first. The default is for a ledger without any.
+    /// account and reference are adjacent, oldest first. The default is for a ledger without
+    /// references.
     #[doc(hidden)]
     fn stampings_by_reference(&self) -> Rows<'_, (AccountId, Stamping), Self::Error> {
         Box::new(std::iter::from_fn(|| None))
     }
 
-    /// The default is for a ledger without any.
+    /// The default implementation is for a ledger without seals.
     #[doc(hidden)]
     fn seals_by_stamp(&self) -> Rows<'_, Seals, Self::Error> {
         Box::new(std::iter::from_fn(|| None))
     }
 
-    /// The default is for a ledger without any.
+    /// The default implementation is for a ledger without quotas.
     #[doc(hidden)]
     fn quotas_by_holder(&self) -> Rows<'_, Quota, Self::Error> {
         Box::new(std::iter::from_fn(|| None))

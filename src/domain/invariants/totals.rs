@@ -20,7 +20,8 @@ pub fn totals_match_records(ledger: &MemoryLedger) -> Vec<Violation> {
 
 pub(super) fn check(kept: &Totals, counted: &Counted, money: &MoneySums) -> Vec<Violation> {
     let idr = |sum: u128| sum.min(IDR_MAX);
-    // A settlement that bounced stays in both counts, and leaves no record to count it from.
+    // A settlement that bounced stays in `refunds` and `refunds_settled`. No record shows it any
+    // more, so the stored count of reopened refunds is added to both.
     let reopened = u128::from(kept.payouts.reopened);
     let fields = [
         ("orders_awaiting_payment", kept.orders_awaiting_payment, counted.orders[0]),
@@ -53,7 +54,8 @@ pub(super) fn check(kept: &Totals, counted: &Counted, money: &MoneySums) -> Vec<
         ("reversed", kept.reversed.as_idr(), idr(money.reversed)),
         ("lost", kept.lost.as_idr(), idr(money.lost)),
         ("policy_version", kept.policy_version.into(), counted.policy_version.into()),
-        // Later than every record is fine: entries without an effect move the clock too.
+        // Ledger time may be later than every record, because entries without an effect advance it
+        // too.
         ("ledger_time", kept.ledger_time.0, kept.ledger_time.0.max(counted.latest).into()),
     ];
     let wrong = fields.into_iter().filter(|(_, kept, counted)| u128::from(*kept) != *counted);

@@ -24,7 +24,8 @@ impl<K, V> Default for FingerprintMap<K, V> {
 
 impl<K: Ord + Hash + Clone, V> FingerprintMap<K, V> {
     pub(super) fn position(&self, key: &K) -> Option<usize> {
-        // A command reads a record, and then writes it.
+        // Try the newest entry first, because a command usually writes the record that it just
+        // read.
         let newest = self.entries.len().checked_sub(1)?;
         if self.entries[newest].0 == *key {
             return Some(newest);

@@ -118,7 +118,8 @@ impl MemoryLedger {
         }
     }
 
-    /// A stamping comes after its order, in a decision and in a scan alike.
+    /// Stores and indexes a stamping. Its order is already here, because both a decision and a scan
+    /// list an order before its stampings.
     fn absorb_stamping(&mut self, stamping: Stamping) {
         let key = stamping.key();
         if let Some(order) = self.orders.get(&stamping.order) {
@@ -158,52 +159,52 @@ impl MemoryLedger {
         self.refunds.insert(refund.payment.clone(), refund);
     }
 
-    /// By code.
+    /// Returns all series, sorted by code.
     pub fn all_series(&self) -> impl Iterator<Item = &Series> {
         self.series.values()
     }
 
-    /// By id.
+    /// Returns all orders, sorted by id.
     pub fn all_orders(&self) -> impl Iterator<Item = &Order> {
         self.orders.values()
     }
 
-    /// By name.
+    /// Returns all payments, sorted by name.
     pub fn all_payments(&self) -> impl Iterator<Item = &Payment> {
         self.payments.values()
     }
 
-    /// By the name of the payment.
+    /// Returns all refunds, sorted by the name of the payment.
     pub fn all_refunds(&self) -> impl Iterator<Item = &Refund> {
         self.refunds.values()
     }
 
-    /// By order, then document.
+    /// Returns all stampings, sorted by order and then by key.
     pub fn all_stampings(&self) -> impl Iterator<Item = &Stamping> {
         self.stampings.values()
     }
 
-    /// By version.
+    /// Returns all policies, sorted by version.
     pub fn all_policies(&self) -> impl Iterator<Item = &Policy> {
         self.policies.values()
     }
 
-    /// By id.
+    /// Returns all drill ledgers, sorted by id.
     pub fn all_drills(&self) -> impl Iterator<Item = (DrillId, &Self)> {
         self.drills.iter().map(|(id, ledger)| (*id, ledger))
     }
 
-    /// By the position of the wrong entry.
+    /// Returns all corrections, sorted by the position of the wrong entry.
     pub fn all_corrections(&self) -> impl Iterator<Item = &Correction> {
         self.corrections.values()
     }
 
-    /// In the order of their stamps.
+    /// Returns all seals, sorted by stamp.
     pub(crate) fn all_seals(&self) -> impl Iterator<Item = &Seals> {
         self.seals.values()
     }
 
-    /// By holder.
+    /// Returns all quotas, sorted by holder.
     pub(crate) fn all_quotas(&self) -> impl Iterator<Item = &Quota> {
         self.quotas.values()
     }
@@ -213,7 +214,7 @@ impl MemoryLedger {
         self.corrections.get(&entry)
     }
 
-    /// Without a copy; `None` if there is no such series.
+    /// Returns the series without copying it.
     #[must_use]
     pub fn peek_series(&self, code: SeriesCode) -> Option<&Series> {
         self.series.get(&code)
@@ -322,7 +323,7 @@ impl LedgerView for MemoryLedger {
     }
 
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, Infallible> {
-        // `take_while` with <=, as `expiring` is defined: at its expiry an order may expire.
+        // The bound is inclusive: an order may expire at exactly its expiry time.
         let due = self.expiry.iter().take_while(|(at, _)| *at <= until);
         Ok(due.take(limit).map(|(_, id)| self.orders[id].clone()).collect())
     }

@@ -38,26 +38,26 @@ pub trait LedgerView {
     type Error;
 
     fn series(&self, code: SeriesCode) -> Result<Option<Series>, Self::Error>;
-    /// By code; none before any is opened.
+    /// The series with the lowest code, or `None` if no series has been opened.
     fn first_series(&self) -> Result<Option<Series>, Self::Error>;
     fn order(&self, id: OrderId) -> Result<Option<Order>, Self::Error>;
     fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, Self::Error>;
     /// The refund of a payment, whether due or settled.
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, Self::Error>;
-    /// The stamp of an order on a document. One that was requested with a reference has the key
-    /// that [`Self::document`] returns, in place of the digest.
+    /// The stamping of an order on a document. For a stamping with a reference, pass the key that
+    /// [`Self::document`] returns in place of the digest.
     fn stamping(
         &self,
         order: OrderId,
         document: DocumentDigest,
     ) -> Result<Option<Stamping>, Self::Error>;
-    /// By version, from 1: also those that are no longer in force.
+    /// The void policy with this version, even if it is no longer in force. Versions start at 1.
     fn policy(&self, version: u32) -> Result<Option<Policy>, Self::Error>;
     fn totals(&self) -> Result<Totals, Self::Error>;
     /// Orders that wait for their payment and may expire at `until`, oldest expiry first (then by
     /// id), at most `limit`.
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, Self::Error>;
-    /// The order that a stamp is issued to, or whose stamping it is.
+    /// The order that this serial was issued to, or else the order that put it on a document.
     fn holder(
         &self,
         series: SeriesCode,
@@ -78,13 +78,13 @@ pub trait LedgerView {
         Ok(None)
     }
 
-    /// The correction of the entry at this position. The default is as for [`Self::alias`].
+    /// The correction of the entry at this position. The default suits only feature level 0.
     fn correction(&self, _entry: Place) -> Result<Option<Correction>, Self::Error> {
         Ok(None)
     }
 
-    /// The account's first order that has unused stamps and was issued after `after`. The
-    /// default is for a ledger at feature level 0, where no command asks.
+    /// The account's first order that has unused stamps and was issued after `after`. The default
+    /// is for a ledger at feature level 0, where no command calls this method.
     fn next_unused(
         &self,
         _account: &AccountId,
@@ -93,8 +93,8 @@ pub trait LedgerView {
         Ok(None)
     }
 
-    /// The earliest stamping of a document by any order of the account. The default is as for
-    /// [`Self::next_unused`].
+    /// The earliest stamping of a document by any order of the account. The default suits only
+    /// feature level 0.
     fn account_stamping(
         &self,
         _account: &AccountId,
@@ -104,19 +104,19 @@ pub trait LedgerView {
     }
 
     /// Every series, by code. The default is for a ledger below feature level 2, where no command
-    /// asks.
+    /// calls this method.
     #[doc(hidden)]
     fn series_list(&self) -> Result<Vec<Series>, Self::Error> {
         Ok(self.first_series()?.into_iter().collect())
     }
 
-    /// The latest approval under this name. The default is as for [`Self::series_list`].
+    /// The latest approval for this payment name. The default suits only feature levels below 2.
     #[doc(hidden)]
     fn approval(&self, _payment: &PaymentName) -> Result<Option<Approval>, Self::Error> {
         Ok(None)
     }
 
-    /// The files that were sealed with a stamp. The default is as for [`Self::series_list`].
+    /// The files that were sealed with a stamp. The default suits only feature levels below 2.
     #[doc(hidden)]
     fn seals(
         &self,
@@ -126,7 +126,7 @@ pub trait LedgerView {
         Ok(None)
     }
 
-    /// The default is as for [`Self::series_list`].
+    /// The holder's quota, if it has a record. The default suits only feature levels below 2.
     #[doc(hidden)]
     fn quota(&self, _holder: &QuotaHolder) -> Result<Option<Quota>, Self::Error> {
         Ok(None)
@@ -137,13 +137,15 @@ pub trait LedgerView {
         Ok(self.quota(&holder)?.unwrap_or(Quota::unused(holder)))
     }
 
-    /// Also one that was removed. The default is as for [`Self::series_list`].
+    /// The portal's webhook endpoint, even if it was removed. The default suits only feature levels
+    /// below 2.
     #[doc(hidden)]
     fn endpoint(&self, _portal: PortalName) -> Result<Option<Endpoint>, Self::Error> {
         Ok(None)
     }
 
-    /// Nearly every command reads these, so an overlay returns them without copying the totals.
+    /// The recovery terms from the totals. Nearly every command reads them, so an overlay overrides
+    /// this method to avoid copying the totals.
     #[doc(hidden)]
     fn recovery_terms(&self) -> Result<RecoveryTerms, Self::Error> {
         Ok(self.totals()?.recovery.terms)
@@ -160,7 +162,7 @@ pub trait LedgerView {
         found.map_or(Ok(None), |(order, key)| self.stamping(order, key))
     }
 
-    /// The ledger of a drill, in the same state. The default is as for [`Self::alias`].
+    /// The ledger of a drill, at the same log position. The default suits only feature level 0.
     fn drill(&self, _drill: DrillId) -> Result<DrillView<'_, Self::Error>, Self::Error> {
         Ok(Box::new(forward::Empty::new()))
     }

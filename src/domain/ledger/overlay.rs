@@ -50,12 +50,13 @@ struct Tables {
     seals: RefCell<Table<(SeriesCode, StampNumber), Seals>>,
     quotas: RefCell<Table<QuotaHolder, Quota>>,
     endpoints: RefCell<Table<PortalName, Endpoint>>,
-    /// The aliases that were given or freed here.
+    /// The aliases that this overlay has assigned, or freed (`None`).
     aliases: FingerprintMap<PaymentName, Option<PaymentId>>,
-    /// The earliest stamping here of each account's documents and references.
+    /// The earliest stamping in this overlay for each account's documents and references.
     first_stampings: FingerprintMap<(AccountId, DocumentDigest), Stamping>,
-    /// For each account, an order of the base before which none has an unused stamp left. Without
-    /// it, every command of a batch would search the base from the start.
+    /// For each account, the order in the base at which the search for an unused stamp resumes. All
+    /// earlier orders are used up. Without this, every command of a batch would search the base
+    /// from the start.
     search_from: RefCell<FingerprintMap<AccountId, OrderId>>,
 }
 
@@ -74,7 +75,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
     }
 
     /// # Errors
-    /// What the record was before could not be read; nothing is changed.
+    /// The record's previous value could not be read. Nothing is changed.
     pub fn absorb(&mut self, change: Change) -> Result<(), V::Error> {
         match change {
             Change::Drill(drill) => {
@@ -123,7 +124,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
         })
     }
 
-    /// Allocates for the records of so many commands at once.
+    /// Reserves capacity for the records of `commands` commands.
     pub fn reserve(&mut self, commands: usize) {
         self.real.orders.get_mut().reserve(commands);
         self.real.payments.get_mut().reserve(commands);
@@ -347,7 +348,8 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         // An order's expiry never changes: only orders that expire by `until` can be listed.
         let changed: Vec<_> =
             orders.differing().filter(|order| order.expires_at <= until).collect();
-        // The base still lists those, so it is asked for as many more.
+        // The base may still list the changed orders, which are dropped below. Ask for that many
+        // more.
         let mut expiring = self.base.expiring(until, limit.saturating_add(changed.len()))?;
         expiring.retain(|order| !orders.differs(&order.id));
         expiring.extend(changed.into_iter().filter(|order| order.is_awaiting_payment()).cloned());
@@ -387,7 +389,8 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         let refunds = self.tables.refunds.borrow();
         let changed: Vec<_> =
             refunds.differing().filter(|refund| Some(refund.due) > after).collect();
-        // The base still lists those that were settled or removed, so it is asked for enough more.
+        // The base still lists refunds that this overlay has settled or removed. Ask for enough
+        // extra refunds to make up for them.
         let mut due = self.base.refunds_due(after, limit.saturating_add(refunds.len()))?;
         due.retain(|refund| !refunds.differs(&refund.payment));
         due.extend(changed.into_iter().filter(|refund| refund.settled.is_none()).cloned());
@@ -447,7 +450,7 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
             }
             next = self.base.next_unused(account, place)?;
         }
-        // What was issued here is newer than everything in the base.
+        // Search this overlay last, because its orders were issued after all orders in the base.
         let orders = self.tables.orders.borrow();
         let is_next = |order: &&Order| {
             order.unused_stamps() > 0 && issued(order) > after && order.account == *account

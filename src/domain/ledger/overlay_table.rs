@@ -14,13 +14,13 @@ pub(super) struct Table<K, R> {
     edited: Vec<usize>,
 }
 
-/// Its records are boxed, because they are large and many keys have none.
+/// The record under one key. Records are boxed, because they are large and many keys have none.
 #[derive(Debug)]
 struct Slot<R> {
     now: Option<Box<R>>,
-    /// If it was edited since edits were last taken: what it was then.
+    /// The record's value when edits were last taken. `None` if it has not been edited since.
     before: Option<Option<Box<R>>>,
-    /// Not what the base has.
+    /// The record was edited in this overlay, so the base's value is out of date.
     differs: bool,
 }
 
@@ -96,7 +96,7 @@ impl<K: Ord + Hash + Clone, R: Clone> Table<K, R> {
         slot
     }
 
-    /// For a table whose records are never removed.
+    /// Like [`Self::take_edits_and_removals`], for a table whose records are never removed.
     pub(super) fn take_edits(
         &mut self,
         is_last_use: bool,
@@ -108,8 +108,9 @@ impl<K: Ord + Hash + Clone, R: Clone> Table<K, R> {
         });
     }
 
-    /// By key, except on the table's last use, which also moves the records out. A record that was
-    /// added and removed again is no edit.
+    /// Visits the edits since the last call, sorted by key. With `is_last_use`, it skips the sort
+    /// and moves the records out instead of copying them. A record that was added and then removed
+    /// is not visited.
     pub(super) fn take_edits_and_removals(
         &mut self,
         is_last_use: bool,
@@ -146,12 +147,12 @@ impl<K: Ord + Hash + Clone, R: Clone> Table<K, R> {
         self.slots.entries().len()
     }
 
-    /// The record is not as the base has it.
+    /// Whether this overlay has edited the record.
     pub(super) fn differs(&self, key: &K) -> bool {
         self.slots.get(key).is_some_and(|slot| slot.differs)
     }
 
-    /// Records that are not as the base has them, in no order that means anything.
+    /// Returns the records that this overlay has edited, in no particular order.
     pub(super) fn differing(&self) -> impl Iterator<Item = &R> {
         let slots = self.slots.entries().iter().map(|(_, slot)| slot);
         slots.filter(|slot| slot.differs).filter_map(|slot| slot.now.as_deref())

@@ -13,7 +13,8 @@ use crate::limits;
 use crate::names::{OrderId, PaymentId, PaymentName};
 use crate::payment::{Payment, PaymentDetails};
 
-/// The prefixes that a bare UUID is looked up with, which finds payments from before level 1 too.
+/// A look-up of a bare UUID tries each of these prefixes. It thereby also finds payments from
+/// before feature level 1, which have no aliases.
 const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
 const UUID_CHARS: usize = 36;
 
@@ -33,7 +34,8 @@ fn valid_id(spelling: &str) -> PaymentId {
     PaymentId::new(spelling).expect("a UUID is valid, with or without a short prefix")
 }
 
-/// Returns the UUID of an id of `name` that a look-up of that UUID would not find.
+/// Returns the bare UUID of a Xendit `id` whose prefix is not a known one. The payment needs that
+/// UUID as an alias, because a look-up tries only the known prefixes.
 #[must_use]
 pub fn implied_alias(name: &PaymentName, id: &PaymentId) -> Option<PaymentId> {
     split(name, id)
@@ -42,7 +44,7 @@ pub fn implied_alias(name: &PaymentName, id: &PaymentId) -> Option<PaymentId> {
 }
 
 impl Payment {
-    /// The details with which a new record of it gets the same fee and aliases.
+    /// Returns the details that would record this payment again with the same fee and aliases.
     pub fn details(&self) -> PaymentDetails {
         let ids = || once(&self.name.payment_id).chain(&self.aliases);
         let is_implied = |alias: &PaymentId| {
@@ -50,7 +52,8 @@ impl Payment {
         };
         let mut other_ids: Vec<_> =
             self.aliases.iter().filter(|alias| !is_implied(alias)).cloned().collect();
-        // A request has room for one more id only as its exclusive one, which is recorded first.
+        // If `other_ids` cannot hold all aliases, pass the first one as the exclusive id. That id
+        // is recorded first, so the aliases keep their order.
         let exclusive_id =
             (other_ids.len() > limits::PAYMENT_OTHER_IDS_MAX).then(|| other_ids.remove(0));
         other_ids.truncate(limits::PAYMENT_OTHER_IDS_MAX);

@@ -4,7 +4,8 @@ use super::Payment;
 use crate::names::Rupiah;
 use crate::refund::Refund;
 
-/// With these, amount + lost = valid stamps + refund + reversed + fees + held for every payment.
+/// The parts that make every payment add up: amount + lost = valid stamps + refund + reversed +
+/// fees + held.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Balance {
     /// Taken back at the gateway, without having been owed.

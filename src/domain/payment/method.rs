@@ -55,7 +55,8 @@ impl PaymentMethod {
         Self::Other,
     ];
 
-    /// Stable: it is stored, and is a label of metrics and a value on the wire.
+    /// Returns the name, which must never change: it is stored, and appears in metrics and on the
+    /// wire.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -92,8 +93,8 @@ impl PaymentMethod {
         }
     }
 
-    /// The end of the time in which the gateway refunds a payment of `paid_at` by API. Where that
-    /// depends on the payer's app, it is the earliest end.
+    /// Returns the deadline for refunding by API a payment that was made at `paid_at`. If the
+    /// deadline depends on the payer's app, this is the earliest one.
     #[must_use]
     pub fn refund_deadline(self, gateway: &Gateway, paid_at: LedgerTime) -> Option<LedgerTime> {
         let days = match (self, gateway.as_str()) {

@@ -42,12 +42,13 @@ pub struct Payment {
     pub disputes: Vec<SettlementReference>,
     /// Oldest first.
     pub failures: Vec<FailedTransfer>,
-    /// The references of the payout links that have paid, also of those that then bounced.
+    /// The references of the payout links that have paid, including links that bounced later.
     pub paid_links: Vec<SettlementReference>,
 }
 
 impl Payment {
-    /// The reversals that its gateway knows of. The others are payout links that paid too much.
+    /// Returns the reversals that the payment's gateway knows of. This leaves out payout links that
+    /// paid too much, which are also recorded as reversals.
     pub fn gateway_reversals(&self) -> impl Iterator<Item = &Reversal> {
         self.reversals.iter().filter(|reversal| !self.paid_links.contains(&reversal.reference))
     }
@@ -70,8 +71,8 @@ impl Payment {
         self.failures.iter().filter_map(|failure| failure.reversal.as_ref())
     }
 
-    /// The disputes that are neither lost, which is a reversal, nor won, which is a failed
-    /// transfer.
+    /// Returns the disputes that have not ended. A lost dispute ends with a reversal, and a won
+    /// dispute ends with a failed transfer.
     pub fn open_disputes(&self) -> impl Iterator<Item = &SettlementReference> {
         self.disputes
             .iter()
@@ -114,7 +115,8 @@ pub struct PaymentDetails {
     pub other_ids: Vec<PaymentId>,
     /// An id that no other payment may have, such as that of the transaction that confirmed it.
     pub exclusive_id: Option<PaymentId>,
-    /// It needs feature level 2. A repeated report does not change it.
+    /// How the buyer paid. This field needs feature level 2, and a repeated report does not change
+    /// it.
     pub method: Option<PaymentMethod>,
 }
 

@@ -12,16 +12,17 @@ use crate::level::FeatureLevel;
 pub enum PortalCommand {
     /// Sets the limits of one portal, or else the default ones.
     SetQuota { portal: Option<PortalName>, terms: QuotaTerms },
-    /// `version` is the one that it makes. `request` is a hash of what the admin sent, by which a
-    /// repeat is known although its node has drawn another salt.
+    /// Changes a webhook endpoint. `version` is the endpoint's version after the change. `request`
+    /// is a hash of what the admin sent. A repeat is recognised by this hash, because `change` may
+    /// have a new random salt each time.
     ChangeEndpoint { portal: PortalName, version: u32, request: [u8; 16], change: EndpointChange },
-    /// Proposed by the leader. `revision` is the one that it replaces.
+    /// Records the leader's progress with deliveries, if the endpoint is still at `revision`.
     RecordDeliveries { portal: PortalName, revision: u64, report: DeliveryReport },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EndpointChange {
-    /// Only a new endpoint takes `secret`.
+    /// Creates the endpoint, or changes its target. An existing endpoint ignores `secret`.
     Set {
         target: EndpointTarget,
         secret: SecretSeed,

@@ -1,4 +1,5 @@
-//! Webhook endpoints: the address to which a portal's events are sent, and how far that has come.
+//! Webhook endpoints: the address to which a portal's events are sent, and the progress of
+//! delivery.
 //!
 //! An admin's changes are ordered by the version, and all changes by the revision. So the leader's
 //! record of its deliveries never undoes a change that it has not seen.
@@ -9,7 +10,7 @@ use super::name::PortalName;
 use crate::names::{AccountId, LedgerTime, Place};
 use crate::series::KeyCheck;
 
-/// A portal has one record from its first endpoint on, so that no version is used twice.
+/// A portal's webhook endpoint. The record stays after a removal, so that no version is used twice.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Endpoint {
     pub portal: PortalName,
@@ -21,7 +22,7 @@ pub struct Endpoint {
     pub state: EndpointState,
     pub target: EndpointTarget,
     pub secret: SecretSeed,
-    /// The secret before the latest rotation, which signs too until this time.
+    /// The secret from before the latest rotation, and the time until which it also signs events.
     pub previous_secret: Option<(SecretSeed, LedgerTime)>,
     pub progress: DeliveryProgress,
 }
@@ -31,8 +32,8 @@ impl Endpoint {
         self.state != EndpointState::Removed
     }
 
-    /// Whether it waits for an admin after a restore. The lost history may have removed it, or have
-    /// replaced its URL or its secret.
+    /// Whether deliveries wait for an admin after a restore. The lost history may have removed the
+    /// endpoint, or replaced its URL or its secret.
     pub fn is_held(&self, restored_at_index: u64) -> bool {
         self.state == EndpointState::Active && self.changed.log_index < restored_at_index
     }
@@ -58,16 +59,17 @@ impl EndpointState {
     }
 }
 
-/// The ledger only stores these texts. A node checks them before it proposes or uses them.
+/// The destination of a portal's events. The ledger does not validate these fields. A node checks
+/// them before it proposes or uses them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EndpointTarget {
     pub url: String,
     pub account_prefix: String,
     /// The internal networks that the URL may lead to, in CIDR notation.
     pub allowed_networks: Vec<String>,
-    /// Empty for the CAs of the node's system.
+    /// The CA certificates to trust. If this is empty, the node uses its system's CAs.
     pub ca_pem: String,
-    /// The types of event that it gets, or empty for all. Feature level 3.
+    /// The types of event to send, or empty for all types. A list needs feature level 3.
     pub event_types: Vec<String>,
 }
 
@@ -106,9 +108,10 @@ impl FeedPosition {
 pub struct DeliveryProgress {
     /// Every earlier event is delivered, among the failures, or in their overflow.
     pub cursor: FeedPosition,
-    /// By position.
+    /// The failed events, sorted by position.
     pub failures: Vec<FailedDelivery>,
-    /// At most one range for each type of event. Feature level 3.
+    /// Failed events that did not fit in `failures`, with at most one range for each type of event.
+    /// This needs feature level 3.
     pub overflow: Vec<FailureRange>,
     /// Set while the endpoint takes no events.
     pub problem: Option<DeliveryProblem>,
@@ -126,10 +129,12 @@ impl DeliveryProgress {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailureRange {
     pub event_type: String,
-    /// The oldest of them, with the latest problem and the schedule that they share.
+    /// The oldest event of the range. It holds the latest problem and the retry schedule for the
+    /// whole range.
     pub first: FailedDelivery,
     pub last: FeedPosition,
-    /// An event that was sent again, as by a new leader, may count twice until the next retry.
+    /// The number of events in the range. An event that was sent again, for example by a new
+    /// leader, may count twice until the next retry.
     pub events: u64,
 }
 

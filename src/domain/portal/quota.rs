@@ -59,7 +59,8 @@ impl Limit {
 /// What an operator sets for one portal, or as the default.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct QuotaTerms {
-    /// 1, 2, 3 and so on, so that two operators cannot overwrite each other unnoticed.
+    /// Each change must raise the version by one, so that two operators cannot overwrite each other
+    /// unnoticed.
     pub version: u32,
     /// For all of the portal's orders together.
     pub portal: Limit,
@@ -79,9 +80,9 @@ pub struct Quota {
     pub holder: QuotaHolder,
     /// Stamps of its orders that await their payment.
     pub unpaid: u64,
-    /// None of those orders expires later. It is 0 without any.
+    /// A time by which all of the holder's unpaid orders expire, or 0 if there are none.
     pub expires_by: LedgerTime,
-    /// An account never has one.
+    /// The limits that an operator has set. Always `None` for an account.
     pub setting: Option<QuotaSetting>,
 }
 

@@ -17,9 +17,9 @@ pub type KeyCheck = [u8; 8];
 pub struct Series {
     pub code: SeriesCode,
     pub first_number: StampNumber,
-    /// Stamps.
+    /// The number of stamps in the series.
     pub capacity: u64,
-    /// Of one stamp.
+    /// The price of one stamp.
     pub face_value: Rupiah,
     /// How long an order waits for its payment, milliseconds.
     pub payment_window_ms: u64,
@@ -131,7 +131,7 @@ impl Series {
         gap
     }
 
-    /// Promises free stamps to an order. The caller has seen that there are enough.
+    /// Promises free stamps to an order. The caller has checked that there are enough.
     pub(super) fn reserve(&mut self, quantity: Quantity) {
         self.reserved += u64::from(quantity.get());
     }
@@ -141,7 +141,7 @@ impl Series {
         self.reserved -= u64::from(quantity.get());
     }
 
-    /// Issues the next free stamps. The caller has seen that there are enough.
+    /// Issues the next free stamps. The caller has checked that there are enough.
     pub(super) fn issue(&mut self, quantity: Quantity) -> SerialRange {
         let first = StampNumber::new(self.next_number())
             .expect("SeriesTerms ensures that the last number is valid");
@@ -149,8 +149,8 @@ impl Series {
         SerialRange { series: self.code, first, quantity }
     }
 
-    /// Gives an order the serials that a lost history issued to it. The caller has seen that no
-    /// other has them.
+    /// Gives an order the serials that a lost history issued to it. The caller has checked that no
+    /// other order has them.
     pub(super) fn restore(&mut self, serials: SerialRange) {
         let quantity = u64::from(serials.quantity.get());
         self.seal_if_reached(serials.first.get() + quantity - 1);
@@ -158,8 +158,9 @@ impl Series {
         self.recovery.restored += quantity;
     }
 
-    /// Seals the series if it would still issue a number that a lost history has issued. The floor
-    /// of the restore was then too low, and the highest serial of that history is unknown.
+    /// Retires the series if it could still issue `number`, which a lost history has issued. The
+    /// floor of the restore was then too low, and that history's highest serial is unknown. Returns
+    /// whether the series was retired.
     pub(super) fn seal_if_reached(&mut self, number: u64) -> bool {
         let is_reached = number >= self.next_number();
         if is_reached {
@@ -168,7 +169,7 @@ impl Series {
         is_reached
     }
 
-    /// Takes the next free serial for a document. The caller has seen that there is one.
+    /// Takes the next free serial for a document. The caller has checked that there is one.
     pub(super) fn issue_replacement(&mut self) -> StampNumber {
         let number = StampNumber::new(self.next_number())
             .expect("SeriesTerms ensures that the last number is valid");
@@ -176,7 +177,8 @@ impl Series {
         number
     }
 
-    /// The stamps of an order are void. They are not free again: their numbers were seen.
+    /// Counts issued stamps as void. They are never sold again, because a buyer has seen their
+    /// codes.
     pub(super) fn void(&mut self, stamps: u32) {
         self.issued -= u64::from(stamps);
         self.voided += u64::from(stamps);
@@ -208,9 +210,9 @@ impl SerialRange {
     }
 }
 
-/// What the operator asked for; the body that a repeated `OpenSeries` is compared with. Its last
-/// number fits in a printed code, so that no issue can run out of numbers before it runs out of
-/// stamps.
+/// The terms on which an operator opens a series. A repeated `OpenSeries` must have the same terms.
+/// The series' last number fits in a printed code, so that no issue can run out of numbers before
+/// it runs out of stamps.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SeriesTerms {
     code: SeriesCode,
@@ -226,7 +228,7 @@ pub struct SeriesTerms {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{field} {limit}")]
 pub struct InvalidTerm {
-    /// As in the messages of the operators' API and of the log.
+    /// The field's name in the messages of the operators' API and of the log.
     pub field: &'static str,
     pub limit: InvalidValue,
 }
@@ -303,13 +305,13 @@ impl SeriesTerms {
         self.first_number
     }
 
-    /// Stamps.
+    /// The number of stamps in the series.
     #[must_use]
     pub const fn capacity(&self) -> u64 {
         self.capacity
     }
 
-    /// Of one stamp.
+    /// The price of one stamp.
     #[must_use]
     pub const fn face_value(&self) -> Rupiah {
         self.face_value

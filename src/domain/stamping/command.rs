@@ -6,7 +6,8 @@ use crate::names::{AccountId, DocumentDigest, OrderId};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DocumentCommand {
-    /// `StampDocument` or `StampFromAccount` with a reference. It has the outcome of those.
+    /// `StampDocument` or `StampFromAccount` with a reference. It has the same outcomes as those
+    /// commands.
     Stamp {
         source: StampSource,
         document: DocumentDigest,

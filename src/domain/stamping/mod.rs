@@ -26,17 +26,19 @@ pub struct Stamping {
 }
 
 impl Stamping {
-    /// Its key within its order. Without a reference, that is the document's digest.
+    /// Returns the stamping's key within its order. Without a reference, the key is the document's
+    /// digest.
     pub fn key(&self) -> DocumentDigest {
         reference::stamping_key(self.document, self.reference)
     }
 
-    /// The keys under which its account's index has it.
+    /// Returns the keys under which the account's index lists this stamping.
     pub fn account_keys(&self) -> impl Iterator<Item = DocumentDigest> + use<> {
         let of_reference = self
             .reference
             .map(|it| [it.index_key(), reference::order_index_key(self.order, self.document)]);
-        // Only a receipt adds a stamping that is not the first under its reference.
+        // A stamping that a receipt put back may share its reference with an earlier stamping, so
+        // it is also listed under its own key.
         let is_put_back = matches!(self.recovery.origin, SerialOrigin::Restored | SerialOrigin::Surplus);
         let own = self.reference.filter(|_| is_put_back).map(|_| self.key());
         std::iter::once(self.document).chain(of_reference.into_iter().flatten()).chain(own)

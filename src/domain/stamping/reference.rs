@@ -10,7 +10,7 @@ use crate::caller::ShortText;
 use crate::limits;
 use crate::names::{DocumentDigest, InvalidValue, OrderId, checked_text};
 
-/// A real SHA-256 begins with this once in 2^64 documents.
+/// The start of every derived key. Only one in 2^64 real SHA-256 digests begins with these bytes.
 const MARKER: &[u8; 8] = b"stampref";
 /// The start of a reference that stands for an `Idempotency-Key`. It is part of the stored format.
 const KEY_PREFIX: &str = "stampede:key:";
@@ -77,8 +77,8 @@ pub fn stamping_key(document: DocumentDigest, reference: Option<DocumentRef>) ->
     })
 }
 
-/// The key under which an account's index has those stampings of an order on a document that have a
-/// reference.
+/// Returns the key under which an account's index lists this order's stampings on this document.
+/// Only stampings with a reference are listed under it.
 pub fn order_index_key(order: OrderId, document: DocumentDigest) -> DocumentDigest {
     derived_key("stampede document of an order", &[order.as_bytes(), document.as_bytes()])
 }

@@ -1,7 +1,7 @@
 //! Fork detection: checks what leaders and peers send against this node's committed entries.
 //!
-//! openraft assumes that every entry below its commit position matches the leader's. It would
-//! acknowledge entries that it does not hold, and splice the two histories.
+//! openraft assumes that every entry below its commit position matches the leader's. After a fork,
+//! it would therefore acknowledge entries that it does not hold, and splice the two histories.
 
 use openraft::AsyncRuntime;
 use stampede_storage::proto::{Fork, HaltCause};
@@ -32,7 +32,8 @@ where
         })
     }
 
-    /// Halts the cluster as a fork does, on evidence from the backup target.
+    /// Halts the cluster because the backup target shows another history. The halt works like a
+    /// fork.
     pub fn halt(&self, cause: HaltCause) {
         let node_id = self.inner.settings.node_id;
         let log_index = self.inner.ledger.meta().applied.map_or(0, |at| at.index);
@@ -56,7 +57,8 @@ where
         applied: Option<LogPosition>,
         mut positions: impl Iterator<Item = LogPosition>,
     ) -> Result<(), PeerError> {
-        // Read before the terms, so that they are at least the one in which it was committed.
+        // Read the commit position before the terms. The terms are then at least as high as the
+        // term in which that position was committed.
         let committed =
             self.inner.log.committed_and_last().0.max(applied.as_ref().map(wire::log_id_of));
         let leader_term = self.inner.gate.check_follow(leader.node_id, leader.term)?;
@@ -69,7 +71,8 @@ where
             && leader.committed
             && own.term == leader.term
             && own.node_id != leader.node_id;
-        // A deposed leader may have entries that were replaced since. Raft rejects it.
+        // A deposed leader may hold entries that were replaced since, which is no fork. Raft
+        // rejects such a leader anyway.
         let is_current = leader.term >= leader_term.max(own.term);
         if is_second_leader
             || is_current && positions.any(|position| history::contradicts(position, committed))
@@ -93,7 +96,7 @@ where
             return Ok(());
         };
         if self.inner.ledger.audit_record(None, index).await.is_ok_and(|record| record.is_none()) {
-            // The store cannot read single records.
+            // This store cannot read single audit records, so the histories cannot be compared.
             return Ok(());
         }
         let points = |at| async move {
@@ -111,8 +114,8 @@ where
         }
     }
 
-    /// Compares the histories up to the point that a peer has sent. Returns its index if they have
-    /// the same entries.
+    /// Compares this node's history with a peer's, up to the point `theirs`. Returns the index of
+    /// that point if both have the same entries, and records a fork if the entries differ.
     pub(super) async fn compare_with_peer(
         &self,
         node_id: u64,
@@ -136,7 +139,7 @@ where
     }
 
     /// Reads a point of the history in a received `snapshot`, or else in the ledger. Corruption of
-    /// the ledger stops the node. An I/O error may pass, and only fails this comparison.
+    /// the ledger stops the node. An I/O error may be temporary, so it fails only this comparison.
     pub(super) async fn history_point(
         &self,
         snapshot: Option<&S::Snapshot>,

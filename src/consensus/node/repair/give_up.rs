@@ -1,7 +1,8 @@
 //! Steps by which absent members are given up: the operator's request, the fence and the removal.
 //!
-//! The request fences them on one node. Every node that has the fence passes it on until a leader
-//! has removed them, so no restart leaves the work half done.
+//! The request fences the absent members on one node. Every node that has a fence sends it to its
+//! peers until a leader has removed the fenced member. A restart therefore cannot leave the work
+//! half done.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -43,13 +44,13 @@ where
         let mut was_begun = members.is_subset(&gate.given_up());
         if !was_begun {
             let checked = self.check_give_up(members).await;
-            // Another node may have passed the fence on meanwhile.
+            // Another node may have sent this node the same fences during the check.
             was_begun = members.is_subset(&gate.given_up());
             if !was_begun {
                 checked?;
             }
         }
-        // The check's inspections may have brought the news.
+        // The check inspects the peers, and a peer may have reported a fork.
         if gate.fork().is_some() {
             return Err(GiveUpError::Halted);
         }
@@ -114,7 +115,7 @@ where
         join_all(self.other_members().into_iter().map(call)).await
     }
 
-    /// The nodes that are given up, and not removed yet.
+    /// Returns the nodes that an operator has given up, and that no leader has removed yet.
     pub(super) fn given_up_members(&self) -> BTreeSet<u64> {
         let mut given_up = self.inner.gate.given_up();
         given_up.retain(|node_id| self.other_members().contains_key(node_id));
@@ -128,7 +129,8 @@ where
         if given_up.iter().all(|node_id| store.integrity().given_up.contains(node_id)) {
             return Ok(());
         }
-        // Raft first handles the messages that passed the gate earlier, unless it has stopped.
+        // Wait until Raft has handled the messages that passed the gate before the fence. An error
+        // means that Raft has stopped, and handles no more messages.
         let _handled = self.inner.raft.with_raft_state(|_| ()).await;
         store
             .update_integrity(move |record| {
@@ -139,14 +141,16 @@ where
             .await
     }
 
-    /// Passes the fences on, and on the leader removes their members. Runs until the node stops.
+    /// Sends the fences to all peers. On the leader, it also removes the fenced members. Runs until
+    /// the node stops.
     pub(in crate::node) async fn finish_giving_up(self) {
         let mut logged: BTreeMap<u64, MemberError> = BTreeMap::new();
         while !self.inner.stopped.load(Ordering::Acquire) {
             for member in self.given_up_members() {
                 let request = InspectRequest { give_up: Some(member), ..InspectRequest::default() };
                 self.call_others(request).await;
-                // A held leader must not extend its history.
+                // Only the leader can remove a member. While its proposals are held, it must not
+                // extend its history.
                 if !self.hears_a_majority() || self.holds_proposals() {
                     continue;
                 }
@@ -176,7 +180,7 @@ where
     }
 }
 
-/// A change that leaves the joint configuration `voter_sets`, if it is one.
+/// Returns the change that completes a joint configuration, or `None` if `voter_sets` is not joint.
 fn unfinished_change(voter_sets: &[BTreeSet<u64>]) -> Option<MemberChange> {
     let [old, new] = voter_sets else { return None };
     match old.difference(new).next() {

@@ -1,7 +1,8 @@
-//! Background task that inspects the peers, and gives floors to those that are in repair.
+//! Background task that inspects the peers, and gives a minimum vote to each node in repair.
 //!
-//! It calls all members at the start, and while this node has no leader. A leader calls only those
-//! that acknowledge nothing. Every call also exchanges marks and forks.
+//! The task calls all members when this node starts, and whenever this node has no leader. A leader
+//! calls only the members that do not acknowledge its heartbeats. In every call, the two nodes also
+//! exchange membership records and any known fork.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -110,7 +111,8 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    /// The voters and learners of the effective and the committed membership, but this node.
+    /// Returns the voters and learners of the effective and committed memberships, without this
+    /// node.
     pub(super) fn other_members(&self) -> BTreeMap<u64, Member> {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -122,7 +124,7 @@ where
             .collect()
     }
 
-    /// The voters of those two memberships.
+    /// Returns the voter sets of the committed and the effective membership.
     pub(super) fn voter_sets(&self) -> Vec<BTreeSet<u64>> {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -130,7 +132,7 @@ where
         both.into_iter().flat_map(|stored| stored.membership().get_joint_config().clone()).collect()
     }
 
-    /// Makes one call. Returns `None` if the member does not respond, or is given up.
+    /// Inspects one member. Returns `None` if the member does not respond, or is given up.
     pub(super) async fn inspect(
         &self,
         node_id: u64,
@@ -147,14 +149,15 @@ where
         };
         let within = self.inner.settings.scaled(limits::INSPECT_TIMEOUT);
         let response = self.inner.links.get(node_id, member).inspect(request, within).await.ok()?;
-        // Either closes the gate, which is all that needs doing.
+        // The errors can be ignored: on a fork or an old copy, these calls close the gate
+        // themselves.
         let _forked = response.fork.map(|fork| gate.record_fork(fork));
         let _is_old_copy = gate.learn_marks(&response.mark);
         Some(response)
     }
 
-    /// On the leader: gives a floor to each member that waits for one. `floors` has the last one
-    /// for each, so that a repeat costs no entry.
+    /// On the leader: gives a minimum vote to each member that waits for one. `minimum_votes`
+    /// remembers what each member was sent, so that sending it again needs no new log entry.
     async fn help_silent_members(&self, floors: &mut BTreeMap<u64, Floor>) {
         if !self.hears_a_majority() {
             return;
@@ -200,11 +203,12 @@ where
                 .ok()?
                 .log_id,
         );
-        // A write also succeeds if a later leader commits it.
+        // The write also succeeds if a later leader commits the entry, so check that the term is
+        // unchanged.
         (self.inner.log.term() == at.term).then_some(at)
     }
 
-    /// Whether one of the survey's logs ends with an entry that is not in this node's.
+    /// Whether any surveyed log ends with an entry that this node's log does not have.
     pub(super) async fn has_branches(&self, survey: &Survey<'_>) -> Result<bool, StorageError> {
         let logs: Vec<LogPosition> = survey.logs().collect();
         for last in logs {
@@ -215,8 +219,8 @@ where
         Ok(false)
     }
 
-    /// Runs one round of a survey. If it equals the previous one, tells the nodes in repair the
-    /// verdict.
+    /// Runs one round of a survey. If no member's state has changed since the previous round, it
+    /// sends the decision to the nodes in repair.
     async fn survey(&self, previous_round: &mut Option<Round>) {
         let me = self.inner.settings.node_id;
         let others = self.other_members();
@@ -239,7 +243,8 @@ where
         let is_complete = silent.is_empty()
             || DiskBug::SurveyOnlyMajority.is_active() && states.len() > silent.len();
         let survey = Survey { me, states: &states, voter_sets: &voter_sets, given_up: &given_up };
-        // A repair that waits for no member would be reported as one that finishes by itself.
+        // Too few voters remain, so list the given-up members as awaited. With an empty list, the
+        // status would report that the repair finishes by itself.
         if survey.has_given_up_too_many() {
             silent.extend(&given_up);
         }
@@ -255,7 +260,7 @@ where
         if has_leader || !(is_complete && is_repeated && is_current) {
             return;
         }
-        // A purge may overtake the read. The next round tries again.
+        // The read fails if its entry is purged meanwhile. The next round tries again.
         let Ok(has_branches) = self.has_branches(&survey).await else { return };
         let Some(verdict) =
             survey.verdict(has_branches).filter(|_| self.inner.gate.fork().is_none())

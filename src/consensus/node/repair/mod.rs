@@ -64,8 +64,10 @@ fn random_nonce(mut source: impl rand::Rng) -> u64 {
     source.next_u64()
 }
 
-/// Empties a log that does not lead to the ledger's last entry. A log that loses a truncation gets
-/// back the entries that a later leader replaced. openraft restarts it after the ledger.
+/// Empties the log if it lacks the ledger's last applied entry.
+///
+/// For example, a disk that loses a truncation brings back entries that a later leader had
+/// replaced. openraft continues the emptied log after the ledger's last entry.
 async fn drop_replaced_entries<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     log: &RaftLog<L>,
     ledger: &S,

@@ -1,4 +1,5 @@
-//! Background task that makes the gate's state durable: marks, evidence and the end of a repair.
+//! Background task that makes the gate's state durable: membership records, evidence of faults and
+//! the end of a repair.
 
 use std::sync::atomic::Ordering;
 
@@ -95,7 +96,8 @@ where
             let entries = (*matched).min(metrics.local_committed).map_or(0, |at| at.index + 1);
             gate.record_mark(&MemberMark { node_id: *node_id, entries, start: 0 });
         }
-        // A node that lags keeps the marks of members that it does not know yet.
+        // Drop the records of removed members. An id above all known ids may belong to a new member
+        // that this node has not heard of yet, so its record stays.
         let newest_id = metrics.membership_config.nodes().map(|(node_id, _)| *node_id).max();
         gate.retain_marks(|node_id| {
             Some(node_id) > newest_id || metrics.membership_config.get_node(&node_id).is_some()
@@ -108,7 +110,8 @@ where
         self.inner.divergence.forget();
         self.inner.proposer.abort_waiters();
         self.inner.reads.abort_waiters();
-        // Durable before it is logged, because the node may be stopped as soon as anyone knows.
+        // Save the fork before logging it, because an operator who sees the log line may stop the
+        // node at once.
         self.inner.log.store().update_integrity(move |record| record.fork = Some(fork)).await?;
         if fork.cause() != HaltCause::Nodes {
             let found_by = fork.node_id;
@@ -137,7 +140,8 @@ where
         let gate = &self.inner.gate;
         let Some(repair) = &gate.repair else { return Ok(()) };
         self.inner.log.flush().await?;
-        // A distrusted restart is listed only if it turned out to be on an old copy.
+        // A repair that only `repair.distrust_restarts` caused is left out of the list of repairs,
+        // unless the data directory turned out to be an old copy.
         let old_copy = gate
             .old_copy()
             .map(|detail| Repair::new(RepairCause::OldCopy, detail, repair.started_at_ms));
@@ -160,13 +164,14 @@ where
         Ok(())
     }
 
-    /// Whether nothing holds this node's elections. A leader that still replays could not respond.
+    /// Whether this node may start an election. It must not while it replays its log, because as
+    /// the leader it could not respond to clients.
     pub(in crate::node) fn may_campaign(&self) -> bool {
         let awaits_init = self.inner.log.vote().as_ref().is_some_and(restored::awaits_init);
         self.inner.gate.check_lead().is_ok() && !awaits_init && !self.inner.replay.is_running()
     }
 
-    /// Turns elections on, unless something still holds them.
+    /// Turns elections on if this node may campaign.
     pub(in crate::node) fn allow_elections(&self) {
         if self.may_campaign() {
             self.inner.raft.runtime_config().elect(true);

@@ -1,8 +1,8 @@
 //! Rebuilds: a node discards a corrupt or diverged ledger, and its log with it.
 //!
 //! That destroys copies which may be intact, so the node first stops and asks the leader. The
-//! leader commits a blank entry without it, which proves that a quorum has synced all that it ever
-//! acknowledged. The leader permits one rebuild at a time.
+//! leader commits a blank entry without that node, which proves that a quorum has synced everything
+//! that the node ever acknowledged. The leader permits one rebuild at a time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,8 +24,8 @@ use crate::peer_link::{PeerLink, Peers};
 use crate::proto::{InspectRequest, RepairPhase};
 use crate::types::TypeConfig;
 
-/// On the leader: the node that was last permitted to rebuild, and when. It does not respond until
-/// it has replaced its stores.
+/// On the leader: the node that was last permitted to rebuild, and when. That node does not respond
+/// until it has replaced its stores.
 pub(crate) type RebuildPermit<RT> = Mutex<Option<(u64, InstantOf<TypeConfig<RT>>)>>;
 
 /// Asks the members once whether the stopped node `node_id`, whose commit position is `committed`,
@@ -84,7 +84,8 @@ where
         }
         let Some(barrier) = self.commit_barrier().await else { return false };
         if let Some(committed) = committed {
-            // After a fork, those stores may hold the only copy of the true history.
+            // Check for a fork first. After a fork, the member's stores may hold the only copy of
+            // the true history.
             let is_contradicted = match self.history_point(None, committed.index).await {
                 Some(ours) => ours.term != committed.term,
                 None if committed.index > barrier.index => true,
@@ -97,8 +98,9 @@ where
         can_supply()
     }
 
-    /// Restarts a diverged node for a rebuild, if a majority is sound and has the same entries.
-    /// Until then it still votes and replicates.
+    /// Restarts this node for a rebuild if its ledger has diverged. A majority of the voters must
+    /// have correct ledgers and the same entries as this node. Until the restart, this node still
+    /// votes and replicates.
     pub(crate) fn rebuild_if_diverged(&self, others: &BTreeMap<u64, Inspected>) {
         let me = self.inner.settings.node_id;
         let diverged = self.inner.divergence.diverged();

@@ -27,9 +27,11 @@ where
         if let Some(member) = request.give_up {
             gate.give_up(member);
         }
-        // Read before the state, which is then one that those members can no longer change.
+        // Read the fences before the node's state. The caller then knows that the fenced members
+        // can no longer change the reported state.
         let given_up = GivenUp { node_ids: self.inner.log.store().integrity().given_up };
-        // Either closes the gate, which is all that needs doing.
+        // The errors can be ignored: on a fork or an old copy, these calls close the gate
+        // themselves.
         let _forked = request.fork.map(|fork| gate.record_fork(fork));
         let _is_old_copy = gate.learn_marks(&request.mark);
         if gate.phase() != Phase::Trusted {
@@ -63,8 +65,8 @@ where
         })
     }
 
-    /// Saves a vote in the floor's term, through Raft, and only then opens the gate. The vote is
-    /// for this node, which does not campaign, so it rules out every other candidate of that term.
+    /// Makes Raft save a vote in the term of `minimum_vote`, and only then opens the gate. The node
+    /// votes for itself without campaigning, so it can vote for no other candidate in that term.
     async fn accept_floor(&self, floor: Floor) -> Result<(), PeerError> {
         let position = floor
             .position
@@ -74,7 +76,7 @@ where
                 vote(floor.term, self.inner.settings.node_id, false),
                 Some(log_id(u64::MAX, 0)),
             );
-            // No leader's lease may prevent it.
+            // With this flag, Raft grants the vote even while a leader's lease is running.
             own.leadership_transfer = true;
             self.inner
                 .raft
@@ -123,8 +125,9 @@ where
         }
     }
 
-    /// A halt is reported only once it is durable. An operator who sees it stops the node, and
-    /// `recover` must then find it in the data directory.
+    /// Returns the state of this node's repairs. It reports a halt only once the halt is durable,
+    /// because an operator may stop the node at once, and `recover` must then find the halt in the
+    /// data directory.
     pub fn repair_report(&self) -> RepairReport {
         let durable = self.inner.log.store().integrity();
         RepairReport {

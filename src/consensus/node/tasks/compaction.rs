@@ -24,7 +24,8 @@ pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers>
     }
     while !node.stopped.load(Ordering::Acquire) {
         let (is_snapshot_due, purge_through) = decide(&node);
-        // openraft ignores a trigger for what it is already doing, and fails only once it stops.
+        // openraft ignores a trigger for work that is already running. A trigger fails only if Raft
+        // has stopped.
         if is_snapshot_due && node.raft.trigger().snapshot().await.is_err() {
             return;
         }

@@ -3,8 +3,8 @@
 //! A follower normally waits for the leader's lease and then for its own election timeout. But a
 //! dead process closes its connections, and its machine refuses new ones. A slow, paused or
 //! partitioned leader does neither. A follower that sees both signs gives up the lease, as in a
-//! leadership transfer, and starts a Pre-Vote. That succeeds only once a quorum has seen them too.
-//! No read relies on the lease, so a mistake could cost only an election.
+//! leadership transfer, and starts a Pre-Vote. The Pre-Vote succeeds only once a quorum has seen
+//! the same signs. No read relies on the lease, so a mistake could cost only an election.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -23,7 +23,7 @@ use crate::types::{TypeConfig, vote};
 
 pub(crate) struct LeaderProbe<RT: AsyncRuntime> {
     is_running: AtomicBool,
-    /// The term whose lease this node gave up last, and when.
+    /// The term in which this node last gave up a leader's lease, and when it did so.
     gave_up: Mutex<Option<(u64, InstantOf<TypeConfig<RT>>)>>,
 }
 
@@ -52,13 +52,15 @@ where
         }
     }
 
-    /// Whether this node hears a leader whose lease it gave up by mistake, as behind a firewall
-    /// that rejected connections for a while. openraft does not renew that lease within the term.
+    /// Whether this node hears again from a leader that it took for dead, for example because a
+    /// firewall rejected connections for a while. openraft does not renew the leader's lease within
+    /// the term, so this node must refuse other candidates itself.
     pub(in crate::node) fn hears_leader_again(&self) -> bool {
         let Some((term, at)) = *self.inner.leader_probe.gave_up.lock() else { return false };
         let settings = &self.inner.settings;
         let now = TypeConfig::<RT>::now();
-        // The response to a dead leader's last append may follow the probe.
+        // Contact within one heartbeat of the probe does not count. This node may still have been
+        // responding to the dead leader's last append.
         let is_renewal =
             |heard| heard > at + settings.heartbeat && now <= heard + settings.election_timeout_max;
         self.inner.log.term() == term && self.inner.leader_contact.last().is_some_and(is_renewal)
@@ -79,7 +81,8 @@ where
             "the leader refuses connections: not waiting for its lease"
         );
         *self.inner.leader_probe.gave_up.lock() = Some((term, TypeConfig::<RT>::now()));
-        // A transfer to another node only ends the lease, and only that of this vote.
+        // End the lease by simulating a leadership transfer. The target is another node, so no
+        // election starts here. If the vote has changed meanwhile, the request has no effect.
         raft.handle_transfer_leader(TransferLeaderRequest::new(
             vote(term, leader, true),
             leader,
@@ -90,7 +93,7 @@ where
         .ok()?;
 
         // The voters campaign in turn, so that they do not split the vote. A new leader responds
-        // only once it has applied its log, so one that is behind lets the others go first.
+        // only once it has applied its log, so a voter that is behind lets the others go first.
         let membership = raft.server_metrics().borrow_watched().membership_config.clone();
         let voters = || membership.voter_ids().filter(|voter| *voter != leader);
         let turns = voters().count();

@@ -104,7 +104,8 @@ where
     let digests =
         join_all(membership.nodes().filter(|(node_id, _)| **node_id != me).map(ask)).await;
     let held: BTreeMap<_, _> = digests.into_iter().flatten().chain([(me, own.digest)]).collect();
-    // The digests also differ after a fork, when the minority may be the one that is right.
+    // Digests also differ after a fork, and then the minority may be right. So compare the
+    // histories before any node is taken as diverged.
     let others = if held.values().all(|digest| *digest == own.digest) {
         BTreeMap::new()
     } else {

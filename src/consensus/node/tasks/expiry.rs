@@ -30,7 +30,7 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
         while proposer.leads() && is_due(&ledger, time.now()).await && expire(&proposer, None).await
         {
         }
-        // A read error stops the ledger, and the next apply reports it.
+        // A read error can be ignored here: it stops the ledger, and the next apply reports it.
         let drills = if proposer.leads() {
             ledger.drills_with_expired(time.now()).await.unwrap_or_default()
         } else {
@@ -42,7 +42,7 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
     }
 }
 
-/// Returns whether the limit was reached, so that more orders may be due.
+/// Proposes one `ExpireOrders`. Returns true if it reached its limit, so more orders may be due.
 async fn expire<RT: AsyncRuntime, T: Target<RT>>(
     proposer: &Arc<Proposer<RT, T>>,
     drill: Option<DrillId>,

@@ -31,7 +31,8 @@ pub(super) fn change<V: LedgerView>(
     let revision = revision + 1;
     let endpoint = match known.filter(Endpoint::exists) {
         Some(known) => {
-            // Only enabling ends a hold, so that an admin can make other changes first.
+            // A restore holds the endpoint, and any change would end that hold. Disable the
+            // endpoint instead, so that an admin can make several changes before enabling it.
             let state = if known.is_held(view.totals()?.restored_at_index) {
                 EndpointState::Disabled
             } else {
@@ -88,7 +89,7 @@ fn apply(step: Step, mut endpoint: Endpoint, change: &EndpointChange) -> Endpoin
         }
         EndpointChange::Replay(from) => {
             progress.cursor = progress.cursor.min(*from);
-            // The cursor reaches the later ones again.
+            // Forget the failures from `from` on, because those events will be sent again.
             progress.failures.retain(|failure| failure.position < *from);
             progress.overflow.retain(|range| range.first.position < *from);
         }
@@ -107,7 +108,8 @@ fn apply(step: Step, mut endpoint: Endpoint, change: &EndpointChange) -> Endpoin
     endpoint
 }
 
-/// It is never replayed: a leader that is unsure of the outcome reads the endpoint again.
+/// Records the leader's progress with deliveries. A repeat is refused as stale, so a leader that
+/// does not know the outcome reads the endpoint again.
 pub(super) fn record<V: LedgerView>(
     view: &V,
     step: Step,

@@ -30,7 +30,8 @@ pub(super) fn set<V: LedgerView>(
     Ok(Decision::done(step.place, Outcome::PortalUpdated, vec![Change::Quota(quota)]))
 }
 
-/// Counts a new order of `portal`, unless it would exceed a limit.
+/// Returns the quotas of `portal` and of the account with the new order added, or a refusal if the
+/// order would exceed a limit.
 pub(in crate::commands) fn charge<V: LedgerView>(
     view: &V,
     portal: PortalName,
@@ -57,7 +58,8 @@ pub(in crate::commands) fn charge<V: LedgerView>(
     })
 }
 
-/// Adds the changes that stop counting `orders`, which awaited their payment until now.
+/// Adds the changes that remove `orders` from their quotas. The orders must have been awaiting
+/// payment until this command.
 pub(in crate::commands) fn release<V: LedgerView>(
     view: &V,
     orders: &[Order],

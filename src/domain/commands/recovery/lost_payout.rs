@@ -1,8 +1,8 @@
 //! `RecordLostPayout`: records a transfer to a buyer that the lost history may have made.
 //!
-//! It settles the refund that is due. If none is due, the lost history may have voided the order,
-//! so a transfer of what a void owes voids it again. Any other transfer is money that went back,
-//! and is recorded as a reversal.
+//! It settles the refund that is due. If none is due, the lost history may have voided the order.
+//! So if the amount equals the refund for a void, the order is voided again. Any other transfer is
+//! money that went back, and is recorded as a reversal.
 
 use super::{Draft, Step};
 use crate::caller::Caller;
@@ -39,7 +39,8 @@ pub(super) fn decide<V: LedgerView>(
     if decision.changes.is_empty() {
         return Ok(decision);
     }
-    // Once refunds are released, this is a settlement by hand like any other.
+    // After the recovery has finished, an attempt or another clerk may be paying this refund. So
+    // check for another payer, as `SettleRefund` does.
     if recovery.open.is_none()
         && let Some(refund) = view.refund(&payment.name)?
         && refund.settled.is_none()
@@ -53,7 +54,7 @@ pub(super) fn decide<V: LedgerView>(
     Ok(decision)
 }
 
-/// Records the transfer by the first rule that fits it. Each of them asserts its own sums.
+/// Records the transfer as a settlement, as a void with its settlement, or else as a reversal.
 fn record<V: LedgerView>(
     view: &V,
     step: Step,
@@ -80,7 +81,8 @@ fn is_settlement(refund: &Refund, amount: Rupiah, reference: &SettlementReferenc
     refund.amount == amount || refund.settled.is_some() || is_part
 }
 
-/// Returns `None` unless the payment's order is unused, and a void of it owes exactly `amount`.
+/// Voids the payment's order and settles the refund. Returns `None` unless the order is unused, and
+/// the refund for its void is exactly `amount`.
 fn void_and_settle<V: LedgerView>(
     view: &V,
     step: Step,
@@ -101,7 +103,7 @@ fn void_and_settle<V: LedgerView>(
             continue;
         }
         let settled = settle(&draft.view, step, &payment.name, amount, reference)?;
-        // More is due if the payment had a refund before.
+        // The settlement is refused if an earlier refund makes more than `amount` due.
         if draft.take(settled)? != Outcome::RefundSettled {
             continue;
         }

@@ -1,4 +1,4 @@
-//! Commands of a recovery and of serial leases, and the hold on all others.
+//! Commands of a recovery and of serial leases, and the rule that holds traffic after a restore.
 
 mod lost_payout;
 mod phases;
@@ -40,8 +40,8 @@ pub(super) fn decide<V: LedgerView>(
     }
 }
 
-/// Refuses a command that a rehearsal or a hold does not admit. It refuses repeats too, because
-/// their replies have genuine codes.
+/// Returns the refusal for a command that may not run in a rehearsal, or while traffic is held.
+/// Repeated requests are refused too, because their replies would contain genuine codes.
 pub(super) fn refusal<V: LedgerView>(
     view: &V,
     command: &Command,
@@ -109,7 +109,8 @@ fn done() -> Outcome {
     RecoveryOutcome::Done.into()
 }
 
-/// The changes so far of a command that consists of several others. Later steps read `view`.
+/// The changes so far of a command that runs several other commands as steps. Each step reads
+/// `view`, which includes the changes of the earlier steps.
 struct Draft<'a, V> {
     view: Overlay<'a, V>,
     changes: Vec<Change>,

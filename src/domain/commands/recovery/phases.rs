@@ -14,7 +14,8 @@ pub(super) fn begin<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let mut totals = view.totals()?;
     let series = view.series_list()?;
-    // A replacement may have doubled a stamp of an earlier lost history, so it stays in the count.
+    // Count the stamps that may be on a lost document. A stamp that got a replacement serial still
+    // counts, because an earlier lost history may have used its original serial.
     let used = totals.stampings.saturating_sub(totals.recovery.counts.surplus_stamps);
     let stamps = totals.serials_issued.saturating_sub(used)
         + series.iter().map(|it| it.recovery.replacements).sum::<u64>();
@@ -58,8 +59,8 @@ pub(super) fn finish<V: LedgerView>(view: &V, step: Step) -> Result<Decision, V:
     if !recovery.has_begun() {
         return Ok(Decision::refused(step.place, Refusal::NotRestored));
     }
-    // Gateways would retry their held payments only after the recovery had stopped waiting for
-    // them.
+    // Traffic must resume first. Otherwise the gateways would deliver the held payments only after
+    // the recovery, when a payment no longer waits for its lost order.
     if recovery.terms.holds_traffic {
         return Ok(Decision::refused(step.place, Refusal::TrafficHeld));
     }

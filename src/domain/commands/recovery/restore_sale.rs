@@ -1,8 +1,9 @@
 //! `RestoreSale` and `ReapplyPayment`: complete a sale whose steps a restore has lost or reordered.
 //!
 //! A receipt gives the order the serials that it had, which lie in a gap. If the order has been
-//! issued since, it keeps those stamps. In that case, or if it was placed again on other terms or
-//! was cancelled, a payment that the ledger lacks is recorded by the ordinary rules.
+//! issued since, it keeps its new stamps. The old serials are also not put back if the order was
+//! cancelled, or was placed again on other terms. In all three cases, a payment that the ledger
+//! lacks is recorded by the ordinary rules.
 
 use super::{Draft, Step, done};
 use crate::commands::record_payment::{self, Report};
@@ -16,7 +17,8 @@ use crate::recovery::{LostSale, RecoveryOutcome, SaleEffects};
 use crate::refund::Refund;
 use crate::series::{SerialRange, Series};
 
-/// The reason of the correction with which a refund becomes stamps. It is stored.
+/// The reason in the correction that removes a refund due, so that its payment can issue stamps.
+/// The ledger stores this text.
 const REASON: &str = "its order was lost in a restore";
 
 pub(super) fn decide<V: LedgerView>(
@@ -91,13 +93,15 @@ pub(super) fn decide<V: LedgerView>(
                 serials,
                 &mut effects,
             )?;
-            // Only an order on other terms can stay unissued. Its refund is then left as it is.
+            // The payment issues nothing only if the order was placed again on other terms. Discard
+            // the draft then, so that the refund stays as it is.
             if recorded.is_ok() && !is_issue(&effects) {
                 return Ok(Decision::replayed(payment.recorded, done()));
             }
             recorded
         }
-        // Its money has gone back, or is owed for another reason.
+        // The recorded payment cannot issue the order: its money has gone back, or is owed for
+        // another reason.
         Some(payment) if is_known => return Ok(Decision::replayed(payment.recorded, done())),
         Some(_) => Ok(()),
     };
@@ -115,7 +119,8 @@ pub(super) fn decide<V: LedgerView>(
     Ok(Decision::done(step.place, RecoveryOutcome::Sold(effects).into(), draft.changes))
 }
 
-/// Refused unless it issues the order, so the payment is never left with another reason.
+/// Applies a payment that arrived before its lost order was placed again. The command is refused
+/// unless it issues the order, so it never just changes the reason for the refund.
 pub(super) fn reapply<V: LedgerView>(
     view: &V,
     step: Step,
@@ -137,7 +142,8 @@ pub(super) fn reapply<V: LedgerView>(
     let mut draft = Draft::new(view);
     let mut effects =
         SaleEffects { order: payment.order, placed: None, corrected: None, recorded: None };
-    // A notification may list a fee that the seller bears. Only the order shows that.
+    // A notification may list a fee that the seller pays. If the whole amount equals the order's
+    // price, the buyer paid no fee.
     let is_price = view.order(payment.order)?.is_some_and(|order| order.amount == payment.amount);
     let fee = if is_price { Rupiah::ZERO } else { payment.fee };
     if let Err(refusal) = record_again(&mut draft, step, &payment, fee, None, &mut effects)? {
@@ -152,7 +158,8 @@ pub(super) fn reapply<V: LedgerView>(
     Ok(Decision::done(step.place, RecoveryOutcome::Sold(effects).into(), draft.changes))
 }
 
-/// An expired order reserves nothing, so a sealed series can take it.
+/// Recreates a lost order as expired. An expired order reserves no stamps, so it can be added even
+/// to a retired series.
 fn expired_order(step: Step, sale: &LostSale, account: AccountId, series: &Series) -> Order {
     Order {
         id: sale.order,
@@ -169,11 +176,11 @@ fn expired_order(step: Step, sale: &LostSale, account: AccountId, series: &Serie
     }
 }
 
-/// To whom the ledger has given any of some serials.
+/// The present use of the serials that a receipt names.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Claim {
     None,
-    /// Only to documents of the order that asks.
+    /// Some of the serials are on documents, but only by stampings of the receipt's own order.
     Own,
     Other,
 }
@@ -200,7 +207,7 @@ pub(super) fn claim<V: LedgerView>(
     Ok(claim)
 }
 
-/// Whether the payment issued nothing, and all of its money is still here.
+/// Whether the payment issued nothing, and none of its money has gone back or is being paid back.
 fn is_waiting<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Error> {
     let is_unapplied = !matches!(payment.outcome, PaymentOutcome::Applied(_));
     let is_untouched = payment.reversals.is_empty() && payment.undone_reversals().next().is_none();
@@ -210,8 +217,8 @@ fn is_waiting<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Err
     Ok(is_unapplied && is_untouched && view.refund(&payment.name)?.is_some_and(is_here))
 }
 
-/// Whether the recorded amount is that of the sale. A statement may have given it without its fee,
-/// or without naming the fee.
+/// Whether the recorded payment has the amount of the sale. A gateway's statement may have left the
+/// fee out of the amount, or included the fee without naming it.
 fn pays(payment: &Payment, sale: &LostSale, price: Rupiah) -> bool {
     payment.amount == sale.amount
         || [payment.amount, payment.amount.minus(payment.fee)].contains(&price)

@@ -1,5 +1,5 @@
 //! `RestoreStamping` and `RestoreSeal`: put a code back on the document that it is printed on, and
-//! on a file that was sealed from that.
+//! on a file that was sealed from that document.
 //!
 //! A stamping uses one of the order's stamps. If the buyer has used or lost them all meanwhile, the
 //! document still verifies, and the stamp counts as a loss. If the document has been stamped again,
@@ -40,12 +40,14 @@ pub(super) fn decide<V: LedgerView>(
     let is_unconfirmed =
         totals.recovery.is_unconfirmed(&order, &series_of_order(view, order.series)?);
     let is_free = if order.holds(lost.series, lost.number) {
-        // Any other order uses its own serials, and so could use this one again.
+        // The order must be unconfirmed, so that its later stampings get replacement serials. Any
+        // other order uses its own serials, and could put this serial on a second document.
         is_unconfirmed && view.document(lost.series, lost.number)?.is_none()
     } else {
         claim(view, &series, SerialRange::one(lost.series, lost.number), order.id)? == Claim::None
     };
-    // Only a digest that a release accepted can equal the key of another stamping.
+    // An earlier release accepted any digest, even one that equals a derived key. So the stamping
+    // under this key may be for another document.
     let is_other = earlier.is_some_and(|earlier| earlier.document != lost.document);
     if !totals.recovery.has_begun() || !is_free || is_other {
         return refused(Refusal::ReceiptConflict);
@@ -97,7 +99,8 @@ pub(super) fn restore_seal<V: LedgerView>(
     sealed: SealedFile,
 ) -> Result<Decision, V::Error> {
     let decision = record_seal::decide(view, step, sealed, limits::SEALS_RESTORED_MAX)?;
-    // A ledger that was never restored cannot lack a genuine seal.
+    // Only a restored ledger can lack a seal that has a genuine receipt. In any other ledger, the
+    // missing seal is a conflict.
     let is_put_back = !decision.changes.is_empty() && view.totals()?.recovery.has_begun();
     if is_put_back && ReadBackBug::IgnoreSealReceipts.is_active() {
         return Ok(Decision { changes: Vec::new(), ..decision });

@@ -1,4 +1,5 @@
-//! `SetLeases`: takes over the ceilings that the leader has recorded in the backup target.
+//! `SetLeases`: stores in the ledger the ceilings that the leader has recorded in the backup
+//! target.
 
 use super::{Step, done};
 use crate::decision::{Change, Decision, Refusal};

@@ -1,7 +1,7 @@
 //! `Approve`, and the rule that a large manual entry needs another clerk's approval.
 //!
 //! The rule applies to an entry that would otherwise take effect, so a repeat still gets its first
-//! result and an invalid entry its own refusal.
+//! result and an invalid entry still gets its own refusal.
 
 use super::done;
 use crate::caller::{Caller, Role};
@@ -39,7 +39,8 @@ pub(super) fn decide<V: LedgerView>(
     Ok(Decision::done(step.place, done(), vec![Change::Approval(Box::new(approval))]))
 }
 
-/// Returns `decision`, which is that of `command`, unless it lacks an approval.
+/// Returns the `decision` for `command` unchanged, or a refusal if the command needs a second
+/// clerk's approval and has none.
 pub(in crate::commands) fn require<V: LedgerView>(
     view: &V,
     step: Step,
@@ -56,7 +57,7 @@ pub(in crate::commands) fn require<V: LedgerView>(
     let policy = view.totals()?.payouts.policy;
     let Some(threshold) = policy.second_clerk_above else { return Ok(decision) };
     let amount = amount_at_stake(view, step, payment, &entry, &decision.reply.outcome)?;
-    // The threshold itself needs no approval.
+    // An amount that equals the threshold needs no approval.
     if amount <= threshold {
         return Ok(decision);
     }
@@ -109,8 +110,8 @@ fn amount_at_stake<V: LedgerView>(
             let refund = view.refund(&payment.name)?;
             Ok(refund.map_or(Rupiah::ZERO, |refund| refund.amount))
         }
-        // Without an amount in its outcome, the whole payment is at stake. Such a failed transfer
-        // ends a dispute, or blocks a transfer of any amount.
+        // The outcome names no amount, so the whole payment is at stake. For example, a failed
+        // transfer that returns no money still ends a dispute, or blocks a transfer of any amount.
         ManualEntry::FailedTransfer { .. }
         | ManualEntry::Reversal { .. }
         | ManualEntry::Correction { .. } => {

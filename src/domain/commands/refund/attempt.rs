@@ -1,7 +1,8 @@
 //! The life of an attempt: `Defer`, `Start`, `Resend`, `Accept`, `Note` and `Fail`.
 //!
-//! Each names the state that its proposer saw, and is refused if another proposer has moved on. So
-//! a leader that was deposed can neither send a request nor end its successor's attempt.
+//! Each command names the state of the refund that its proposer saw, and is refused if that state
+//! has changed since. So a leader that was deposed can neither send a request nor end its
+//! successor's attempt.
 
 use super::Owed;
 use crate::decision::{Change, Decision, Refusal};
@@ -60,7 +61,7 @@ impl Owed {
     pub(super) fn resend(mut self, number: u32, sends: u32) -> Result<Decision, Refusal> {
         let mut attempt = self.open_attempt(number)?;
         stale_unless(attempt.sends == sends)?;
-        // Once the gateway has accepted a request, another could only pay twice.
+        // Once the gateway has accepted a request, a second request could only pay twice.
         stale_unless(attempt.reference.is_none())?;
         stale_unless(attempt.amount == self.refund.amount)?;
         stale_unless(self.refund.settled.is_none())?;
@@ -87,7 +88,8 @@ impl Owed {
         if self.payment.failure(reference).is_some() {
             return Err(Refusal::TransferFailed);
         }
-        // The gateway may be paying an attempt of a lost history, or one that was given up.
+        // The gateway may be paying an attempt that is not open here: one that a lost history
+        // started, or one that has failed or was abandoned. Open it, so that nobody else pays too.
         let payout = &self.refund.payout;
         let is_lost = number > payout.attempts();
         let has_failed = payout.has_attempt(number, AttemptState::Failed);
@@ -154,7 +156,8 @@ impl Owed {
         Ok(decision)
     }
 
-    /// Returns the payment with this failed transfer, unless it knows the transfer or has no room.
+    /// Returns the payment with this failed transfer added. Returns `None` if the payment already
+    /// has the reference, or if its list of failures is full.
     fn payment_with_failure(&self, reference: &SettlementReference) -> Option<Payment> {
         let mut payment = self.payment.clone();
         let is_known = payment.failure(reference).is_some() || payment.has_reversal(reference);
@@ -244,11 +247,12 @@ const fn stale_unless(is_current: bool) -> Result<(), Refusal> {
 
 fn may_replace(stored: Option<Obstacle>, new: Obstacle) -> bool {
     let Some(stored) = stored else { return true };
-    // A look-up that fails resolves no doubt.
+    // Keep an obstacle that warns of a wrong payout. A failed look-up does not resolve that doubt.
     if stored.is_doubt() && new == Obstacle::LookUpFailing {
         return false;
     }
-    // Only a clerk's `Retry` takes a refund back from a clerk or a portal that may be paying it.
+    // A clerk or a portal may already be paying this refund. So only a clerk's `Retry` may hand it
+    // back to the leader.
     match stored.remedy() {
         Remedy::Clerk => false,
         Remedy::Destination => new.remedy() != Remedy::Retry,

@@ -20,7 +20,8 @@ impl Owed {
             && known.is_held_by(caller)
             && known.amount == self.refund.amount
         {
-            // A repeat tells the clerk to pay, so a hold that began since then refuses it.
+            // A successful reply tells the clerk to pay. So even a repeated claim is refused if the
+            // refund has been put on hold since.
             self.check_hold()?;
             return Ok(Self::replayed(known.place));
         }
@@ -58,7 +59,8 @@ impl Owed {
         Ok(self.commit())
     }
 
-    /// The attempt still counts against the cap, because only the clerk says that it paid nothing.
+    /// Ends an open attempt on a clerk's word. The amount still counts against the daily cap,
+    /// because the gateway has not confirmed that the attempt paid nothing.
     pub(super) fn abandon(mut self, number: u32) -> Result<Decision, Refusal> {
         if self.refund.payout.has_attempt(number, AttemptState::Abandoned) {
             return Ok(Self::replayed(self.step.place));

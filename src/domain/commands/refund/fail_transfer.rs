@@ -1,5 +1,5 @@
-//! `FailTransfer` and `OpenDispute`: money that was, or may be, taken for the buyer stays with the
-//! seller after all.
+//! `FailTransfer` and `OpenDispute`. In a dispute, the buyer's bank may take a payment back. After
+//! a failed transfer, money that was meant for the buyer stays with the seller.
 //!
 //! [`undo_transfer`] works out what the buyer is then owed. A reference that names no transfer is
 //! only remembered, so that a late report of its success changes nothing.
@@ -22,7 +22,7 @@ pub(super) fn open_dispute(
     mut payment: Payment,
     reference: &SettlementReference,
 ) -> Decision {
-    // The notification of its end may have come first.
+    // The notification that ends the dispute may have arrived before the one that opens it.
     let has_ended = payment.has_reversal(reference) || payment.failure(reference).is_some();
     if has_ended || payment.disputes.contains(reference) {
         return Decision::replayed(step.place, done());
@@ -81,8 +81,9 @@ fn check(
     Ok(())
 }
 
-/// Whether a gateway's books show this failure. The leader can check a reversal there, and a node
-/// has checked a link that it reports. Nothing confirms that any other payout came back.
+/// Whether a gateway's books can confirm this failure. The leader can look up a reversal at the
+/// gateway. A failed payout link is confirmed if a node reports it, in which case there is no
+/// caller. Nothing confirms that any other payout came back.
 fn is_verifiable(
     records: &PaidRecords,
     caller: Option<&Caller>,

@@ -65,7 +65,8 @@ fn end_as_paid(payout: &mut Payout, number: u32, reference: &SettlementReference
     }
 }
 
-/// The amount that is due may have changed since the link was made.
+/// Records what a payout link has paid. The amount may differ from what is due, because the refund
+/// may have changed since the link was made.
 fn pay_by_link<V: LedgerView>(
     view: &V,
     step: Step,
@@ -80,7 +81,7 @@ fn pay_by_link<V: LedgerView>(
     if !payment.paid_links.contains(reference) {
         payment.paid_links.push(reference.clone());
     }
-    // Only a reversal can record more than is due.
+    // A settlement cannot exceed what is due, so a larger payout is recorded as a reversal.
     let is_too_much = refund.settled.is_some() || amount > refund.amount;
     if is_too_much || payment.has_reversal(reference) {
         let stated = ReversedAmount::Part(amount);

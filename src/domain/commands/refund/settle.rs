@@ -30,7 +30,8 @@ pub(in crate::commands) fn decide<V: LedgerView>(
         return refused(refusal);
     }
     let totals = view.totals()?;
-    // A lost history may have paid any refund, also that of a payment which was recorded again.
+    // No refund is settled during a recovery, because the lost history may already have paid it.
+    // This holds even for a payment that was recorded after the restore.
     if totals.recovery.open.is_some() && !RestoreBug::SettleWhileOpen.is_active() {
         return refused(Refusal::RecoveryOpen);
     }

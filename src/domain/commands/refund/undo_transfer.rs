@@ -44,7 +44,8 @@ pub(super) fn undo<V: LedgerView>(
 
     // 1. Take back what the transfer had paid of the refund.
     let still_paid = still_paid(&records.payment, &by_hand, paid_before, &transfer);
-    // A settlement that goes with it may have been a bank transfer, which the buyer still has.
+    // A failed reversal can take a settlement with it (see `still_paid`). That settlement may
+    // really have been a separate bank transfer, so a clerk must check the refund.
     let loses_settlement = sum(&by_hand) > still_paid;
     let by_hand = trim_settlements(step, &mut records.payment, by_hand, still_paid);
 
@@ -61,7 +62,8 @@ pub(super) fn undo<V: LedgerView>(
     let paid = still_paid.plus(covered);
     let due = unpaid.minus(covered);
 
-    // Only records that contradict each other show more as paid than has fallen due.
+    // More than the total is paid only if the stored records contradict each other. That must not
+    // cause a panic, so the assertion is skipped then.
     if still_paid <= total {
         assert!(paid.plus(due) == total, "all of a refund is either paid or due");
     }
@@ -147,7 +149,7 @@ fn still_paid(
 }
 
 /// Reduces the settlements, last first, to a sum of at most `paid`, and returns those that remain.
-/// One of which nothing remains is remembered as failed, unless it is also a reversal.
+/// A settlement that is reduced to zero is remembered as failed, unless it is also a reversal.
 fn trim_settlements(
     step: Step,
     payment: &mut Payment,
@@ -173,8 +175,8 @@ fn sum(parts: &[PaidPart]) -> Rupiah {
     parts.iter().map(|part| part.amount).sum()
 }
 
-/// Counts up to `wanted` of what the reversals withdrew as paid refund, last first. Returns the
-/// amount that it found.
+/// Reclassifies up to `wanted` of the money that reversals withdrew as paid refund, starting with
+/// the last reversal. Returns the amount that was reclassified.
 fn pay_from_reversals(payment: &mut Payment, wanted: Rupiah) -> Rupiah {
     let parts_before = payment.refund_parts();
     let mut left = wanted;

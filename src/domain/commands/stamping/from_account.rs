@@ -3,8 +3,8 @@
 //!
 //! The account and the document identify the request. If any order of the account has stamped the
 //! document, by this command or by `StampDocument`, the reply is the earliest such stamp. A used
-//! stamp is never voided, so that reply stays true. A reference takes the place of the document in
-//! this, and is refused with another document.
+//! stamp is never voided, so that reply stays true. If the request has a reference, the account and
+//! the reference identify it instead. A known reference with a different document is refused.
 
 use stampede_base::planted::{DocumentBug, RepeatBug};
 
@@ -34,7 +34,8 @@ pub(in crate::commands) fn decide<V: LedgerView>(
     if let Some(earlier) = earlier.filter(|earlier| {
         earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active()
     }) {
-        // A receipt may have put the reference back on this document, after it was used again.
+        // After a restore, one reference can be on two documents: the caller used it again, and a
+        // receipt then put the lost stamping back. So also look for it on this document.
         let same = if earlier.document == document {
             Some(earlier)
         } else {

@@ -1,4 +1,4 @@
-//! Commands that put stamps on documents, and that record the files sealed from those.
+//! Commands that put stamps on documents, and that record the files sealed from stamped documents.
 
 pub(super) mod from_account;
 pub(super) mod from_order;
@@ -27,7 +27,8 @@ pub(super) fn decide<V: LedgerView>(
                     from_account::decide(view, step, account, *document, reference)
                 }
             };
-            // A client may send a new key with each attempt, and rely on the digest.
+            // A client may send a new `Idempotency-Key` with each retry. So look for a stamping of
+            // the same document first, or each retry would use another stamp.
             if step.level >= FeatureLevel::THREE && reference.is_from_key() {
                 let by_digest = stamp(None)?;
                 if by_digest.reply.replayed {

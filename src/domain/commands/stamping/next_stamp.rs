@@ -1,7 +1,7 @@
 //! Use of an order's next stamp, which both stamping commands share.
 //!
-//! An order that was sold before a restore gets a new serial for each stamp, because its own may be
-//! on lost documents.
+//! An order that was sold before a restore gets a new serial for each stamp, because its original
+//! serials may be on lost documents.
 
 use stampede_base::planted::RestoreBug;
 
@@ -15,7 +15,8 @@ use crate::stamping::{DocumentRef, SerialOrigin, Stamping, StampingRecovery};
 
 type Stamped = Result<(Stamping, Vec<Change>), Refusal>;
 
-/// The caller has seen that the order has an unused stamp, and that the request is no repeat.
+/// Puts the order's next stamp on the document. The caller has checked that the order has an unused
+/// stamp, and that the request is not a repeat.
 pub(super) fn use_next_stamp<V: LedgerView>(
     view: &V,
     step: Step,
@@ -36,7 +37,8 @@ pub(super) fn use_next_stamp<V: LedgerView>(
         recovery,
         reference,
     };
-    // Releases accepted any digest, so one may equal the derived key. Its record must stay.
+    // Earlier releases accepted any digest, so an old stamping may be stored under the key that
+    // this reference derives. That stamping must not be overwritten.
     if reference.is_some() && view.stamping(order.id, stamping.key())?.is_some() {
         return Ok(Err(Refusal::DocumentRefReused { field: "document_sha256" }));
     }
@@ -67,8 +69,8 @@ pub(super) fn use_next_stamp<V: LedgerView>(
     Ok(Ok((stamping, changes)))
 }
 
-/// Returns `own` if it has a free serial, and otherwise the first series of its face value that
-/// has.
+/// Returns `own` if it has a free serial. Otherwise it returns the first series that has the same
+/// face value and a free serial.
 fn series_with_stock<V: LedgerView>(view: &V, own: Series) -> Result<Option<Series>, V::Error> {
     if own.free() > 0 {
         return Ok(Some(own));

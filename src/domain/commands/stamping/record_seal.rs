@@ -8,7 +8,8 @@ use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
 use crate::stamping::{Seal, SealedFile, Seals};
 
-/// `seals_max` is higher for a receipt, whose file exists whether or not the ledger has room.
+/// Records the seal, unless the stamp already has `seals_max` of them. A recovery receipt gets a
+/// higher limit, because its file already exists and must verify.
 pub(in crate::commands) fn decide<V: LedgerView>(
     view: &V,
     step: Step,

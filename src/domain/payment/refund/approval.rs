@@ -1,7 +1,7 @@
 //! Approvals: one clerk's consent to a manual entry that another clerk is about to make.
 //!
-//! A payment has at most one, the latest. It is not used up, because each entry takes effect only
-//! once.
+//! Only the latest approval of a payment is kept. It need not be removed after use, because each
+//! entry takes effect only once.
 
 use crate::caller::Caller;
 use crate::limits;
@@ -10,7 +10,7 @@ use crate::payment::{ReversalKind, ReversedAmount};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Approval {
-    /// As the entry will name it. The payment need not exist yet.
+    /// The payment, under the name that the approved entry will use. It need not exist yet.
     pub payment: PaymentName,
     pub entry: ManualEntry,
     pub by: Caller,
@@ -19,7 +19,7 @@ pub struct Approval {
 }
 
 impl Approval {
-    /// Whether it still holds at `now`. Its last moment counts.
+    /// Whether the approval is still valid at `now`. The end of its validity is inclusive.
     #[must_use]
     pub const fn is_valid_at(&self, now: LedgerTime) -> bool {
         now.0 <= self.at.0.saturating_add(limits::APPROVAL_VALID_MS)
@@ -33,7 +33,7 @@ pub enum ManualEntry {
         order: OrderId,
         amount: Rupiah,
     },
-    /// Also a payout of the history that a restore lost.
+    /// A `SettleRefund`, or a `RecordLostPayout` after a restore.
     Settlement {
         amount: Rupiah,
         reference: SettlementReference,

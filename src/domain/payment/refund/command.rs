@@ -1,4 +1,4 @@
-//! The commands that pay refunds, undo transfers and guard both.
+//! Commands that pay refunds and undo transfers, with their claims, approvals and policy.
 
 use super::approval::ManualEntry;
 use super::failure::FailedTransferOf;
@@ -12,7 +12,8 @@ use crate::refund::policy::RefundPolicy;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RefundCommand {
     SetPolicy(RefundPolicy),
-    /// Any id of the payment will do, except that an approval must use the id of its entry.
+    /// A step for one payment, which may be named by any of its ids. An approval must use the same
+    /// id as the entry that it approves.
     Of(PaymentName, RefundStep),
 }
 
@@ -32,14 +33,16 @@ pub enum RefundStep {
     OpenDispute { reference: SettlementReference },
     /// Records that the transfer with this reference did not reach the buyer, or came back.
     FailTransfer { reference: SettlementReference },
-    /// Records why the leader does not pay the refund, which has had so many attempts.
+    /// Records why the leader does not pay the refund. `attempts` is the number of the latest
+    /// attempt that the leader saw.
     Defer { attempts: u32, obstacle: Obstacle },
     /// Opens an attempt. Unless the reply is a replay, the proposer may send its request once.
     Start { number: u32, channel: Channel, amount: Rupiah },
-    /// Allows one more request for an attempt that had `sends` of them. It is never replayed.
+    /// Allows one more request for an attempt that has had `sends` requests. A repeat of this
+    /// command is refused, so each success allows exactly one request.
     Resend { number: u32, sends: u32 },
-    /// Records that the gateway is paying this attempt. It opens an attempt that only a lost
-    /// history had started, whatever the policy says.
+    /// Records that the gateway is paying this attempt. If only a lost history started the attempt,
+    /// this step opens it, whatever the policy says.
     Accept { number: u32, channel: Channel, amount: Rupiah, reference: SettlementReference },
     /// Ends an attempt that had `sends` requests and moved no money. `reference` is the gateway's
     /// id of its failed transfer, if it had one.
@@ -79,8 +82,8 @@ impl RefundCommand {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PaidOut {
-    /// A refund at the payment's gateway, stated as its notification states it. It is recorded as
-    /// a reversal, so whichever of the two comes second is a replay.
+    /// A refund at the payment's gateway, with the amount in the form that its notification uses.
+    /// This step and the notification record the same reversal, so the later one is a replay.
     Refund(ReversedAmount),
     /// The payout link with this number paid this amount. It is recorded as a settlement.
     Link(u32, Rupiah),
@@ -100,7 +103,7 @@ impl PaidOut {
 /// `RecordPayout` has the outcome of a reversal or a settlement, unless it only ends its attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RefundOutcome {
-    /// The command says all that happened.
+    /// The command took effect, and there is nothing more to report.
     Done,
     TransferFailed(FailedTransferOf),
 }

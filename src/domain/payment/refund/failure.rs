@@ -6,22 +6,23 @@ use crate::payment::Reversal;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailedTransfer {
-    /// Identifies it within its payment.
+    /// Identifies the transfer within its payment.
     pub reference: SettlementReference,
-    /// The reversal that it undid, which is no longer among the payment's.
+    /// The reversal that this failure undid. It is no longer in the payment's `reversals`.
     pub reversal: Option<Reversal>,
     /// The money that came back. It is 0 if the transfer was never recorded.
     pub amount: Rupiah,
     /// The amount by which the refund due grew.
     pub made_due: Rupiah,
-    /// The part of that which was not owed before. It pays for stamps that the reversal voided.
+    /// The part of `made_due` that was not owed before. It pays for stamps that the reversal
+    /// voided.
     pub newly_owed: Rupiah,
     pub place: Place,
     pub at: LedgerTime,
 }
 
 impl FailedTransfer {
-    /// One that was never recorded as a success.
+    /// Returns the failure of a transfer that was never recorded as a success. It moves no money.
     pub(crate) const fn unrecorded(
         reference: SettlementReference,
         place: Place,

@@ -5,7 +5,8 @@ use crate::names::{Gateway, PaymentId, PaymentName, SettlementReference};
 
 const REFUND_PREFIX: &str = "stp-";
 const LINK_PREFIX: &str = "stampede-refund-";
-/// With its prefix and any number, a key then fits the 46 characters that every API takes.
+/// Hexadecimal digits of the hash in a key. With the prefix and any attempt number, the key fits in
+/// the 46 characters that every gateway's API accepts.
 const DIGEST_DIGITS: usize = 30;
 
 /// The key of an attempt at a refund API.

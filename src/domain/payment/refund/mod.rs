@@ -32,8 +32,7 @@ pub struct Refund {
     pub due_at: LedgerTime,
     /// None as long as it is due.
     pub settled: Option<Settlement>,
-    /// What was paid of it before, such as by partial reversals. That is no longer part of
-    /// `amount`.
+    /// The part that was paid earlier, for example by partial reversals. `amount` excludes it.
     pub returned: Rupiah,
     pub payout: Payout,
 }
@@ -69,7 +68,8 @@ impl Refund {
         self.total().minus(self.owed())
     }
 
-    /// An open attempt stays open: the gateway may still pay it, and the refund may fall due again.
+    /// Marks the refund as paid, and ends any claim. An open attempt stays open, because the
+    /// gateway may still pay it, and the refund may fall due again.
     pub fn settle(&mut self, settlement: Settlement) {
         self.settled = Some(settlement);
         self.payout.claim = None;
@@ -91,7 +91,8 @@ impl Refund {
         self.payout.revisions += 1;
     }
 
-    /// Makes `amount` due. A refund that was settled joins the end of the list, and keeps its age.
+    /// Makes `amount` due. A refund that was settled joins the end of the list of refunds due, and
+    /// keeps its age.
     pub fn reopen(&mut self, amount: Rupiah, returned: Rupiah, parts: Vec<PaidPart>, place: Place) {
         if self.settled.take().is_some() {
             self.due = place;
@@ -152,7 +153,8 @@ impl RefundReason {
         Self::ReversalUndone,
     ];
 
-    /// Stable: a label of metrics, and `REFUND_REASON_` of the wire.
+    /// Returns the name, which must never change. It is a label of metrics, and matches a
+    /// `REFUND_REASON_` value on the wire.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

@@ -7,7 +7,8 @@ use crate::level::FeatureLevel;
 pub enum Remedy {
     /// The leader tries again by itself.
     Retry,
-    /// It goes by payout link if the policy allows that, and otherwise to a clerk.
+    /// The refund needs a destination. It is paid by payout link if the policy allows links, and
+    /// otherwise by a clerk.
     Destination,
     Clerk,
     /// The obstacle follows from other records, and ends with them. It is never stored.
@@ -23,7 +24,8 @@ macro_rules! obstacles {
             /// In the order of the variants.
             pub const ALL: &[Self] = &[ $( Self::$variant, )* ];
 
-            /// Stable: it is stored, and is a label of metrics and a value on the wire.
+            /// Returns the name, which must never change: it is stored, and appears in metrics and
+            /// on the wire.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self { $( Self::$variant => $name, )* }
@@ -85,7 +87,8 @@ impl Obstacle {
         Self::ALL.iter().copied().find(|obstacle| obstacle.name() == name)
     }
 
-    /// Whether the gateway may have paid the refund already, or never received its money.
+    /// Whether the gateway may have paid the refund already, or may never have received the
+    /// payment.
     #[must_use]
     pub const fn is_doubt(self) -> bool {
         matches!(

@@ -10,28 +10,29 @@ use crate::level::FeatureLevel;
 use crate::limits;
 use crate::names::{LedgerTime, Place, Rupiah, SettlementReference};
 
-/// Its default is that of a refund which nobody has tried to pay.
+/// The progress of paying one refund. In the default value, nobody has tried to pay it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Payout {
     /// The latest attempt.
     pub attempt: Option<Attempt>,
     pub claim: Option<Claim>,
-    /// Why the last try did not pay it. Only an obstacle that [`Obstacle::is_stored`].
+    /// Why the last try did not pay the refund. It always satisfies [`Obstacle::is_stored`].
     pub obstacle: Option<Obstacle>,
     /// Attempts that the gateway accepted and then failed, since a clerk last asked for a retry.
     /// From feature level 3, this leaves out refunds that failed for a temporary cause.
     pub failures: u32,
-    /// Payout links that may exist. Their keys cannot be used again.
+    /// The number of payout links that may exist at the gateway. Their keys cannot be used again.
     pub links: u32,
-    /// A clerk has asked for it to be paid automatically, even if its order is unknown.
+    /// A clerk has asked for the refund to be paid automatically, even if its order is unknown.
     pub is_released: bool,
-    /// Money that was paid out for it has come back.
+    /// Money that was paid out for the refund has come back.
     pub has_bounced: bool,
-    /// Counts the entries that changed what is owed or paid, other than by paying it.
+    /// Counts the entries that reopened or raised the refund, settled a part of it, or replaced its
+    /// settlement.
     pub revisions: u32,
-    /// Settlements that paid only a part of it. They are included in the refund's `returned`.
+    /// Settlements that paid only a part of the refund. The refund's `returned` includes them.
     pub parts: Vec<PaidPart>,
-    /// They are empty unless an attempt is open.
+    /// Notes on the open attempt. They are empty if no attempt is open.
     pub notes: AttemptNotes,
 }
 
@@ -66,8 +67,9 @@ impl Payout {
         }
         attempt.state = state;
         self.notes = AttemptNotes::default();
-        // A link's key that the gateway never saw is used again. So a restored ledger cannot find
-        // an unused key below one that its lost history has paid.
+        // If the gateway never saw this link's key, the next link reuses it. The used keys thus
+        // have no gaps, so a restored cluster finds every link of its lost history before it
+        // reaches an unused key.
         let is_key_unused = state == AttemptState::Failed && attempt.reference.is_none();
         if !is_key_unused {
             self.links = self.links.max(attempt.channel.link());
@@ -79,7 +81,8 @@ impl Payout {
         self.end_attempt(AttemptState::Failed);
         let Some(attempt) = &self.attempt else { return };
         let was_accepted = attempt.reference.is_some();
-        // The refund window bounds the retries after a temporary cause, so they need no count.
+        // A failure with a temporary cause is not counted, because the gateway's refund window
+        // already limits how long it is retried.
         let is_temporary = matches!(cause, Obstacle::LowBalance | Obstacle::TemporarilyRefused);
         let is_refund_api = attempt.channel == Channel::Refund;
         let is_exempt = level >= FeatureLevel::THREE && is_refund_api && is_temporary;
@@ -102,12 +105,13 @@ impl Payout {
     }
 
     fn obstacle_after_link(&self, cause: Obstacle, was_accepted: bool) -> Obstacle {
-        // The refund API may have used up one allowance before the first link.
+        // The limit is doubled, because attempts at the refund API may have failed
+        // `REFUND_FAILURES_MAX` times before the first link.
         let is_exhausted = self.failures >= 2 * limits::REFUND_FAILURES_MAX;
         match cause.remedy() {
             Remedy::Retry | Remedy::Destination if is_exhausted => Obstacle::PayoutBounced,
             Remedy::Retry if was_accepted => Obstacle::LinkFailed,
-            // The reason why the refund API cannot pay it still holds.
+            // Keep the earlier obstacle, which says why the refund API cannot pay this refund.
             Remedy::Retry => self.obstacle.unwrap_or(Obstacle::LinkFailed),
             Remedy::Destination | Remedy::Clerk | Remedy::Derived => cause,
         }
@@ -125,14 +129,14 @@ impl Payout {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Attempt {
-    /// From 1, ascending within its refund.
+    /// Attempts of one refund have ascending numbers, starting at 1.
     pub number: u32,
     pub channel: Channel,
     pub amount: Rupiah,
     pub state: AttemptState,
     pub started: Place,
     pub started_at: LedgerTime,
-    /// How often its request may have been sent, and when the last time was committed.
+    /// How often the request may have been sent. `sent_at` is when the latest send was committed.
     pub sends: u32,
     pub sent_at: LedgerTime,
     /// The gateway's id of the transfer, once it has accepted the request. It is the attempt's own
@@ -149,9 +153,9 @@ impl Attempt {
 /// Facts about the open attempt that move no money. They need feature level 3.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct AttemptNotes {
-    /// Why the attempt has not ended. Only an obstacle that [`Obstacle::is_stored`].
+    /// Why the attempt has not ended. It always satisfies [`Obstacle::is_stored`].
     pub obstacle: Option<Obstacle>,
-    /// A keyed digest of the address to which its link was sent. No portal is shown it.
+    /// A keyed digest of the address to which the payout link was sent. Portals never see it.
     pub recipient: Option<u64>,
 }
 
@@ -213,14 +217,15 @@ pub struct Claim {
     pub batch: SettlementReference,
     /// `None` if the cluster does not authenticate its callers.
     pub clerk: Option<Caller>,
-    /// What was due at the time.
+    /// The amount that was due when the claim was made.
     pub amount: Rupiah,
     pub place: Place,
     pub at: LedgerTime,
 }
 
 impl Claim {
-    /// Callers that are not authenticated cannot be told apart.
+    /// Whether `caller` holds the claim. It is true if either side is not authenticated, because
+    /// such callers cannot be told apart.
     pub(crate) fn is_held_by(&self, caller: Option<&Caller>) -> bool {
         let Some(clerk) = &self.clerk else { return true };
         caller.is_none_or(|caller| caller.name() == clerk.name())

@@ -4,15 +4,17 @@
 use super::waits::Waits;
 use crate::names::{Gateway, LedgerTime, Rupiah};
 
-/// Its default, in force until one is set, pays nothing and asks for no second clerk.
+/// The default policy is in force until one is set. It pays no refund automatically, and requires
+/// no second clerk.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RefundPolicy {
-    /// 1, 2, 3 and so on, so that two operators cannot overwrite each other unnoticed.
+    /// Each change must raise the version by one, so that two operators cannot overwrite each other
+    /// unnoticed.
     pub version: u32,
     /// The gateways whose payments are refunded automatically.
     pub midtrans: bool,
     pub xendit: bool,
-    /// What their refund APIs cannot pay goes by Xendit's payout link.
+    /// A refund that a gateway's refund API cannot pay is paid by a Xendit payout link.
     pub payout_links: bool,
     /// The leader checks each refund at its gateway and records the result, but pays nothing.
     pub is_dry_run: bool,
@@ -69,7 +71,8 @@ impl Payouts {
         self.day = day_of(now);
     }
 
-    /// Takes back what an attempt that moved no money counted at `sent_at`.
+    /// Returns a failed attempt's amount to the daily cap, if `sent_at` is on the day being
+    /// counted.
     pub const fn give_back(&mut self, amount: Rupiah, sent_at: LedgerTime) {
         if day_of(sent_at) == self.day {
             self.spent = self.spent.minus(amount);

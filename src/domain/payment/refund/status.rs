@@ -11,7 +11,7 @@ use crate::refund::{Refund, RefundReason};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RefundState {
     Due,
-    /// Its method cannot be refunded, so the portal has to ask for a payout link.
+    /// The payment method cannot be refunded, so the portal has to ask for a payout link.
     NeedsDestination,
     /// An attempt is open, or a clerk has claimed it.
     InFlight,
@@ -40,7 +40,7 @@ impl RefundState {
 /// Who takes the next step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Payer {
-    /// It is paid, or held.
+    /// The refund is already paid, or is on hold.
     Nobody,
     Leader,
     Portal,
@@ -70,7 +70,7 @@ pub struct RefundStatus {
 }
 
 impl RefundStatus {
-    /// Whether a list of refunds to pay by hand may offer it.
+    /// Whether a list of refunds to pay by hand may include this refund.
     #[must_use]
     pub fn is_payable_by_hand(&self) -> bool {
         self.payer == Payer::Clerk
@@ -100,7 +100,8 @@ impl RefundContext {
         if !is_dry_run && is_waiting && status.obstacle == Some(Obstacle::DryRun) {
             status.obstacle = None;
         }
-        // The reason why a refund goes to a clerk must not hide that it may have been paid.
+        // If the stored obstacle warns that the refund may already be paid, show that obstacle.
+        // Otherwise a clerk would see a harmless reason, and pay the refund again.
         let stored = refund.payout.obstacle;
         if status.is_payable_by_hand() && stored.is_some_and(Obstacle::is_doubt) {
             status.obstacle = stored;
@@ -177,7 +178,8 @@ impl RefundContext {
     }
 }
 
-/// Only the portal has the address with which a link's request can be repeated.
+/// Returns who continues an open attempt. If the request for a payout link got no answer, the
+/// portal must repeat it, because only the portal has the buyer's address.
 fn payer_in_flight(attempt: &Attempt) -> Payer {
     let is_unanswered_link = attempt.channel != Channel::Refund && attempt.reference.is_none();
     if is_unanswered_link { Payer::Portal } else { Payer::Leader }

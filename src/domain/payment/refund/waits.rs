@@ -7,14 +7,15 @@ use crate::refund::Refund;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Waits {
-    /// Settlements up to each of the bounds and above the one before it, then those above the last.
+    /// The number of settlements in each bucket, not cumulative. The last bucket has the waits
+    /// above the highest bound.
     pub counts: [u64; REFUND_WAIT_BOUNDS_MS.len() + 1],
     pub sum_ms: u64,
 }
 
 impl Waits {
-    /// Counts a refund that was just settled. One that had bounced counts again, from its first
-    /// due.
+    /// Counts a refund that was just settled. A refund that had bounced counts again, with the time
+    /// since it first fell due.
     pub fn count(&mut self, level: FeatureLevel, refund: &Refund) {
         let Some(settled) = refund.settled.as_ref().filter(|_| level >= FeatureLevel::TWO) else {
             return;
