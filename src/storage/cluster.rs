@@ -335,14 +335,14 @@ mod tests {
 
     const NOW: LedgerTime = LedgerTime(1_000);
 
-    fn of(ids: &[u64]) -> Membership {
+    fn with_voters(ids: &[u64]) -> Membership {
         let nodes =
             ids.iter().map(|id| MemberNode { node_id: *id, ..MemberNode::default() }).collect();
         Membership { voter_sets: vec![VoterSet { node_ids: ids.to_vec() }], nodes }
     }
 
     fn applied(ids: &[u64]) -> AppliedMembership {
-        AppliedMembership { position: None, membership: Some(of(ids)) }
+        AppliedMembership { position: None, membership: Some(with_voters(ids)) }
     }
 
     fn issue(token: u8) -> ClusterCommand {
@@ -396,9 +396,9 @@ mod tests {
     #[test]
     fn removed_id_is_never_reused() {
         let mut state = ClusterState::default();
-        state.on_membership_change(None, &of(&[1, 2, 3]));
+        state.on_membership_change(None, &with_voters(&[1, 2, 3]));
         assert_eq!(state, ClusterState::default(), "as in format 3");
-        state.on_membership_change(Some(&applied(&[1, 2, 3])), &of(&[1, 2]));
+        state.on_membership_change(Some(&applied(&[1, 2, 3])), &with_voters(&[1, 2]));
         let two = applied(&[1, 2]);
         assert!(
             state.was_removed(3, Some(&two))
@@ -408,9 +408,9 @@ mod tests {
         state.apply(&issue(1), Some(&two), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&two), NOW), admitted(4));
         assert!(!state.was_removed(4, Some(&two)), "it is still joining");
-        let with_learner = Membership { nodes: of(&[1, 2, 4]).nodes, ..of(&[1, 2]) };
+        let with_learner = Membership { nodes: with_voters(&[1, 2, 4]).nodes, ..with_voters(&[1, 2]) };
         state.on_membership_change(Some(&two), &with_learner);
-        state.on_membership_change(Some(&applied(&[1, 2, 4])), &of(&[1, 2]));
+        state.on_membership_change(Some(&applied(&[1, 2, 4])), &with_voters(&[1, 2]));
         assert!(state.was_removed(4, Some(&two)));
         assert_eq!(
             state.apply(&admit(1, 1), Some(&two), NOW),
@@ -426,14 +426,14 @@ mod tests {
         let three = applied(&[1, 2, 3]);
         state.apply(&issue(1), Some(&three), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&three), NOW), admitted(4));
-        let with_learner = Membership { nodes: of(&[1, 2, 3, 4]).nodes, ..of(&[1, 2, 3]) };
+        let with_learner = Membership { nodes: with_voters(&[1, 2, 3, 4]).nodes, ..with_voters(&[1, 2, 3]) };
         state.on_membership_change(Some(&three), &with_learner);
         let four = AppliedMembership { position: None, membership: Some(with_learner) };
         assert_eq!(state.apply(&admit(1, 1), Some(&four), NOW), admitted(4), "a learner");
         // This already holds during the joint configuration.
         let joint = Membership {
-            voter_sets: [of(&[1, 2, 3]), of(&[1, 2, 4])].map(|of| of.voter_sets[0].clone()).into(),
-            ..of(&[1, 2, 3, 4])
+            voter_sets: [with_voters(&[1, 2, 3]), with_voters(&[1, 2, 4])].map(|config| config.voter_sets[0].clone()).into(),
+            ..with_voters(&[1, 2, 3, 4])
         };
         state.on_membership_change(Some(&four), &joint);
         let refused = ClusterOutcome::Refused(ClusterRefusal::TokenUnknown);

@@ -194,7 +194,7 @@ impl DataDir {
     /// # Errors
     /// The file system returned an error.
     pub fn disk_stats(&self) -> Result<DiskStats, StorageError> {
-        DiskStats::of(self.path())
+        DiskStats::read(self.path())
     }
 
     #[must_use]

@@ -20,7 +20,7 @@ pub struct StoreDiagnostics {
 }
 
 impl StoreDiagnostics {
-    pub(super) fn of(db: &DB) -> Self {
+    pub(super) fn collect(db: &DB) -> Self {
         let own_log = read_file_tail(&db.path().join("LOG"), DEBUG_FILE_BYTES_MAX);
         let statistics = db.property_value(properties::STATS);
         Self {

@@ -105,6 +105,16 @@ pub(super) fn spawn_blocking_or_run(work: impl FnOnce() + Send + 'static) {
     }
 }
 
+/// Removes a file. Succeeds if it does not exist.
+pub(super) fn remove_file(path: &Path) -> Result<(), StorageError> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            Err(io("remove a file")(error))
+        }
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
 /// Removes `dir` and its contents. Succeeds if it does not exist.
 pub(super) fn remove_dir(dir: &Path) -> Result<(), StorageError> {
     match fs::remove_dir_all(dir) {

@@ -173,7 +173,7 @@ pub(super) fn successor(key: &[u8]) -> Vec<u8> {
 }
 
 /// Returns the half-open range of one account's keys in an index by account.
-pub(super) fn of_account(table: Table, account: &AccountId) -> (Vec<u8>, Vec<u8>) {
+pub(super) fn account_range(table: Table, account: &AccountId) -> (Vec<u8>, Vec<u8>) {
     let bounded = |separator: u8| tagged(table, &[account.as_str().as_bytes(), &[separator]]);
     (bounded(b'/'), bounded(b'/' + 1))
 }

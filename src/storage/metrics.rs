@@ -24,11 +24,11 @@ pub fn publish_log(log: &LogLatencies) {
 }
 
 pub fn publish_stores(log: &StoreStats, ledger: &StoreStats) {
-    let gauges = |name, help, of: fn(&StoreStats) -> u64| {
+    let gauges = |name, help, value: fn(&StoreStats) -> u64| {
         publish::gauges(
             name,
             help,
-            [([("store", "log")], of(log)), ([("store", "ledger")], of(ledger))],
+            [([("store", "log")], value(log)), ([("store", "ledger")], value(ledger))],
         );
     };
     gauges("stampede_storage_tables_bytes", "Size of a store's table files", |store| {

@@ -39,7 +39,7 @@ pub struct StoreStats {
 }
 
 impl StoreStats {
-    pub(super) fn of(db: &DB) -> Result<Self, StorageError> {
+    pub(super) fn read(db: &DB) -> Result<Self, StorageError> {
         let get = |name: &PropName| {
             let value = db.property_int_value(name).map_err(rocks("read storage statistics"))?;
             // RocksDB omits a property that has no value, such as the rate while it is not
@@ -76,7 +76,7 @@ pub struct DiskStats {
 }
 
 impl DiskStats {
-    pub(super) fn of(dir: &Path) -> Result<Self, StorageError> {
+    pub(super) fn read(dir: &Path) -> Result<Self, StorageError> {
         let stat = rustix::fs::statvfs(dir).map_err(io("read the free disk space"))?;
         Ok(Self {
             size_bytes: stat.f_blocks * stat.f_frsize,

@@ -91,8 +91,8 @@ pub fn fractional_counters<'a, const N: usize>(
 
 /// Publishes a histogram, with its bounds and its sum divided by `per_unit`. For example,
 /// [`US_PER_SECOND`] turns microseconds into seconds.
-pub fn histogram(name: &'static str, help: &'static str, of: &Histogram, per_unit: f64) {
-    histogram_of(name, help, of.buckets(), of.sum(), per_unit);
+pub fn histogram(name: &'static str, help: &'static str, recorded: &Histogram, per_unit: f64) {
+    histogram_of(name, help, recorded.buckets(), recorded.sum(), per_unit);
 }
 
 /// Like [`histogram`], for buckets in the form of [`Histogram::buckets`].
@@ -107,8 +107,8 @@ pub fn histogram_of(
     set_buckets(name, &[], &mut buckets, sum, per_unit);
 }
 
-pub fn latencies(name: &'static str, help: &'static str, of: &Latencies) {
-    latencies_of(name, help, [([], of)]);
+pub fn latencies(name: &'static str, help: &'static str, recorded: &Latencies) {
+    latencies_of(name, help, [([], recorded)]);
 }
 
 pub fn latencies_of<'a, const N: usize>(
@@ -117,8 +117,8 @@ pub fn latencies_of<'a, const N: usize>(
     series: impl IntoIterator<Item = ([Label<'a>; N], &'a Latencies)>,
 ) {
     metrics::describe_histogram!(name, help);
-    for (labels, of) in series {
-        set_buckets(name, &labels, &mut of.buckets(), of.sum_us(), US_PER_SECOND);
+    for (labels, recorded) in series {
+        set_buckets(name, &labels, &mut recorded.buckets(), recorded.sum_us(), US_PER_SECOND);
     }
 }
 

@@ -6,7 +6,7 @@
 /// there were no observations.
 pub fn quantile(share: f64, before: &[(f64, f64)], now: &[(f64, f64)]) -> Option<f64> {
     // A restarted node counts from 0, so clamp negative differences.
-    let came: Vec<(f64, f64)> = now
+    let observed: Vec<(f64, f64)> = now
         .iter()
         .map(|(bound, count)| {
             let earlier =
@@ -14,14 +14,16 @@ pub fn quantile(share: f64, before: &[(f64, f64)], now: &[(f64, f64)]) -> Option
             (*bound, (count - earlier).max(0.0))
         })
         .collect();
-    let wanted = share * came.last().map(|(_, all)| *all).filter(|all| *all > 0.0)?;
-    let at = came.iter().position(|(_, count)| *count >= wanted)?;
-    let (lower, below) = if at == 0 { (0.0, 0.0) } else { came[at - 1] };
-    let (upper, up_to) = came[at];
+    let total = observed.last().map(|(_, count)| *count).filter(|count| *count > 0.0)?;
+    let wanted = share * total;
+    let at = observed.iter().position(|(_, count)| *count >= wanted)?;
+    let (lower, below) = if at == 0 { (0.0, 0.0) } else { observed[at - 1] };
+    let (upper, up_to) = observed[at];
     if upper.is_infinite() {
         return Some(lower);
     }
-    Some(lower + (upper - lower) * (wanted - below) / (up_to - below).max(f64::MIN_POSITIVE))
+    let in_bucket = (up_to - below).max(f64::MIN_POSITIVE);
+    Some(lower + (upper - lower) * (wanted - below) / in_bucket)
 }
 
 #[cfg(test)]

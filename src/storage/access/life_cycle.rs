@@ -85,8 +85,8 @@ impl AccessState {
     fn revoke_name(&mut self, revoked: RevokedName, now: LedgerTime) -> Result<(), AccessRefusal> {
         // The command's time comes from the leader's clock, which may be slow. So the cutoff is at
         // least the ledger time plus a margin.
-        let until =
-            revoked.valid_from_until.max(LedgerTime(now.0.saturating_add(REVOKED_NAME_MARGIN_MS)));
+        let earliest_cutoff = LedgerTime(now.0.saturating_add(REVOKED_NAME_MARGIN_MS));
+        let until = revoked.valid_from_until.max(earliest_cutoff);
         let found = self.life_cycles.find(&revoked.holder);
         let names = &mut self.life_cycles.revoked_names;
         match found {
@@ -124,10 +124,8 @@ impl AccessState {
 
     /// Returns [`RevokedName::valid_from_until`], if the holder's role and name were revoked.
     pub fn name_revoked_until(&self, holder: &Caller) -> Option<LedgerTime> {
-        self.life_cycles
-            .find(holder)
-            .ok()
-            .map(|index| self.life_cycles.revoked_names[index].valid_from_until)
+        let index = self.life_cycles.find(holder).ok()?;
+        Some(self.life_cycles.revoked_names[index].valid_from_until)
     }
 }
 

@@ -131,7 +131,8 @@ impl NodeKeys {
     /// because the new cluster may give the same ids and certificates to other machines.
     pub fn forget_members(&mut self) {
         self.0.retain(|_, key| {
-            (key.holders, key.users) = Default::default();
+            key.holders.clear();
+            key.users.clear();
             key.is_refused
         });
     }

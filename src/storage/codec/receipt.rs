@@ -103,9 +103,10 @@ pub fn encode_with_seal(
         }
         bytes.extend(sealed.iter().flat_map(DocumentDigest::as_bytes));
     }
-    let tags =
-        [Some(key), stamping.map(|(_, key)| key)].map(|key| key.map(|key| key.receipt_tag(&bytes)));
-    bytes.extend(tags.into_iter().flatten().flatten());
+    let sale_tag = key.receipt_tag(&bytes);
+    let stamping_tag = stamping.map(|(_, stamping_key)| stamping_key.receipt_tag(&bytes));
+    bytes.extend(sale_tag);
+    bytes.extend(stamping_tag.into_iter().flatten());
     let mut text = PREFIX.to_owned();
     URL_SAFE_NO_PAD.encode_string(bytes, &mut text);
     text
@@ -121,10 +122,9 @@ pub fn decode(text: &str, keys: &KeyRing) -> Result<Receipt, InvalidReceipt> {
     let mut reader = Reader(&bytes);
     let mut receipt = reader.parts().ok_or(InvalidReceipt::Malformed)?;
     let signed = &bytes[..bytes.len() - reader.0.len()];
-    for series in [Some(receipt.sale.serials.series), receipt.stamping.map(|it| it.series)]
-        .into_iter()
-        .flatten()
-    {
+    let sale_series = receipt.sale.serials.series;
+    let stamping_series = receipt.stamping.map(|stamping| stamping.series);
+    for series in std::iter::once(sale_series).chain(stamping_series) {
         let tag: [u8; RECEIPT_TAG_BYTES] = reader.bytes().ok_or(InvalidReceipt::Malformed)?;
         let key = keys.keys().find(|key| same_in_constant_time(&key.receipt_tag(signed), &tag));
         receipt.keys.push((series, key.ok_or(InvalidReceipt::NotOurs)?.key_check()));

@@ -81,9 +81,10 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
     let gaps: Vec<SerialGap> =
         record.gaps.iter().map(|gap| gap_from_proto(what, *gap)).collect::<Result<_, _>>()?;
     let skipped: u128 = gaps.iter().map(|gap| u128::from(gap.end - gap.first)).sum();
-    if !(restored.into()..=u128::from(capacity) - taken).contains(&skipped)
-        || !gaps.is_sorted_by(|lower, higher| lower.end <= higher.first)
-    {
+    let skipped_min = u128::from(restored);
+    let skipped_max = u128::from(capacity) - taken;
+    let gaps_fit = (skipped_min..=skipped_max).contains(&skipped);
+    if !gaps_fit || !gaps.is_sorted_by(|lower, higher| lower.end <= higher.first) {
         return Err(corrupt(what, "its gaps overlap, or exceed its capacity"));
     }
     let recovery = SeriesRecovery { ceiling, replacements, restored };

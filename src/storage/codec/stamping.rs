@@ -74,10 +74,10 @@ pub fn decode_stamping(bytes: &[u8]) -> Result<Stamping, StorageError> {
     for (nth, other) in record.other_serials.iter().enumerate() {
         let series = checked(what, "other_serials", SeriesCode::new(&other.series_code))?;
         let number = checked(what, "other_serials", StampNumber::new(other.number))?;
-        *recovery
-            .others
-            .get_mut(nth)
-            .ok_or_else(|| corrupt(what, "has too many other_serials"))? = Some((series, number));
+        let Some(slot) = recovery.others.get_mut(nth) else {
+            return Err(corrupt(what, "has too many other_serials"));
+        };
+        *slot = Some((series, number));
     }
     Ok(Stamping {
         order: order_id(what, &record.order_id)?,

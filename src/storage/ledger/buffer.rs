@@ -42,7 +42,7 @@ struct Writes {
     /// The write with the highest key in each table that has look-ups. A new time-ordered id sorts
     /// above that key, so its look-up can skip the hash table.
     highest: [Option<u32>; TABLE_COUNT],
-    of_table: [Vec<u32>; TABLE_COUNT],
+    by_table: [Vec<u32>; TABLE_COUNT],
 }
 
 struct Write {
@@ -126,7 +126,7 @@ impl Writes {
     fn sort(&self, table: usize, count: usize, sorted: &mut Vec<u32>) {
         let mut unmoved = sorted.len();
         let mut new: Vec<_> =
-            self.of_table[table][unmoved..count].iter().map(|number| (0, *number)).collect();
+            self.by_table[table][unmoved..count].iter().map(|number| (0, *number)).collect();
         self.sort_from(1, &mut new);
         sorted.resize(unmoved + new.len(), 0);
         for (rank, (_, number)) in new.into_iter().enumerate().rev() {
@@ -154,12 +154,12 @@ impl WriteBuffer {
 
     /// Empties the buffer and keeps its memory, because the kernel would have to zero new pages.
     pub(super) fn recycled(mut self) -> Self {
-        let Writes { bytes, list, newest, highest, of_table } = self.writes.get_mut();
+        let Writes { bytes, list, newest, highest, by_table } = self.writes.get_mut();
         bytes.clear();
         list.clear();
         newest.iter_mut().for_each(HashTable::clear);
         highest.fill(None);
-        of_table.iter_mut().chain(self.sorted.iter_mut().map(Mutex::get_mut)).for_each(Vec::clear);
+        by_table.iter_mut().chain(self.sorted.iter_mut().map(Mutex::get_mut)).for_each(Vec::clear);
         self
     }
 
@@ -187,14 +187,15 @@ impl WriteBuffer {
     }
 
     fn write(&self, kind: Kind, key: &[u8], value: &[u8]) {
-        let Writes { bytes, list, newest, highest, of_table } = &mut *self.writes.write();
+        let Writes { bytes, list, newest, highest, by_table } = &mut *self.writes.write();
         let number = narrow(list.len());
         let table = usize::from(key[0]);
         let mut previous = number;
         if keys::has_look_ups(key[0]) {
             let hash = self.hash(key);
-            let is_same =
-                |other: &(u32, u32)| other.0 == hash && list[other.1 as usize].key(bytes) == key;
+            let is_same = |&(other_hash, other): &(u32, u32)| {
+                other_hash == hash && list[other as usize].key(bytes) == key
+            };
             if highest[table].is_none_or(|highest| list[highest as usize].key(bytes) < key) {
                 highest[table] = Some(number);
             }
@@ -210,12 +211,12 @@ impl WriteBuffer {
         bytes.extend_from_slice(key);
         bytes.extend_from_slice(value);
         list.push(Write { key_start, value_start, end: narrow(bytes.len()), previous, kind });
-        of_table[table].push(number);
+        by_table[table].push(number);
     }
 
     fn with_sorted<T>(&self, table: usize, read: impl FnOnce(&Writes, &[u32]) -> T) -> T {
         let mut sorted = self.sorted[table].lock();
-        let count = self.writes.read().of_table[table].len();
+        let count = self.writes.read().by_table[table].len();
         while sorted.len() < count {
             self.writes.read().sort(
                 table,
@@ -235,7 +236,7 @@ impl WriteBuffer {
         let table = usize::from(table);
         let mut sorted = self.sorted[table].lock().clone();
         let writes = self.writes.read();
-        writes.sort(table, writes.of_table[table].len(), &mut sorted);
+        writes.sort(table, writes.by_table[table].len(), &mut sorted);
         for versions in sorted.chunk_by(|one, next| writes.key(*one) == writes.key(*next)) {
             let oldest = versions[0];
             let newest = versions[versions.len() - 1];
@@ -287,12 +288,15 @@ impl BufferView {
         let writes = self.buffer.writes.read();
         writes.highest[table].filter(|highest| key <= writes.key(*highest))?;
         let hash = self.buffer.hash(key);
-        let mut number = writes.newest[table]
-            .find(widen(hash), |other| other.0 == hash && writes.key(other.1) == key)?
-            .1;
+        let is_same =
+            |&(other_hash, other): &(u32, u32)| other_hash == hash && writes.key(other) == key;
+        let (_, mut number) = *writes.newest[table].find(widen(hash), is_same)?;
         while number >= self.visible {
-            number = Some(writes.list[number as usize].previous)
-                .filter(|previous| *previous < number)?;
+            let previous = writes.list[number as usize].previous;
+            if previous >= number {
+                return None;
+            }
+            number = previous;
         }
         Some(writes.value(number).map(read))
     }
@@ -301,12 +305,13 @@ impl BufferView {
     pub(super) fn first_in(&self, range: Range<&[u8]>) -> Option<Item> {
         // If the range ends with a one-byte key, that key is the start of a table, and the whole
         // table is outside the range.
-        let tables = usize::from(range.start[0])
-            ..usize::from(range.end[0]) + usize::from(range.end.len() > 1);
+        let end_table = usize::from(range.end[0]) + usize::from(range.end.len() > 1);
+        let tables = usize::from(range.start[0])..end_table;
         tables.filter(|table| *table < TABLE_COUNT).find_map(|table| {
             self.buffer.with_sorted(table, |writes, sorted| {
                 let found = within(writes, sorted, &range);
-                let found = &found[found.iter().position(|number| *number < self.visible)?..];
+                let first_visible = found.iter().position(|number| *number < self.visible)?;
+                let found = &found[first_visible..];
                 let key = writes.key(found[0]);
                 let versions = found
                     .partition_point(|number| *number < self.visible && writes.key(*number) == key);

@@ -14,10 +14,10 @@ use crate::{StorageError, limits};
 
 /// The known empty ranges of each table. They must be discarded whenever the database changes.
 #[derive(Default)]
-pub(super) struct EmptyRanges([OfTable; TABLE_COUNT]);
+pub(super) struct EmptyRanges([TableRanges; TABLE_COUNT]);
 
 #[derive(Default)]
-struct OfTable {
+struct TableRanges {
     /// The most recently used range comes first.
     ranges: Vec<Range<Vec<u8>>>,
     misses: usize,
@@ -29,7 +29,9 @@ impl EmptyRanges {
         let found = ranges
             .iter()
             .position(|range| range.start.as_slice() <= key && key < range.end.as_slice());
-        found.inspect(|at| ranges[..=*at].rotate_right(1)).is_some()
+        let Some(at) = found else { return false };
+        ranges[..=at].rotate_right(1);
+        true
     }
 
     /// Counts a look-up that did not find `key` in `db`. For some of these misses, it finds and

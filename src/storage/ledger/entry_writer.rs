@@ -25,7 +25,7 @@ pub(super) fn write_entry(
     crash_point::reach("ledger.apply.before_write");
     let buffer = store.buffer();
     let mut record = EncodedRecord::default();
-    let mut last = Vec::new();
+    let mut deferred = Vec::new();
     let mut result = Ok(());
     let mut secondary = IndexWriter::default();
     overlay.finish(|edit| {
@@ -64,16 +64,16 @@ pub(super) fn write_entry(
             // if the command found the order through an index.
             store.take_decoded_order(drill, order.id);
         }
-        update_indexes(buffer, &edit, &mut last);
+        update_indexes(buffer, &edit, &mut deferred);
         secondary.edit(buffer, &edit);
     });
-    last.iter().chain([audit]).for_each(|record| buffer.put(&record.key, &record.value));
+    deferred.iter().chain([audit]).for_each(|record| buffer.put(&record.key, &record.value));
     result.and_then(|()| secondary.finish(store))
 }
 
 /// Updates the indexes for one edit. The caller must write the rows in `deferred` after all edits,
 /// because one log entry may free an alias and give it to another payment.
-fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecord>) {
+fn update_indexes(buffer: &WriteBuffer, edit: &Edit, deferred: &mut Vec<EncodedRecord>) {
     let before = edit.before.as_ref().map(|change| change.in_ledger().1);
     let (drill, after) = edit.after.in_ledger();
     let here = |key: Key| key.in_ledger(drill);
@@ -105,14 +105,14 @@ fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecor
             }
         }
         Change::Refund(refund) if refund.settled.is_none() => {
-            last.push(EncodedRecord {
+            deferred.push(EncodedRecord {
                 key: keys::in_ledger(drill, keys::refund_due(refund.due)),
                 value: keys::refund(&refund.payment),
             });
         }
         Change::Payment(payment) => {
             let id = payment.name.payment_id.as_str();
-            last.extend(payment.alias_names().map(|alias| EncodedRecord {
+            deferred.extend(payment.alias_names().map(|alias| EncodedRecord {
                 key: here(Key::alias(&alias)).to_vec(),
                 value: id.into(),
             }));

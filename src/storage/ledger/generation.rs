@@ -15,7 +15,7 @@ use super::idle_lease::IdleLease;
 use super::recovery;
 use crate::codec::{corrupt, decode_meta};
 use crate::files::{
-    create_dir, exists, io, list_dir, read_file, remove_dir, replace_file, rocks,
+    create_dir, exists, io, list_dir, read_file, remove_dir, remove_file, replace_file, rocks,
     spawn_blocking_or_run, sync_dir,
 };
 use crate::format::FIRST_COMPRESSED_LEVEL;
@@ -82,13 +82,8 @@ impl Generation {
         reject_leftover_files(&dir)?;
         let first = Self::open_with(ledger_dir, FIRST, true, memory)?;
         // Nothing is applied before `CURRENT` exists.
-        if first
-            .iterator(IteratorMode::Start)
-            .next()
-            .transpose()
-            .map_err(rocks("read the ledger"))?
-            .is_some()
-        {
+        let first_row = first.iterator(IteratorMode::Start).next().transpose();
+        if first_row.map_err(rocks("read the ledger"))?.is_some() {
             return missing(format!("generation {FIRST} contains records"));
         }
         first.make_current(ledger_dir, || crash_point::reach("ledger.create.before_current"))?;
@@ -193,11 +188,8 @@ impl Generation {
     /// Fails if a compaction has failed in a way that stops RocksDB. RocksDB reports the cause only
     /// to a write, so this tries an empty write.
     pub(super) fn check_compactions(&self) -> Result<(), StorageError> {
-        if self
-            .property_int_value(properties::BACKGROUND_ERRORS)
-            .map_err(rocks("read storage statistics"))?
-            == Some(0)
-        {
+        let errors = self.property_int_value(properties::BACKGROUND_ERRORS);
+        if errors.map_err(rocks("read storage statistics"))? == Some(0) {
             return Ok(());
         }
         let mut options = WriteOptions::default();
@@ -322,12 +314,7 @@ fn remove_others(ledger_dir: &Path, kept: u64) -> Result<(), StorageError> {
     for other in list_generations(ledger_dir)?.into_iter().filter(|number| *number != kept) {
         remove_dir(&Generation::path(ledger_dir, other))?;
     }
-    match std::fs::remove_file(ledger_dir.join(format!("{CURRENT}.tmp"))) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(io("remove a file")(error))
-        }
-        Ok(()) | Err(_) => Ok(()),
-    }
+    remove_file(&ledger_dir.join(format!("{CURRENT}.tmp")))
 }
 
 /// Options for reading a database once.

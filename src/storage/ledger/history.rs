@@ -35,10 +35,9 @@ impl RocksView {
     pub fn ledger_time_at(&self, index: u64) -> Result<LedgerTime, StorageError> {
         let record = Records::real(self.state())
             .range(keys::audit(index), keys::successor(&keys::audit(index)));
-        Ok(record
-            .read_last(|_, value| decode_audit_record(value))?
-            .ok_or_else(|| missing(index))??
-            .ledger_time)
+        let found = record.read_last(|_, value| decode_audit_record(value))?;
+        let Some(decoded) = found else { return Err(missing(index)) };
+        Ok(decoded?.ledger_time)
     }
 
     /// Returns the first log index whose ledger time is at least `time`. If there is none, returns
@@ -53,11 +52,11 @@ impl RocksView {
         let mut high = applied;
         while low < high {
             let middle = low.midpoint(high);
-            (low, high) = if self.ledger_time_at(middle)? < time {
-                (middle + 1, high)
+            if self.ledger_time_at(middle)? < time {
+                low = middle + 1;
             } else {
-                (low, middle)
-            };
+                high = middle;
+            }
         }
         Ok(low)
     }
@@ -68,7 +67,8 @@ impl RocksView {
         from: u64,
     ) -> impl Iterator<Item = Result<AuditRecord, StorageError>> {
         let mut cursor = Records::real(self.state()).scan(Table::Audit.start(), Table::Audit.end());
-        (0..self.index().map_or(0, |applied| applied.min(from) + 1)).rev().map(move |index| {
+        let end = self.index().map_or(0, |applied| applied.min(from) + 1);
+        (0..end).rev().map(move |index| {
             cursor.seek_before(&keys::audit(index + 1));
             cursor.status().map_err(rocks("read the audit record"))?;
             let (_, value) = cursor

@@ -67,13 +67,15 @@ impl RocksView {
         }
         ids.sort_unstable();
         let mut records = Vec::new();
-        for (examined, id) in
-            ids[ids.partition_point(|id| *keys::order(*id) < *from)..].iter().enumerate()
-        {
+        let start = ids.partition_point(|id| *keys::order(*id) < *from);
+        for (examined, id) in ids[start..].iter().enumerate() {
             if records.len() == size || examined == limits::LIST_RECORDS_EXAMINED_MAX {
                 return Ok(Page { records, next: Some(keys::order(*id)) });
             }
-            records.extend(Some(self.indexed_order(account, *id)?).filter(&is_wanted));
+            let order = self.indexed_order(account, *id)?;
+            if is_wanted(&order) {
+                records.push(order);
+            }
         }
         Ok(Page { records, next: None })
     }
@@ -188,7 +190,7 @@ impl RocksView {
         while found.len() < limit
             && let Some(account) = self.first_account(from, end.clone())?
         {
-            (_, from) = keys::of_account(Table::OrderPages, &account);
+            (_, from) = keys::account_range(Table::OrderPages, &account);
             found.push(account);
         }
         Ok(found)
@@ -210,7 +212,7 @@ impl RocksView {
                 from = [&table[..], prefix.as_bytes(), &[u8::MAX]].concat();
                 found.push(prefix);
             } else {
-                (_, from) = keys::of_account(Table::OrderPages, &account);
+                (_, from) = keys::account_range(Table::OrderPages, &account);
             }
         }
         Ok(found)

@@ -192,7 +192,7 @@ impl RocksLedger {
             memtables_bytes,
             memtables_waiting: flushing,
             flushes_running: flushing,
-            ..StoreStats::of(state.database())?
+            ..StoreStats::read(state.database())?
         })
     }
 
@@ -207,7 +207,7 @@ impl RocksLedger {
     /// Collects RocksDB's diagnostics. Blocks.
     #[must_use]
     pub fn report(&self) -> StoreDiagnostics {
-        StoreDiagnostics::of(self.shared.published.load().database())
+        StoreDiagnostics::collect(self.shared.published.load().database())
     }
 
     /// Starts receiving a snapshot from a peer.

@@ -35,7 +35,7 @@ pub(super) fn cut_wal_at_first_gap(
     let mut next_index = first_unflushed_index(dir, without_wal, options)?;
     for file in files {
         let bytes = wal::read(&file)?;
-        let mut batches = wal::Batches::of(&bytes);
+        let mut batches = wal::Batches::new(&bytes);
         let mut kept = 0;
         while let Some(batch) = batches.next() {
             let mut indexes = AppliedIndexes(None);

@@ -26,12 +26,12 @@ impl RefundsDue {
     /// Computes the totals by reading every refund that is due.
     pub(super) fn count(
         source: &Records<'_, impl ReadSource>,
-        passed: &Watermarks,
+        watermarks: &Watermarks,
     ) -> Result<Self, StorageError> {
         let mut counted = Self::default();
         let mut after = None;
         loop {
-            let page = refunds_due(source, after, limits::REFUNDS_COUNT_PAGE_SIZE, passed)?;
+            let page = refunds_due(source, after, limits::REFUNDS_COUNT_PAGE_SIZE, watermarks)?;
             page.iter().for_each(|refund| counted.add(refund));
             match page.last() {
                 Some(last) => after = Some(last.due),

@@ -69,7 +69,7 @@ pub(super) struct Watermarks {
 
 impl Clone for Watermarks {
     fn clone(&self) -> Self {
-        let copy = |passed: &AtomicU64| AtomicU64::new(passed.load(Ordering::Relaxed));
+        let copy = |value: &AtomicU64| AtomicU64::new(value.load(Ordering::Relaxed));
         Self { expired: copy(&self.expired), settled: copy(&self.settled) }
     }
 }
@@ -256,8 +256,8 @@ impl LedgerView for RocksView {
     }
 
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, StorageError> {
-        self.with_watermarks(|passed| {
-            expiring(&self.records(), until, limit, passed, self.published.totals.ledger_time)
+        self.with_watermarks(|watermarks| {
+            expiring(&self.records(), until, limit, watermarks, self.published.totals.ledger_time)
         })
     }
 
@@ -282,7 +282,7 @@ impl LedgerView for RocksView {
         if self.totals()?.refunds_due() == 0 {
             return Ok(Vec::new());
         }
-        self.with_watermarks(|passed| refunds_due(&self.records(), after, limit, passed))
+        self.with_watermarks(|watermarks| refunds_due(&self.records(), after, limit, watermarks))
     }
 
     fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
@@ -437,9 +437,9 @@ pub(super) fn refunds_due(
     source: &Records<'_, impl ReadSource>,
     after: Option<Place>,
     limit: usize,
-    passed: &Watermarks,
+    watermarks: &Watermarks,
 ) -> Result<Vec<Refund>, StorageError> {
-    let oldest = Place { log_index: passed.settled(), offset: 0 };
+    let oldest = Place { log_index: watermarks.settled(), offset: 0 };
     // Start at the next position, because `after` itself was already returned.
     let next = |after: Place| Place { offset: after.offset.saturating_add(1), ..after };
     let start = after.map_or(oldest, next).max(oldest);
@@ -464,7 +464,7 @@ pub(super) fn refunds_due(
     if start == oldest
         && let Some(first) = found.first()
     {
-        passed.advance_settled(first.due.log_index);
+        watermarks.advance_settled(first.due.log_index);
     }
     Ok(found)
 }
@@ -500,11 +500,11 @@ pub(super) fn expiring(
     source: &Records<'_, impl ReadSource>,
     until: LedgerTime,
     limit: usize,
-    passed: &Watermarks,
+    watermarks: &Watermarks,
     ledger_time: LedgerTime,
 ) -> Result<Vec<Order>, StorageError> {
     let no_id = OrderId::from_bytes([0; 16]);
-    let start = keys::expiry(passed.expired(), no_id);
+    let start = keys::expiry(watermarks.expired(), no_id);
     // Bound the iterator at `until` rather than stop at the first later order: each paid order
     // leaves a tombstone at its expiry, and RocksDB would step over all of them to find that order.
     // An order may expire exactly at its expiry, so `until` is included.
@@ -524,7 +524,7 @@ pub(super) fn expiring(
     cursor.status().map_err(rocks("read the ledger"))?;
     if limit > 0 {
         let none_before = found.first().map_or(until, |order: &Order| order.expires_at);
-        passed.advance_expired(none_before, ledger_time);
+        watermarks.advance_expired(none_before, ledger_time);
     }
     Ok(found)
 }

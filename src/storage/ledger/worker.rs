@@ -152,9 +152,9 @@ fn load(generation: &Arc<Generation>) -> Result<Loaded, StorageError> {
     backfill::complete(generation, &meta)?;
     let store = WriteBehind::new(generation);
     let books = BookKeeper::load(&store)?;
-    let passed = Watermarks::default();
-    let refunds_due = RefundsDue::count(&Records::real(&store.pinned()), &passed)?;
-    let state = PublishedState::new(store.pinned(), meta, refunds_due, passed)?;
+    let watermarks = Watermarks::default();
+    let refunds_due = RefundsDue::count(&Records::real(&store.pinned()), &watermarks)?;
+    let state = PublishedState::new(store.pinned(), meta, refunds_due, watermarks)?;
     Ok(Loaded { store, books, state })
 }
 
@@ -280,7 +280,10 @@ impl Worker {
         cursor.seek_to_first();
         while let Some(key) = cursor.key() {
             let drill = keys::decode_drill(key)?;
-            found.extend(view.of_ledger(Some(drill)).expiring(now, 1)?.first().map(|_| drill));
+            let expired = view.of_ledger(Some(drill)).expiring(now, 1)?;
+            if !expired.is_empty() {
+                found.push(drill);
+            }
             cursor.next();
         }
         cursor.status().map_err(rocks("read the ledger"))?;
@@ -290,14 +293,14 @@ impl Worker {
     fn apply(&mut self, entries: &[CommittedEntry]) -> Result<Vec<Vec<Reply>>, StorageError> {
         let before = self.published.load_full();
         // Readers advance the watermarks too.
-        let passed = before.watermarks();
+        let watermarks = before.watermarks();
         let mut digests = Vec::with_capacity(entries.len());
         let mut replies = Vec::with_capacity(entries.len());
         self.store.count_expiries()?;
         prefetch(&self.store, entries)?;
         for entry in entries {
             check_contiguous(&self.meta, entry)?;
-            let base = WriterView { records: Records::real(&self.store), passed: Some(&passed) };
+            let base = WriterView { records: Records::real(&self.store), watermarks: Some(&watermarks) };
             let mut overlay = Overlay::new(&base);
             let decided = decide_entry(&mut overlay, &mut self.meta, entry)?;
             write_entry(
@@ -325,7 +328,7 @@ impl Worker {
         if must_be_on_disk {
             self.store.finish_flush()?;
         }
-        self.publish(passed)?;
+        self.publish(watermarks)?;
         push_digests(&self.recent_digests, &digests);
         Ok(replies)
     }
@@ -344,7 +347,7 @@ impl Worker {
         }
         let mut meta = self.meta.clone();
         self.store.tier.set(tier);
-        let base = WriterView { records: Records::real(&self.store), passed: None };
+        let base = WriterView { records: Records::real(&self.store), watermarks: None };
         let mut overlay = Overlay::new(&base);
         let decided = decide_entry(&mut overlay, &mut meta, entry);
         let indexes = overlay.for_each_changed_order(|drill, order| {
@@ -385,12 +388,12 @@ impl Worker {
         Some(Ok(decided.replies))
     }
 
-    fn publish(&self, passed: Watermarks) -> Result<(), StorageError> {
+    fn publish(&self, watermarks: Watermarks) -> Result<(), StorageError> {
         self.published.store(Arc::new(PublishedState::new(
             self.store.pinned(),
             self.meta.clone(),
             self.refunds_due,
-            passed,
+            watermarks,
         )?));
         Ok(())
     }

@@ -21,7 +21,7 @@ pub(super) struct WriterView<'a> {
     pub(super) records: Records<'a, WriteBehind>,
     /// The real ledger's watermarks. Without them, a range read starts at the beginning of its
     /// index, which is cheap in a drill's small ledger.
-    pub(super) passed: Option<&'a Watermarks>,
+    pub(super) watermarks: Option<&'a Watermarks>,
 }
 
 impl WriterView<'_> {
@@ -99,7 +99,7 @@ impl LedgerView for WriterView<'_> {
             &self.records,
             until,
             limit,
-            self.passed.unwrap_or(&Watermarks::default()),
+            self.watermarks.unwrap_or(&Watermarks::default()),
             self.totals()?.ledger_time,
         )?;
         if self.records.drill.is_none()
@@ -134,7 +134,7 @@ impl LedgerView for WriterView<'_> {
             &self.records,
             after,
             limit,
-            self.passed.unwrap_or(&Watermarks::default()),
+            self.watermarks.unwrap_or(&Watermarks::default()),
         )
     }
 
@@ -195,6 +195,6 @@ impl LedgerView for WriterView<'_> {
     }
 
     fn drill(&self, drill: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {
-        Ok(Box::new(Self { records: Records { drill: Some(drill), ..self.records }, passed: None }))
+        Ok(Box::new(Self { records: Records { drill: Some(drill), ..self.records }, watermarks: None }))
     }
 }

@@ -16,8 +16,12 @@ pub(super) fn encode(message: &impl Message) -> Vec<u8> {
 pub(super) fn decode<M: Message + Default>(bytes: &[u8]) -> Option<M> {
     let (length, rest) = bytes.split_first_chunk::<4>()?;
     let (stored, rest) = rest.split_first_chunk::<4>()?;
-    let body = rest.get(..usize::try_from(u32::from_le_bytes(*length)).ok()?)?;
-    (checksum(*length, body) == *stored).then(|| M::decode(body).ok())?
+    let body_bytes = usize::try_from(u32::from_le_bytes(*length)).ok()?;
+    let body = rest.get(..body_bytes)?;
+    if checksum(*length, body) != *stored {
+        return None;
+    }
+    M::decode(body).ok()
 }
 
 /// The checksum covers the length too. The CRC of an empty message alone is zero, so a zeroed file

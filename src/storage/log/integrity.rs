@@ -143,7 +143,8 @@ impl Integrity {
         if self.starts.is_empty() {
             self.starts.push(0);
         }
-        self.starts.push(now_ms.max(self.starts.last().map_or(0, |last| last + 1)));
+        let after_last_start = self.starts.last().map_or(0, |last| last + 1);
+        self.starts.push(now_ms.max(after_last_start));
         self.starts.drain(..self.starts.len().saturating_sub(limits::STARTS_LISTED_MAX));
     }
 
@@ -162,7 +163,8 @@ impl Integrity {
     /// Keeps only the latest start, so that peers no longer regard a repaired directory as an old
     /// copy. `known_start` is the latest start of this node that a peer knows.
     pub fn forget_earlier_starts(&mut self, known_start: u64) {
-        self.starts = vec![self.starts.last().map_or(known_start, |last| known_start.max(*last))];
+        let own_start = self.starts.last().copied().unwrap_or(0);
+        self.starts = vec![own_start.max(known_start)];
     }
 
     /// Returns the pending rebuild if its cause is a report of corruption. Such a rebuild is

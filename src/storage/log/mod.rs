@@ -167,13 +167,13 @@ impl RocksLog {
     /// # Errors
     /// RocksDB returned an error.
     pub fn stats(&self) -> Result<StoreStats, StorageError> {
-        StoreStats::of(&self.shared.db)
+        StoreStats::read(&self.shared.db)
     }
 
     /// Collects RocksDB's diagnostics. Blocks.
     #[must_use]
     pub fn report(&self) -> StoreDiagnostics {
-        StoreDiagnostics::of(&self.shared.db)
+        StoreDiagnostics::collect(&self.shared.db)
     }
 
     /// The blocking form of [`LogStore::state`].

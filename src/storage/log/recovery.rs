@@ -94,14 +94,14 @@ pub(crate) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError>
     let Some(newest) = files.pop() else { return Ok(None) };
     let mut bytes = wal::read(&newest)?;
     for closed in files {
-        match Batches::of(&wal::read(&closed)?).into_tail() {
+        match Batches::new(&wal::read(&closed)?).into_tail() {
             (_, Tail::Empty | Tail::Short) => {}
             // A start that dropped this tail may have crashed before it deleted the file.
             (_, Tail::Zeros) if bytes.is_empty() => {}
             (offset, _) => return Err(damage_before_last_write(&closed, offset)),
         }
     }
-    let (offset, tail) = Batches::of(&bytes).into_tail();
+    let (offset, tail) = Batches::new(&bytes).into_tail();
     // A short tail is known to be a single write, because its fragments can be followed. Any other
     // tail counts as several writes if it is too long for one.
     let is_too_long = tail != Tail::Short && bytes.len() - offset > limits::LOG_TORN_BYTES_MAX;

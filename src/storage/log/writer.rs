@@ -148,8 +148,11 @@ impl Writer {
                 LogWrite::Purge { .. } | LogWrite::SaveCommitted(_) => {}
             }
         }
-        self.mark
-            .with(|mark| (mark.term, mark.synced, mark.committed) = (term, synced, self.committed));
+        self.mark.with(|mark| {
+            mark.term = term;
+            mark.synced = synced;
+            mark.committed = self.committed;
+        });
         self.mark.write()
     }
 
@@ -159,7 +162,8 @@ impl Writer {
         mut batch: WriteBatch,
         group: &[QueuedWrite],
     ) -> Result<(), StorageError> {
-        if std::mem::replace(&mut self.stored_committed, self.committed) != self.committed {
+        if self.stored_committed != self.committed {
+            self.stored_committed = self.committed;
             match self.committed {
                 Some(committed) => batch.put(keys::LOG_COMMITTED, committed.encode_to_vec()),
                 None => batch.delete(keys::LOG_COMMITTED),

@@ -95,7 +95,7 @@ impl KeptFiles {
     /// `spare_bytes`.
     pub(super) fn make_room(&self, spare_bytes: u64) -> Result<(), StorageError> {
         let needed_bytes = size_bytes(&self.dir.join("ledger")).saturating_add(spare_bytes);
-        if DiskStats::of(&self.data_dir)?.free_bytes >= needed_bytes {
+        if DiskStats::read(&self.data_dir)?.free_bytes >= needed_bytes {
             return Ok(());
         }
         tracing::warn!(

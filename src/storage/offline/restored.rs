@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 
 use crate::data_dir::{self, DataDir, RESTORING};
 use crate::files::{
-    create_dir, create_dir_durably, exists, io, list_dir, read_file, remove_dir, sync_dir,
+    create_dir, create_dir_durably, exists, io, list_dir, read_file, remove_dir, remove_file, sync_dir,
 };
 use crate::ledger::snapshot::backup::adopt_checkpoint;
 use crate::ledger::{IndexFault, index_faults_of_checkpoint};
@@ -179,15 +179,6 @@ fn remove_contents(path: &Path) -> Result<(), StorageError> {
         .iter()
         .try_for_each(|name| remove_dir(&path.join(name)))?;
     sync_dir(path)
-}
-
-fn remove_file(path: &Path) -> Result<(), StorageError> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(io("remove a file")(error))
-        }
-        Ok(()) | Err(_) => Ok(()),
-    }
 }
 
 /// Removes an unfinished restore on drop.

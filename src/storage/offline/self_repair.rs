@@ -242,14 +242,11 @@ impl SelfRepair {
             self.cut(tail, &mark)?;
         }
         let log = OpenedLog::open(&self.data.log_path(), memory)?;
+        let covers_mark = |repair: &Repair| repair.clone().with_mark(&mark) == *repair;
         match mark.missing_from(&log.state) {
             _ if tail.is_some() => {}
             // The last start recorded this loss, and crashed before it lowered the mark.
-            Some(_)
-                if self
-                    .record()
-                    .unfinished()
-                    .is_some_and(|it| it.clone().with_mark(&mark) == *it) => {}
+            Some(_) if self.record().unfinished().is_some_and(covers_mark) => {}
             Some(lost) => self.begin_for_loss(lost)?,
             None if is_mark_lost || mark.tail_dropped => {
                 let detail = if is_mark_lost {
@@ -293,10 +290,10 @@ impl SelfRepair {
             let refuse = |error| OpenError::NotRepaired { error, obstacle };
             tail.check_is_last_write().map_err(refuse)?;
             tail.check_is_unfinished()?;
-            return lost.map_or_else(
-                || recovery::check_droppable(Some(tail)),
-                |lost| Err(refuse(corrupt("log", lost))),
-            );
+            return match lost {
+                Some(lost) => Err(refuse(corrupt("log", lost))),
+                None => recovery::check_droppable(Some(tail)),
+            };
         }
         let number = self.record().unfinished().map_or(0, |repair| repair.number);
         KeptFiles::create(self.data.path(), number)?.save_tail(tail)?;

@@ -112,7 +112,8 @@ impl StoppedNode {
             let applied = apply_entry(&mut overlay, &mut meta, &entry)?;
             let is_committed = Some(entry.position.index) <= log.committed_index;
             if is_committed {
-                (committed.meta, committed.totals) = (meta.clone(), overlay.totals()?);
+                committed.meta = meta.clone();
+                committed.totals = overlay.totals()?;
             }
             for edit in applied.edits {
                 match edit.after {
@@ -239,12 +240,8 @@ impl StoppedNode {
         let Some(skipped) = from.checked_sub(self.first_unapplied_index()) else {
             return self.ledger.view().audit_page(from);
         };
-        Ok(usize::try_from(skipped)
-            .ok()
-            .and_then(|skipped| self.unapplied.get(skipped))
-            .cloned()
-            .into_iter()
-            .collect())
+        let record = usize::try_from(skipped).ok().and_then(|at| self.unapplied.get(at));
+        Ok(record.cloned().into_iter().collect())
     }
 }
 

@@ -68,5 +68,5 @@ pub(super) fn flushed_view(
 pub(super) fn is_complete(flushed: &RocksView) -> Result<bool, StorageError> {
     let Some(applied) = flushed.index() else { return Ok(true) };
     let marker = applied.to_be_bytes();
-    Ok(flushed.state().find(keys::BOOKED_THROUGH, |marked| marked == marker)? == Some(true))
+    Ok(flushed.state().find(keys::BOOKED_THROUGH, |stored| stored == marker)? == Some(true))
 }

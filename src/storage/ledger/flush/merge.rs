@@ -36,8 +36,9 @@ fn longest_run(files: &[LiveFile]) -> Option<&[LiveFile]> {
         });
         let (bytes, count) =
             sums.take_while(|bytes| *bytes <= limits::LEDGER_TABLE_BYTES).zip(1..).last()?;
-        (count >= limits::LEDGER_MERGE_FILES_MIN || bytes >= limits::LEDGER_TABLE_BYTES / 2)
-            .then(|| &run[..count])
+        let is_worthwhile =
+            count >= limits::LEDGER_MERGE_FILES_MIN || bytes >= limits::LEDGER_TABLE_BYTES / 2;
+        is_worthwhile.then(|| &run[..count])
     });
     worthwhile.max_by_key(|run| run.len())
 }

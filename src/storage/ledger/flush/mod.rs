@@ -113,11 +113,11 @@ fn warm_page_cache(path: &Path) -> std::io::Result<()> {
 /// Waits while RocksDB stalls or throttles writes. RocksDB does not apply these limits to ingested
 /// files.
 fn wait_for_compaction(generation: &Generation, bytes: usize) -> Result<(), StorageError> {
-    let mut stats = StoreStats::of(generation)?;
+    let mut stats = StoreStats::read(generation)?;
     while stats.is_write_stopped {
         generation.check_compactions()?;
         std::thread::sleep(limits::LEDGER_STALL_POLL_INTERVAL);
-        stats = StoreStats::of(generation)?;
+        stats = StoreStats::read(generation)?;
     }
     if let Some(delay_ms) = (bytes as u64 * 1_000).checked_div(stats.delayed_write_rate_bytes) {
         std::thread::sleep(Duration::from_millis(delay_ms).min(limits::LEDGER_FLUSH_DELAY_MAX));

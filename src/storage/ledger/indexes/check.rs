@@ -44,7 +44,7 @@ pub struct IndexFault {
 
 impl fmt::Display for IndexFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { index: Index { is_of_drills, tag }, stored_entries, expected_entries } = *self;
+        let Self { index: Index { is_for_drills, tag }, stored_entries, expected_entries } = *self;
         let name = INDEXES
             .iter()
             .find(|(table, _)| *table as u8 == tag)
@@ -52,7 +52,7 @@ impl fmt::Display for IndexFault {
         write!(
             f,
             "the index of {name} (table {tag:02x}{}) ",
-            if is_of_drills { " of the drill ledgers" } else { "" }
+            if is_for_drills { " of the drill ledgers" } else { "" }
         )?;
         match stored_entries.cmp(&expected_entries) {
             std::cmp::Ordering::Less => {
@@ -106,7 +106,7 @@ pub(in crate::ledger) fn faults(source: &impl ReadSource) -> Result<Vec<IndexFau
     for drill in all_drills(source)?.into_iter().map(Some).chain([None]) {
         let records = Records { source, drill };
         for_each_entry(&records, |key, value| {
-            let tally = tallies.entry(Index::of(key)).or_default();
+            let tally = tallies.entry(Index::from_key(key)).or_default();
             tally.difference.add(key, value);
             tally.expected_entries += 1;
             Ok(())

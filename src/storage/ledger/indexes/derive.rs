@@ -15,7 +15,7 @@ use crate::ledger::view;
 /// One index table, of the real ledger or of all drills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Index {
-    pub(super) is_of_drills: bool,
+    pub(super) is_for_drills: bool,
     pub(super) tag: u8,
 }
 
@@ -23,13 +23,14 @@ impl Index {
     /// The pages of orders are checked and rebuilt with the rows that refer to them.
     pub(super) fn with_table(drill: Option<DrillId>, table: Table) -> Self {
         let table = if table == Table::OrderPages { Table::AccountRows } else { table };
-        Self { is_of_drills: drill.is_some(), tag: table as u8 }
+        Self { is_for_drills: drill.is_some(), tag: table as u8 }
     }
 
     /// Returns the index to which a derived entry belongs.
-    pub(super) fn of(key: &[u8]) -> Self {
-        let is_of_drills = key[0] == Table::Drills as u8;
-        Self { is_of_drills, tag: key[if is_of_drills { keys::DRILL_PREFIX_BYTES } else { 0 }] }
+    pub(super) fn from_key(key: &[u8]) -> Self {
+        let is_for_drills = key[0] == Table::Drills as u8;
+        let tag_at = if is_for_drills { keys::DRILL_PREFIX_BYTES } else { 0 };
+        Self { is_for_drills, tag: key[tag_at] }
     }
 
     /// Whether earlier releases do not maintain this index, so that a starting node may have to
@@ -52,7 +53,7 @@ pub(super) fn for_each_entry(
         visit(&keys::unpaid_drill(drill), &[])?;
     }
     let mut add = |key, value: &[u8]| visit(&keys::in_ledger(records.drill, key), value);
-    for_each_row(records, Table::Orders, |_, value| of_order(&decode_order(value)?, &mut add))?;
+    for_each_row(records, Table::Orders, |_, value| add_order_entries(&decode_order(value)?, &mut add))?;
     for_each_row(records, Table::Payments, |key, value| {
         let payment = decode_payment(value)?;
         payment.alias_names().try_for_each(|alias| {
@@ -83,7 +84,7 @@ pub(super) fn for_each_entry(
     })
 }
 
-fn of_order(
+fn add_order_entries(
     order: &Order,
     add: &mut impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>,
 ) -> Result<(), StorageError> {

@@ -155,9 +155,8 @@ fn add_stamping(
 ) -> Result<(), StorageError> {
     let value = keys::account_stamping_value(stamping);
     for key in stamping.account_keys() {
-        let has_earlier = records
-            .read(Key::account_stamping(account, key, None), |first| Ok(first != value))?
-            == Some(true);
+        let head = Key::account_stamping(account, key, None);
+        let has_earlier = records.read(head, |first| Ok(first != value))? == Some(true);
         let key = Key::account_stamping(account, key, has_earlier.then_some(stamping.place));
         records.source.buffer().put(&key.in_ledger(records.drill), &value);
     }

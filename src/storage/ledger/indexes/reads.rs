@@ -165,7 +165,10 @@ impl RocksView {
                 return Ok((found, Some(placed.place)));
             }
             examined += 1;
-            found.extend(Some(self.indexed_order(account, placed.order)?).filter(&is_wanted));
+            let order = self.indexed_order(account, placed.order)?;
+            if is_wanted(&order) {
+                found.push(order);
+            }
         }
         Ok((found, None))
     }

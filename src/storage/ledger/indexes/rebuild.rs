@@ -54,9 +54,9 @@ pub(in crate::ledger) fn mark_complete(buffer: &WriteBuffer, meta: &LedgerMeta) 
 
 pub(super) fn is_complete(db: &DB, meta: &LedgerMeta) -> Result<bool, StorageError> {
     let Some(applied) = meta.applied else { return Ok(true) };
-    let is_marked =
-        db.find(keys::INDEXED_THROUGH, |marked| marked == marker(applied.index))? == Some(true);
-    Ok(is_marked && db.find(keys::RELEASED_INDEXED_THROUGH, |_| ())?.is_none())
+    let is_marker_current =
+        db.find(keys::INDEXED_THROUGH, |stored| stored == marker(applied.index))? == Some(true);
+    Ok(is_marker_current && db.find(keys::RELEASED_INDEXED_THROUGH, |_| ())?.is_none())
 }
 
 /// Builds the indexes if they are incomplete. That blocks for a scan of all records.
@@ -101,13 +101,9 @@ pub(super) fn rebuild(
         is_wanted(Index::with_table(records.drill, table))
     };
     for records in &ledgers {
-        for table in INDEXES
-            .map(|(table, _)| table)
-            .into_iter()
-            .chain([Table::OrderPages])
-            .chain(RETIRED)
-            .filter(|table| has_wanted(records, *table))
-        {
+        let indexes = INDEXES.map(|(table, _)| table);
+        let tables = indexes.into_iter().chain([Table::OrderPages]).chain(RETIRED);
+        for table in tables.filter(|table| has_wanted(records, *table)) {
             for_each_row(records, table, |key, _| {
                 writer.delete(&keys::in_ledger(records.drill, key.to_vec()))
             })?;
@@ -135,7 +131,7 @@ fn write_entries(
     let prefix_bytes = if records.drill.is_some() { keys::DRILL_PREFIX_BYTES } else { 0 };
     let fill = |insert: Insert<'_>| {
         for_each_entry(records, |key, value| {
-            let index = Index::of(key);
+            let index = Index::from_key(key);
             if !is_wanted(index) {
                 Ok(())
             } else if index.tag == Table::AccountRows as u8 {

@@ -155,7 +155,7 @@ impl Transfer {
     fn check_space(&self) -> Result<(), StorageError> {
         let missing = self.missing.iter().map(|file| file.size_bytes).fold(0, u64::saturating_add);
         let needed = ByteSize(missing.saturating_add(missing / limits::SNAPSHOT_HEADROOM_DIVISOR));
-        let free = ByteSize(DiskStats::of(&self.snapshot.dir())?.free_bytes);
+        let free = ByteSize(DiskStats::read(&self.snapshot.dir())?.free_bytes);
         if free < needed {
             let cause = format!(
                 "it needs {needed} of disk space, but {free} is free: enlarge the disk or free \

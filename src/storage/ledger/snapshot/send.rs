@@ -26,15 +26,8 @@ impl RocksSnapshot {
     #[must_use]
     pub fn chunks_of(&self, names: &[String]) -> ReceiverStream<Result<Bytes, StorageError>> {
         let names: HashSet<&String> = names.iter().collect();
-        self.stream(
-            self.manifest()
-                .files
-                .iter()
-                .filter(|file| names.contains(&file.name))
-                .cloned()
-                .collect(),
-            |_| Ok(()),
-        )
+        let wanted = self.manifest().files.iter().filter(|file| names.contains(&file.name));
+        self.stream(wanted.cloned().collect(), |_| Ok(()))
     }
 
     fn stream(

@@ -111,9 +111,14 @@ pub(super) struct OpenLogMark {
 struct MarkFile {
     file: File,
     /// The last write to the file. The lock is held during each write.
-    written: Mutex<(LogMark, bool)>,
+    written: Mutex<LastWrite>,
     /// A failure in the background, which the next write reports.
     failure: OnceLock<StorageError>,
+}
+
+struct LastWrite {
+    value: LogMark,
+    is_synced: bool,
 }
 
 impl OpenLogMark {
@@ -126,8 +131,8 @@ impl OpenLogMark {
         replace(dir, &value)?;
         let file = open(dir)?;
         cache_tag::write(&file, framing::encode(&value).len()).map_err(io("tag the log's mark"))?;
-        let file =
-            MarkFile { file, written: Mutex::new((value.clone(), true)), failure: OnceLock::new() };
+        let written = Mutex::new(LastWrite { value: value.clone(), is_synced: true });
+        let file = MarkFile { file, written, failure: OnceLock::new() };
         Ok(Self { value: Mutex::new(value), file: Some(file) })
     }
 
@@ -141,9 +146,9 @@ impl OpenLogMark {
         let Some(MarkFile { file, written, failure }) = &self.file else { return Ok(()) };
         let mut written = written.lock();
         let value = self.value.lock().clone();
-        if value != written.0 {
+        if value != written.value {
             file.write_all_at(&framing::encode(&value), 0).map_err(io("write the log's mark"))?;
-            *written = (value, false);
+            *written = LastWrite { value, is_synced: false };
         }
         failure.get().cloned().map_or(Ok(()), Err)
     }
@@ -178,7 +183,7 @@ impl Syncer {
                 let is_due = !is_running
                     || synced_at.elapsed() + limits::MARK_WRITE_INTERVAL
                         >= limits::MARK_SYNC_INTERVAL;
-                if result.is_ok() && is_due && !std::mem::replace(&mut written.lock().1, true) {
+                if result.is_ok() && is_due && !std::mem::replace(&mut written.lock().is_synced, true) {
                     synced_at = Instant::now();
                     result = mark.sync();
                 }

@@ -103,7 +103,8 @@ impl DiskReplay {
                 .spawn_scoped(scope, || scan.digest())
                 .map_err(io("start a thread"))?;
             let found = violations_on_disk(&scan, &self.dir);
-            if digest.join().unwrap_or_else(|panic| resume_unwind(panic))? != scan.meta().digest {
+            let scanned = digest.join().unwrap_or_else(|panic| resume_unwind(panic))?;
+            if scanned != scan.meta().digest {
                 return Err(corrupt(
                     &self.dir.display().to_string(),
                     "its records differ from its state digest",

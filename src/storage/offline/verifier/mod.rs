@@ -55,7 +55,7 @@ pub struct Replayed {
 }
 
 impl Replayed {
-    fn of<V: LedgerView>(
+    fn from_view<V: LedgerView>(
         view: &V,
         meta: LedgerMeta,
         violations: Vec<Violation>,
@@ -138,7 +138,7 @@ impl Verifier {
         let state_dir = StateDir::open(dir)?;
         let verified = state_dir.verified()?;
         let replay = DiskReplay::open(&state_dir.replay_dir())?;
-        let reached = Head::of(&replay.ledger.meta());
+        let reached = Head::from_meta(&replay.ledger.meta());
         Ok(Self {
             state_dir: Some(state_dir),
             expected: verified.into_iter().chain(reached).collect(),
@@ -157,7 +157,10 @@ impl Verifier {
     /// The highest index that the first record may have.
     #[must_use]
     pub fn first_needed(&self) -> u64 {
-        self.resumed_after.and(self.expected.iter().map(|head| head.index).min()).unwrap_or(0)
+        if self.resumed_after.is_none() {
+            return 0;
+        }
+        self.expected.iter().map(|head| head.index).min().unwrap_or(0)
     }
 
     /// Takes the next record, given as its stored bytes. Its replay may wait for [`Self::flush`].
@@ -231,10 +234,10 @@ impl Verifier {
     pub fn check(&mut self) -> Result<Replayed, VerifyError> {
         let meta = self.end()?;
         match &self.store {
-            Store::Memory(replay) => Replayed::of(replay.ledger(), meta, replay.violations())
+            Store::Memory(replay) => Replayed::from_view(replay.ledger(), meta, replay.violations())
                 .map_err(|never| match never {}),
             Store::Disk(replay) => {
-                Ok(Replayed::of(&replay.ledger.view(), meta, replay.violations()?)?)
+                Ok(Replayed::from_view(&replay.ledger.view(), meta, replay.violations()?)?)
             }
         }
     }
@@ -244,7 +247,7 @@ impl Verifier {
     /// # Errors
     /// As [`Self::check`].
     pub fn accept(mut self) -> Result<(), VerifyError> {
-        if let (Some(head), Some(state_dir)) = (Head::of(&self.end()?), &self.state_dir) {
+        if let (Some(head), Some(state_dir)) = (Head::from_meta(&self.end()?), &self.state_dir) {
             state_dir.set_verified(head)?;
         }
         Ok(())

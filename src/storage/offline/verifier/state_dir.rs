@@ -27,7 +27,7 @@ pub(super) struct Head {
 }
 
 impl Head {
-    pub(super) fn of(meta: &LedgerMeta) -> Option<Self> {
+    pub(super) fn from_meta(meta: &LedgerMeta) -> Option<Self> {
         meta.applied.map(|applied| Self { index: applied.index, hash: meta.audit_head })
     }
 

@@ -68,7 +68,7 @@ impl<'a, S: ReadSource> AccountIndex<'a, S> {
         from: Option<Place>,
     ) -> Result<NewestOrders<'a>, StorageError> {
         let from = from.unwrap_or(keys::LAST_PLACE);
-        let (_, end) = keys::of_account(Table::OrderPages, self.account);
+        let (_, end) = keys::account_range(Table::OrderPages, self.account);
         let mut older = self.records.scan(keys::order_page(self.account, from), end);
         older.seek_to_first();
         Ok(NewestOrders { from, page: self.row()?.placed, older })
