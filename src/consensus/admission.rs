@@ -62,7 +62,7 @@ impl PriorityClass {
     }
 
     /// Classifies a batch of requests that a follower admitted and forwarded together.
-    pub(super) fn of_forwarded(commands: &[Command]) -> Self {
+    pub(super) fn for_forwarded(commands: &[Command]) -> Self {
         if commands.iter().all(Command::is_confirmation) {
             Self::Confirmation
         } else if commands.iter().any(places_order) {
@@ -231,7 +231,7 @@ mod tests {
             (vec![place()], PriorityClass::NewOrder),
             (vec![pay(), place(), cancel()], PriorityClass::NewOrder),
         ] {
-            assert_eq!(PriorityClass::of_forwarded(&commands), class, "{commands:?}");
+            assert_eq!(PriorityClass::for_forwarded(&commands), class, "{commands:?}");
         }
     }
 

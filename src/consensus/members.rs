@@ -216,7 +216,9 @@ impl MembershipView {
         let before = self.voter_sets.first().cloned().unwrap_or_default();
         let mut after = self.voters();
         after.extend(change.promotes());
-        change.removes().map(|node_id| after.remove(&node_id));
+        if let Some(node_id) = change.removes() {
+            after.remove(&node_id);
+        }
         if self.is_joint() && after != self.voters() {
             let from = format_ids(&before);
             let to = format_ids(&self.voters());
@@ -332,9 +334,9 @@ impl MembershipView {
             .copied()
             .filter(|voter| self.diverged.contains(voter))
             .collect();
-        let is_outvoted = plan.after.voters.len() - diverged.len() >= plan.after.size();
+        let has_healthy_majority = plan.after.voters.len() - diverged.len() >= plan.after.size();
         if !plan.is_begun
-            && (!is_outvoted || learner.is_some_and(|learner| diverged.contains(&learner)))
+            && (!has_healthy_majority || learner.is_some_and(|learner| diverged.contains(&learner)))
         {
             let voters = plan.after.voters.len();
             let diverged = format_ids(&diverged);

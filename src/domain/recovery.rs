@@ -102,9 +102,9 @@ impl Recovery {
     /// count.
     #[must_use]
     pub fn void_window_start(&self, issued_at: LedgerTime) -> LedgerTime {
-        LedgerTime(
-            issued_at.0 + self.void_delay_ms.min(self.finished_at.0.saturating_sub(issued_at.0)),
-        )
+        let until_finish_ms = self.finished_at.0.saturating_sub(issued_at.0);
+        let delay_ms = self.void_delay_ms.min(until_finish_ms);
+        LedgerTime(issued_at.0 + delay_ms)
     }
 
     /// Whether the series may issue `stamps` more.

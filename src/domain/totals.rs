@@ -207,10 +207,10 @@ impl Totals {
 
     /// Counts a refund that is new, or of which more is owed or less is paid.
     pub(super) fn count_revised_refund(&mut self, before: Option<&Refund>, after: &Refund) {
-        let paid = |refund: &Refund| refund.total().minus(refund.owed());
-        self.due_ever =
-            self.due_ever.minus(before.map_or(Rupiah::ZERO, Refund::total)).plus(after.total());
-        self.refunded = self.refunded.minus(before.map_or(Rupiah::ZERO, paid)).plus(paid(after));
+        let total_before = before.map_or(Rupiah::ZERO, Refund::total);
+        let paid_before = before.map_or(Rupiah::ZERO, Refund::paid);
+        self.due_ever = self.due_ever.minus(total_before).plus(after.total());
+        self.refunded = self.refunded.minus(paid_before).plus(after.paid());
         let is_reopened =
             before.is_some_and(|before| before.settled.is_some()) && after.settled.is_none();
         self.refunds += u64::from(before.is_none() || is_reopened);

@@ -58,7 +58,7 @@ impl<RT: AsyncRuntime> CatchUps<RT> {
     /// index after a node's last replicated entry, or `None` if this node does not replicate to it.
     pub(crate) fn advance(
         &self,
-        floor: u64,
+        oldest_allowed: u64,
         applied_end: u64,
         matched_end: impl Fn(u64) -> Option<u64>,
     ) -> Option<u64> {
@@ -70,7 +70,7 @@ impl<RT: AsyncRuntime> CatchUps<RT> {
                 hold.needed = hold.needed.max(matched_end.unwrap_or(0));
                 hold.progressed_at = TypeConfig::<RT>::now();
             }
-            if hold.needed < floor {
+            if hold.needed < oldest_allowed {
                 tracing::warn!(
                     event = "catch_up_outrun",
                     to = node_id,

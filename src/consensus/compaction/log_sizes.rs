@@ -15,30 +15,30 @@ struct EntryOffset {
 /// The approximate sizes of the log's entries. Entries outside the known range count as empty.
 pub(crate) struct LogSizes {
     /// Sampled entries in ascending order. All of them come before `end`.
-    marks: VecDeque<EntryOffset>,
+    samples: VecDeque<EntryOffset>,
     end: EntryOffset,
 }
 
 impl LogSizes {
     pub(crate) fn starting_at(index: u64) -> Self {
         // Offsets start in the middle of their range, so that `prepend` can subtract from them.
-        Self { marks: VecDeque::new(), end: EntryOffset { index, offset: u64::MAX / 2 } }
+        Self { samples: VecDeque::new(), end: EntryOffset { index, offset: u64::MAX / 2 } }
     }
 
-    fn mark(&self, at: usize) -> EntryOffset {
-        self.marks.get(at).copied().unwrap_or(self.end)
+    fn sample(&self, at: usize) -> EntryOffset {
+        self.samples.get(at).copied().unwrap_or(self.end)
     }
 
     /// The first entry whose size is known.
     pub(crate) fn known_from(&self) -> u64 {
-        self.mark(0).index
+        self.sample(0).index
     }
 
     /// Extends the known range back to `index`, with entries of `entry_bytes` each.
     pub(crate) fn prepend(&mut self, index: u64, entry_bytes: u64) {
-        let first = self.mark(0);
+        let first = self.sample(0);
         if index < first.index {
-            self.marks.push_front(EntryOffset {
+            self.samples.push_front(EntryOffset {
                 index,
                 offset: first.offset - (first.index - index) * entry_bytes,
             });
@@ -46,22 +46,22 @@ impl LogSizes {
     }
 
     pub(crate) fn append(&mut self, entry_bytes: u64) {
-        if self.marks.back().is_none_or(|last| {
+        if self.samples.back().is_none_or(|last| {
             self.end.offset + entry_bytes - last.offset > limits::LOG_SIZE_MARK_BYTES
         }) {
-            self.marks.push_back(self.end);
+            self.samples.push_back(self.end);
         }
         self.end = EntryOffset { index: self.end.index + 1, offset: self.end.offset + entry_bytes };
     }
 
     pub(crate) fn truncate_from(&mut self, index: u64) {
         self.end = EntryOffset { index, offset: self.offset(index) };
-        self.marks.truncate(self.marks.partition_point(|mark| mark.index < index));
+        self.samples.truncate(self.samples.partition_point(|sample| sample.index < index));
     }
 
     pub(crate) fn purge_before(&mut self, index: u64) {
-        while !self.marks.is_empty() && self.mark(1).index <= index {
-            self.marks.pop_front();
+        while !self.samples.is_empty() && self.sample(1).index <= index {
+            self.samples.pop_front();
         }
         self.end.index = self.end.index.max(index);
     }
@@ -76,20 +76,20 @@ impl LogSizes {
         if bytes == 0 {
             return end;
         }
-        self.interpolate(self.offset(end).saturating_sub(bytes), |mark| (mark.offset, mark.index))
+        self.interpolate(self.offset(end).saturating_sub(bytes), |sample| (sample.offset, sample.index))
             .unwrap_or(0)
     }
 
     fn offset(&self, index: u64) -> u64 {
-        self.interpolate(index, |mark| (mark.index, mark.offset)).unwrap_or(self.mark(0).offset)
+        self.interpolate(index, |sample| (sample.index, sample.offset)).unwrap_or(self.sample(0).offset)
     }
 
     /// Interpolates linearly between the two samples around `x`. `point` maps a sample to its (x,
     /// y) pair. Returns `None` if `x` lies before the first sample.
     fn interpolate(&self, x: u64, point: fn(EntryOffset) -> (u64, u64)) -> Option<u64> {
-        let after = self.marks.partition_point(|mark| point(*mark).0 <= x);
-        let (x0, y0) = point(self.mark(after.checked_sub(1)?));
-        let (x1, y1) = point(self.mark(after));
+        let after = self.samples.partition_point(|sample| point(*sample).0 <= x);
+        let (x0, y0) = point(self.sample(after.checked_sub(1)?));
+        let (x1, y1) = point(self.sample(after));
         Some(if x >= x1 { y1 } else { y0 + (x - x0).saturating_mul(y1 - y0) / (x1 - x0) })
     }
 }

@@ -71,7 +71,7 @@ impl Policy {
     }
 
     /// The oldest entry that may be kept for a node that is catching up.
-    pub(crate) fn catch_up_floor(&self, sizes: &LogSizes, ends: LogEnds) -> u64 {
+    pub(crate) fn oldest_for_catch_up(&self, sizes: &LogSizes, ends: LogEnds) -> u64 {
         sizes
             .index_before(ends.snapshot, self.budget.catch_up_bytes)
             .min(self.kept_from(sizes, ends))
@@ -169,7 +169,7 @@ mod tests {
                 through,
                 "{kept_entries} {needed:?}"
             );
-            assert_eq!(policy.catch_up_floor(&sizes, ends), 400);
+            assert_eq!(policy.oldest_for_catch_up(&sizes, ends), 400);
         }
     }
 }

@@ -93,11 +93,8 @@ impl<RT: AsyncRuntime> ClusterClock<RT> {
     pub(crate) fn offsets_ms(&self) -> BTreeMap<u64, i64> {
         let LedgerTime(now) = self.now();
         let signed = |clock: u64| i64::try_from(clock).unwrap_or(i64::MAX);
-        self.clocks()
-            .0
-            .into_iter()
-            .map(|(node, clock)| (node, signed(clock) - signed(now)))
-            .collect()
+        let (clocks, _) = self.clocks();
+        clocks.into_iter().map(|(node, clock)| (node, signed(clock) - signed(now))).collect()
     }
 
     /// Returns the clocks of this node and of the voters with a sample, and the number of voters.

@@ -58,13 +58,13 @@ impl<RT: AsyncRuntime> FollowerSilence<RT> {
     pub(crate) fn record_send(&self, peer: u64, term: u64) -> Duration {
         let sent = || Sent { term, at: TypeConfig::<RT>::now() };
         let mut first = self.first.lock();
-        let of_peer = first.entry(peer).or_insert_with(sent);
-        if of_peer.term != term {
-            *of_peer = sent();
+        let unanswered = first.entry(peer).or_insert_with(sent);
+        if unanswered.term != term {
+            *unanswered = sent();
         }
         let silence = |peer: &u64| {
-            let of_term = first.get(peer).filter(|first| first.term == term);
-            of_term.map_or(Duration::ZERO, |first| first.at.elapsed())
+            let in_this_term = first.get(peer).filter(|first| first.term == term);
+            in_this_term.map_or(Duration::ZERO, |first| first.at.elapsed())
         };
         silence(&peer).max(self.joint_quorum_silence(silence))
     }

@@ -30,7 +30,8 @@ impl MatchIndexes {
     /// overwritten since.
     pub(crate) fn get(&self, peer: u64, term: u64) -> Option<u64> {
         let known = self.0.lock();
-        known.get(&peer).filter(|(of_term, _)| *of_term == term)?.1
+        let (recorded_term, match_index) = *known.get(&peer)?;
+        if recorded_term == term { match_index } else { None }
     }
 }
 

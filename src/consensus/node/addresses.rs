@@ -65,7 +65,7 @@ where
         let old = self.leadership().member(node_id).ok_or(MemberError::Unknown(node_id))?;
         let new = plan.moved.get(&node_id).unwrap_or(&old).clone();
         if new.peer_address != old.peer_address {
-            self.check_stopped_and_spare(node_id, &old).await?;
+            self.check_may_move(node_id, &old).await?;
         }
         self.propose_addresses(plan, deadline).await?;
         let was_done = new == old;
@@ -111,7 +111,7 @@ where
 
     /// Checks that the other voters are a quorum, and that the member has stopped. It calls every
     /// member, because heartbeats would count a node that died a moment ago.
-    async fn check_stopped_and_spare(
+    async fn check_may_move(
         &self,
         node_id: u64,
         member: &Member,

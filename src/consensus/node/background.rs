@@ -62,14 +62,14 @@ where
             drop(TypeConfig::<RT>::spawn(disk_watch));
         }
         let heard_within = settings.member_heard_within();
-        let floor_watch = disk_floor::run(
+        let low_disk_watch = disk_floor::run(
             raft.clone(),
             low_disks.clone(),
             metrics.clone(),
             heard_within,
             stopped(),
         );
-        drop(TypeConfig::<RT>::spawn(floor_watch));
+        drop(TypeConfig::<RT>::spawn(low_disk_watch));
         drop(TypeConfig::<RT>::spawn(abort_when_isolated(
             isolation.clone(),
             proposer.clone(),

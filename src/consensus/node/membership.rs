@@ -455,7 +455,7 @@ where
         term: u64,
         command: ClusterCommand,
     ) -> Result<(), MemberError> {
-        let batch = Batch::of(CommandBatch::of_cluster(self.inner.time.now(), command));
+        let batch = Batch::proposed(CommandBatch::of_cluster(self.inner.time.now(), command));
         let (responder, outcome) = OneshotResponder::new_pair();
         let write = self
             .inner

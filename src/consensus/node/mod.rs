@@ -186,12 +186,12 @@ where
         let replay = Arc::new(startup::background_replay(&log, &ledger, &gate));
         let replaying = state_machine.defer(replay.clone(), log.clone());
         let time = Arc::new(ClusterClock::new(clock));
-        let heard = Arc::new(PeerHealth::new(time.clone(), gate.clone()));
+        let health = Arc::new(PeerHealth::new(time.clone(), gate.clone()));
         let append_timeout = settings.scaled(limits::APPEND_TIMEOUT);
         let network = NetworkFactory {
             links: links.clone(),
             failure: log.failure().clone(),
-            heard: heard.clone(),
+            health: health.clone(),
             append_timeout,
         };
         let raft =
@@ -202,7 +202,7 @@ where
             None => StartError::Consensus(fatal.to_string()),
         })?;
         time.track_membership(raft.server_metrics());
-        heard.silence.track_membership(raft.server_metrics());
+        health.silence.track_membership(raft.server_metrics());
         let target = RaftTarget::new(
             raft.clone(),
             links.clone(),
@@ -217,7 +217,7 @@ where
             read_permits.clone(),
             settings.entries_in_flight_max,
         );
-        let confirmations = heard.confirmations.clone();
+        let confirmations = health.confirmations.clone();
         let reads = ReadIndexer::new(
             raft.clone(),
             links.clone(),
@@ -236,7 +236,7 @@ where
         let inner = Inner {
             settings,
             log_budget,
-            catch_ups: heard.catch_ups.clone(),
+            catch_ups: health.catch_ups.clone(),
             raft,
             log,
             ledger,
@@ -246,14 +246,14 @@ where
             leader_contact,
             first_catch_up: FirstCatchUp::default(),
             time,
-            low_disks: heard.low_disks.clone(),
+            low_disks: health.low_disks.clone(),
             links,
-            divergence: heard.divergence.clone(),
+            divergence: health.divergence.clone(),
             isolation,
             changing_members: Arc::default(),
             leader_probe: Default::default(),
             replay,
-            draining: heard.draining.clone(),
+            draining: health.draining.clone(),
             gate,
             rebuild_permit: Default::default(),
             stopped: Arc::default(),

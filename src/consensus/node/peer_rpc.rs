@@ -56,7 +56,6 @@ where
     ) -> BoxStream<'static, Result<AppendResponse, PeerError>> {
         let invalid = Arc::new(Mutex::new(None));
         let found = invalid.clone();
-        // The first invalid message ends the stream: continuing would skip its entries.
         let unanswered_ms = Arc::new(AtomicU64::new(0));
         let last_unanswered_ms = unanswered_ms.clone();
         // Use the first request's match index: a later one may be newer than the response that it
@@ -80,6 +79,7 @@ where
                 node.admit_append(request, applied).await
             }
         });
+        // The first invalid message ends the stream: continuing would skip its entries.
         let requests = requests.scan((), move |(), request| {
             std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok())
         });
@@ -154,7 +154,7 @@ where
             applied,
             request.previous.into_iter().chain(entries),
         )?;
-        self.inner.gate.learn_marks(&request.marks)?;
+        self.inner.gate.learn_member_records(&request.marks)?;
         let refuses_new_orders = request.refuses_new_orders;
         let request = wire::append_from_wire::<RT>(request)?;
         self.inner.low_disks.record_decision(request.vote.leader_id.term, refuses_new_orders);
@@ -193,13 +193,13 @@ where
         let gate = &self.inner.gate;
         gate.started().await;
         gate.check_peer(request.vote.unwrap_or_default().node_id)?;
-        gate.learn_marks(&request.mark)?;
+        gate.learn_member_records(&request.mark)?;
         let request = wire::vote_request_from_wire(request)?;
         gate.check_vote(request.last_log_id)?;
         if !request.leadership_transfer && self.hears_leader_again() {
             return Err(PeerError::Refused("this node has a leader".to_owned()));
         }
-        let mark = gate.mark_of(request.vote.leader_id.voted_for);
+        let mark = gate.member_record(request.vote.leader_id.voted_for);
         let response = decide(request).await.map_err(stopped)?;
         let response = wire::vote_response_to_wire(
             &response,

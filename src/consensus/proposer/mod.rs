@@ -100,7 +100,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         let from_peer = matches!(sender, RequestSource::Peer);
         // Classify a peer's batch by its contents, not by what the peer claims.
         let class = if from_peer {
-            PriorityClass::of_forwarded(&commands)
+            PriorityClass::for_forwarded(&commands)
         } else {
             PriorityClass::for_commands(&commands)
         };

@@ -257,7 +257,7 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
     }
 
     fn lanes_of(&mut self, portal: PortalName) -> &mut PortalLanes<RT> {
-        let at = self.portals.iter().position(|of| of.portal == portal).unwrap_or_else(|| {
+        let at = self.portals.iter().position(|queued| queued.portal == portal).unwrap_or_else(|| {
             self.portals.push(PortalLanes {
                 portal,
                 lanes: std::array::from_fn(|_| Lane::new()),
@@ -275,7 +275,7 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
     ) -> Vec<Request<RT>> {
         let mut out = Vec::new();
         let lanes = std::iter::once(&mut self.confirmations)
-            .chain(self.portals.iter_mut().flat_map(|of| &mut of.lanes));
+            .chain(self.portals.iter_mut().flat_map(|queued| &mut queued.lanes));
         for lane in lanes.flat_map(|lane| [&mut lane.unary, &mut lane.streamed]) {
             if lane.iter().any(&is_out) {
                 let (taken, waiting): (VecDeque<_>, _) =

@@ -110,7 +110,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         let early = Bug::RespondBeforeCommit
             .is_active()
             .then(|| early_reply::before_commit(&self.ledger, self.next_timestamp(), &commands));
-        let batch = Batch::of(CommandBatch::new(self.next_timestamp(), commands));
+        let batch = Batch::proposed(CommandBatch::new(self.next_timestamp(), commands));
         let (responder, outcome) = OneshotResponder::new_pair();
         if let Err(fatal) = self.raft.client_write_ff(batch.clone(), Some(responder)).await {
             return (Attempt::Stopped(fatal.to_string()), None);

@@ -100,7 +100,7 @@ impl<P: Peers> Links<P> {
 pub(crate) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
     pub(crate) links: Arc<Links<P>>,
     pub(crate) failure: FirstFailure,
-    pub(crate) heard: Arc<PeerHealth<RT>>,
+    pub(crate) health: Arc<PeerHealth<RT>>,
     pub(crate) append_timeout: Duration,
 }
 
@@ -112,7 +112,7 @@ impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
         append_answer_within: Option<Duration>,
     ) -> Network<RT, P> {
         let links = self.links.clone();
-        let heard = self.heard.clone();
+        let health = self.health.clone();
         Network {
             target,
             link: links.get(target, node),
@@ -120,7 +120,7 @@ impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
             append_answer_within,
             heartbeats: Heartbeats::new(),
             failure: self.failure.clone(),
-            heard,
+            health,
             logged_snapshot: None,
             snapshot_retry: SnapshotRetry::default(),
         }
@@ -150,7 +150,7 @@ pub(crate) struct Network<RT: AsyncRuntime, P: Peers> {
     heartbeats: Heartbeats<RT>,
     /// Records a failure to read this node's own snapshot for sending.
     failure: FirstFailure,
-    heard: Arc<PeerHealth<RT>>,
+    health: Arc<PeerHealth<RT>>,
     /// A snapshot is logged once, however many attempts it takes.
     logged_snapshot: Option<LogId>,
     snapshot_retry: SnapshotRetry,
@@ -238,7 +238,7 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
             tracing::info!(event = "snapshot_sending", to, snapshot = %snapshot.meta, "sending a snapshot");
         }
         let sending = link.install_snapshot(wire::vote_to_wire(&vote), snapshot.snapshot, within);
-        let error = match self.heard.catch_ups.hold(to, last.next_index(), sending).await {
+        let error = match self.health.catch_ups.hold(to, last.next_index(), sending).await {
             Ok(response) => return Ok(response),
             Err(error) => error,
         };
@@ -264,9 +264,9 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
         &self,
         rpc: &VoteRequest<TypeConfig<RT>>,
     ) -> Result<raft::VoteRequest, RPCError<TypeConfig<RT>>> {
-        self.heard.gate.check_send_to(self.target).map_err(withheld)?;
+        self.health.gate.check_send_to(self.target).map_err(withheld)?;
         Ok(raft::VoteRequest {
-            mark: self.heard.gate.mark_of(self.target),
+            mark: self.health.gate.member_record(self.target),
             ..wire::vote_request_to_wire(rpc)
         })
     }
@@ -276,11 +276,11 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
         response: Result<raft::VoteResponse, LinkError>,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let response = response.map_err(rpc_error)?;
-        self.heard.record_response(self.target, response.clock_ms, response.disk_low);
-        self.heard
+        self.health.record_response(self.target, response.clock_ms, response.disk_low);
+        self.health
             .gate
-            .learn_marks(&response.mark)
-            .and_then(|()| self.heard.gate.check_send_to(self.target))
+            .learn_member_records(&response.mark)
+            .and_then(|()| self.health.gate.check_send_to(self.target))
             .map_err(withheld)?;
         wire::vote_response_from_wire(response).map_err(invalid_message)
     }
@@ -308,35 +308,35 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
         S: Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + OptionalSend + Unpin + 'static,
     {
         let target = self.target;
-        let heard = self.heard.clone();
+        let health = self.health.clone();
         let is_heartbeat = self.append_answer_within.is_none();
         // The send times of the requests in flight. Each request gets one response, in order.
         let in_flight = Arc::new(Mutex::new(VecDeque::new()));
         let sent = in_flight.clone();
         let to_wire = move |request: AppendEntriesRequest<TypeConfig<RT>>| {
             let term = request.vote.leader_id.term;
-            sent.lock().push_back(heard.confirmations.now(term));
-            let refuses_new_orders = heard.low_disks.rejecting_term() == Some(term);
+            sent.lock().push_back(health.confirmations.now(term));
+            let refuses_new_orders = health.low_disks.rejecting_term() == Some(term);
             if is_heartbeat {
-                heard.match_indexes.record_heartbeat(
+                health.match_indexes.record_heartbeat(
                     target,
                     term,
                     request.prev_log_id.map(|previous| previous.index),
                 );
             }
-            let unanswered = heard.silence.record_send(target, term);
-            let match_index = heard.match_indexes.get(target, term);
+            let unanswered = health.silence.record_send(target, term);
+            let match_index = health.match_indexes.get(target, term);
             let marks = if is_heartbeat {
-                heard.gate.marks()
+                health.gate.member_records()
             } else {
-                heard.gate.mark_of(target).into_iter().collect()
+                health.gate.member_record(target).into_iter().collect()
             };
             append_checksum::add(raft::AppendRequest {
                 marks,
                 ..wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index)
             })
         };
-        let gate = self.heard.gate.clone();
+        let gate = self.health.gate.clone();
         let answer_within = self.append_answer_within.unwrap_or_else(|| option.soft_ttl());
         async move {
             // openraft sleeps for its back-off inside this stream, before the first request.
@@ -355,19 +355,19 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
                     .take_while(move |_| std::future::ready(gate.check_send_to(target).is_ok()));
                 link.append(stream::iter([first]).chain(rest).boxed(), answer_within).await
             };
-            let heard = self.heard.clone();
+            let health = self.health.clone();
             let hear = move |response: Result<AppendResponse, LinkError>| {
                 if let Ok(response) = &response {
-                    heard.record_response(target, response.clock_ms, response.disk_low);
-                    heard.draining.record_peer(target, response.draining);
-                    heard.gate.record_follower(target, response.start, response.in_repair);
+                    health.record_response(target, response.clock_ms, response.disk_low);
+                    health.draining.record_peer(target, response.draining);
+                    health.gate.record_follower(target, response.start, response.in_repair);
                 }
                 let result = append_result(response);
                 let sent = in_flight.lock().pop_front();
                 if let (Ok(Ok(_) | Err(StreamAppendError::Conflict(_))), Some(sent)) =
                     (&result, sent)
                 {
-                    heard.confirmations.record(target, sent);
+                    health.confirmations.record(target, sent);
                 }
                 result
             };
@@ -431,8 +431,8 @@ impl<RT: AsyncRuntime, P: Peers> NetSnapshot<TypeConfig<RT>> for Network<RT, P> 
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig<RT>>, StreamingError<TypeConfig<RT>>> {
-        self.heard.gate.check_send_to(self.target).map_err(withheld::<RT>)?;
-        if !self.heard.divergence.may_copy_ledger(vote.leader_id.voted_for) {
+        self.health.gate.check_send_to(self.target).map_err(withheld::<RT>)?;
+        if !self.health.divergence.may_copy_ledger(vote.leader_id.voted_for) {
             // openraft backs off and asks again.
             let withheld = LinkError::Unreachable(
                 "no snapshot is sent while this node's ledger is in doubt".to_owned(),

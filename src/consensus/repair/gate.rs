@@ -38,13 +38,13 @@ impl Run {
 
 /// Tells whether this node's log or ledger reaches the given number of entries, counted from index
 /// 0.
-pub(crate) type Holds = Box<dyn Fn(u64) -> bool + Send + Sync>;
+pub(crate) type HasEntries = Box<dyn Fn(u64) -> bool + Send + Sync>;
 
 pub(crate) struct Gate {
     pub(crate) run: Run,
     /// The repair that this run began with. A run has at most one.
     pub(crate) repair: Option<Repair>,
-    holds: Holds,
+    has_entries: HasEntries,
     /// Closed after the first inspection of the peers, which may show that this node has started
     /// from an old copy of its data.
     starting: Semaphore,
@@ -62,7 +62,7 @@ pub(crate) enum Phase {
 
 struct State {
     phase: Phase,
-    marks: BTreeMap<u64, MemberMark>,
+    records: BTreeMap<u64, MemberMark>,
     /// On the leader: the followers that are catching up, as they last reported.
     followers_in_repair: BTreeSet<u64>,
     /// The highest term of a leader's message that was passed to Raft.
@@ -97,7 +97,7 @@ impl State {
     }
 
     fn merge(&mut self, new: &MemberMark) {
-        let known = self.marks.entry(new.node_id).or_insert(*new);
+        let known = self.records.entry(new.node_id).or_insert(*new);
         known.entries = known.entries.max(new.entries);
         known.start = known.start.max(new.start);
     }
@@ -109,12 +109,12 @@ impl Gate {
         repair: Option<Repair>,
         fork: Option<Fork>,
         given_up: Vec<u64>,
-        marks: Vec<MemberMark>,
-        holds: Holds,
+        records: Vec<MemberMark>,
+        has_entries: HasEntries,
     ) -> Self {
         let mut state = State {
             phase: if repair.is_some() { Phase::Waiting } else { Phase::Trusted },
-            marks: marks.into_iter().map(|mark| (mark.node_id, mark)).collect(),
+            records: records.into_iter().map(|record| (record.node_id, record)).collect(),
             followers_in_repair: BTreeSet::new(),
             leader_term: 0,
             next_repair: None,
@@ -125,7 +125,7 @@ impl Gate {
             is_history_lost: false,
         };
         state.merge(&MemberMark { node_id: run.node_id, entries: 0, start: run.start() });
-        Self { run, repair, holds, starting: Semaphore::new(0), state: Mutex::new(state) }
+        Self { run, repair, has_entries, starting: Semaphore::new(0), state: Mutex::new(state) }
     }
 
     /// Waits until the first inspection of the peers has ended.
@@ -197,8 +197,8 @@ impl Gate {
         let state = self.state.lock();
         state.check(DiskBug::VoteWhileWaiting)?;
         match state.phase {
-            Phase::CatchingUp(floor)
-                if last < Some(floor) && !DiskBug::VoteBelowFloor.is_active() =>
+            Phase::CatchingUp(minimum)
+                if last < Some(minimum) && !DiskBug::VoteBelowFloor.is_active() =>
             {
                 refused("the candidate may lack entries that this node has acknowledged and lost")
             }
@@ -218,7 +218,7 @@ impl Gate {
 
     /// Lets a node in repair catch up to `position`. The term of the minimum vote must already be
     /// saved.
-    pub(crate) fn set_floor(&self, position: LogId) {
+    pub(crate) fn start_catching_up(&self, position: LogId) {
         let mut state = self.state.lock();
         if state.phase != Phase::Trusted {
             state.phase = Phase::CatchingUp(position);
@@ -253,7 +253,9 @@ impl Gate {
 
     /// Closes the gate until the node has restarted for a repair.
     pub(crate) fn demand_repair(&self, cause: RepairCause, detail: String) -> PeerError {
-        PeerError::Stopped(self.state.lock().next_repair.get_or_insert((cause, detail)).1.clone())
+        let mut state = self.state.lock();
+        let (_, first_detail) = state.next_repair.get_or_insert((cause, detail));
+        PeerError::Stopped(first_detail.clone())
     }
 
     pub(crate) fn demanded_repair(&self) -> Option<(RepairCause, String)> {
@@ -277,21 +279,21 @@ impl Gate {
         refused("the cluster's history has forked")
     }
 
-    pub(crate) fn mark_of(&self, node_id: u64) -> Option<MemberMark> {
-        self.state.lock().marks.get(&node_id).copied()
+    pub(crate) fn member_record(&self, node_id: u64) -> Option<MemberMark> {
+        self.state.lock().records.get(&node_id).copied()
     }
 
-    pub(crate) fn marks(&self) -> Vec<MemberMark> {
-        self.state.lock().marks.values().copied().collect()
+    pub(crate) fn member_records(&self) -> Vec<MemberMark> {
+        self.state.lock().records.values().copied().collect()
     }
 
-    pub(crate) fn retain_marks(&self, is_member: impl Fn(u64) -> bool) {
-        self.state.lock().marks.retain(|node_id, _| is_member(*node_id));
+    pub(crate) fn retain_member_records(&self, is_member: impl Fn(u64) -> bool) {
+        self.state.lock().records.retain(|node_id, _| is_member(*node_id));
     }
 
     /// Merges a membership record into the known ones, without checking it for evidence of a loss.
-    pub(crate) fn record_mark(&self, mark: &MemberMark) {
-        self.state.lock().merge(mark);
+    pub(crate) fn merge_member_record(&self, record: &MemberMark) {
+        self.state.lock().merge(record);
     }
 
     pub(crate) fn record_follower(&self, node_id: u64, start: u64, is_in_repair: bool) {
@@ -312,12 +314,12 @@ impl Gate {
     /// # Errors
     /// The peer's record of this node shows that this node runs on an old copy. The gate is closed
     /// then.
-    pub(crate) fn learn_marks<'a>(
+    pub(crate) fn learn_member_records<'a>(
         &self,
-        marks: impl IntoIterator<Item = &'a MemberMark>,
+        records: impl IntoIterator<Item = &'a MemberMark>,
     ) -> Result<(), PeerError> {
-        for mark in marks {
-            if let Some(lacks) = self.lacks(mark) {
+        for record in records {
+            if let Some(lacks) = self.evidence_of_loss(record) {
                 let detail = format!(
                     "{lacks}: its data directory is an older copy, or its disk lost synced writes"
                 );
@@ -326,14 +328,15 @@ impl Gate {
                 }
                 self.state.lock().old_copy.get_or_insert(detail);
             }
-            self.record_mark(mark);
+            self.merge_member_record(record);
         }
         Ok(())
     }
 
-    fn lacks(&self, mark: &MemberMark) -> Option<String> {
+    /// Describes what this node has lost according to a peer's membership record, if anything.
+    fn evidence_of_loss(&self, record: &MemberMark) -> Option<String> {
         let node_id = self.run.node_id;
-        if mark.node_id != node_id
+        if record.node_id != node_id
             || DiskBug::IgnoreMemberMarks.is_active()
             || planted::disables_repair()
         {
@@ -342,21 +345,21 @@ impl Gate {
         // Before it installs a snapshot, openraft may truncate entries that this node had
         // acknowledged. Its own membership record still counts those entries, so their absence is
         // no evidence of a loss.
-        let own = self.mark_of(node_id).unwrap_or_default();
+        let own = self.member_record(node_id).unwrap_or_default();
         let is_in_repair = self.phase() != Phase::Trusted;
         let cause = self.repair.as_ref().map(Repair::cause);
         if is_in_repair && cause != Some(RepairCause::Restart) {
             None
-        } else if mark.entries > own.entries && !(self.holds)(mark.entries) {
+        } else if record.entries > own.entries && !(self.has_entries)(record.entries) {
             Some(format!(
                 "this node acknowledged the log up to index {} but lacks that entry",
-                mark.entries - 1
+                record.entries - 1
             ))
         } else {
             // If this run has finished a repair, a forgotten start is harmless: the repair has
             // covered whatever earlier runs promised.
             let is_forgotten =
-                (is_in_repair || cause.is_none()) && self.run.has_forgotten(mark.start);
+                (is_in_repair || cause.is_none()) && self.run.has_forgotten(record.start);
             is_forgotten
                 .then(|| "a peer knows of a start of this node that it has no record of".to_owned())
         }

@@ -82,8 +82,8 @@ pub(crate) fn check(
     if silent != survey.given_up {
         return Err(GiveUpError::AlsoAbsent(silent - survey.given_up));
     }
-    match survey.verdict(has_branches) {
-        Some(RepairDecision::Floor(..)) => Ok(()),
+    match survey.decision(has_branches) {
+        Some(RepairDecision::MinimumVote(..)) => Ok(()),
         // There is no decision if no remaining voter has a log to continue from.
         Some(RepairDecision::HistoryLost) | None => Err(GiveUpError::HistoryLost),
     }

@@ -20,7 +20,7 @@ pub(crate) struct Survey<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RepairDecision {
     /// The term and the position of the minimum vote.
-    Floor(u64, LogPosition),
+    MinimumVote(u64, LogPosition),
     HistoryLost,
 }
 
@@ -38,7 +38,7 @@ impl Survey<'_> {
         self.states
             .iter()
             .filter(move |(node_id, state)| state.is_voter || is_voter(node_id))
-            .filter_map(|(_, it)| it.last)
+            .filter_map(|(_, state)| state.last)
     }
 
     /// The voter with the most up-to-date log. The surveyor wins a tie.
@@ -65,7 +65,7 @@ impl Survey<'_> {
     /// voters are given up, or if this node is not the voter with the most up-to-date log.
     ///
     /// `has_branches` says that one of [`Self::logs`] is not in this node's log.
-    pub(crate) fn verdict(&self, has_branches: bool) -> Option<RepairDecision> {
+    pub(crate) fn decision(&self, has_branches: bool) -> Option<RepairDecision> {
         let own = self.states.get(&self.me).filter(|own| own.is_voter)?.last?;
         let in_repair =
             || self.states.iter().filter(|(_, state)| state.phase() != RepairPhase::None);
@@ -77,7 +77,7 @@ impl Survey<'_> {
         }
         // Every committed entry is on a quorum. So some trusted node still has the entry, unless
         // the nodes that are in repair or given up form a quorum by themselves.
-        let is_quorum = |voters: &BTreeSet<u64>| {
+        let has_untrusted_quorum = |voters: &BTreeSet<u64>| {
             let repairing = in_repair().filter(|(id, _)| voters.contains(id)).count();
             let given_up = voters.intersection(self.given_up).count();
             2 * (repairing + given_up) > voters.len()
@@ -89,16 +89,18 @@ impl Survey<'_> {
             rank(state.had_synced) > Some(own.rank())
                 || has_branches && state.leader_term > own.term
         };
-        let is_lost = self.states.values().any(|state| state.committed_entries > own.index + 1)
-            || self.voter_sets.iter().any(is_quorum)
-                && in_repair().any(|(_, state)| may_have_more(state));
+        let lacks_committed_entries =
+            self.states.values().any(|state| state.committed_entries > own.index + 1);
+        let may_have_lost_every_copy = || {
+            self.voter_sets.iter().any(has_untrusted_quorum)
+                && in_repair().any(|(_, state)| may_have_more(state))
+        };
+        let is_lost = lacks_committed_entries || may_have_lost_every_copy();
         if is_lost && !DiskBug::IgnoreLostHistory.is_active() {
             return Some(RepairDecision::HistoryLost);
         }
-        Some(RepairDecision::Floor(
-            self.states.values().map(|state| state.term).fold(own.term, u64::max),
-            own,
-        ))
+        let highest_term = self.states.values().map(|state| state.term).fold(own.term, u64::max);
+        Some(RepairDecision::MinimumVote(highest_term, own))
     }
 }
 
@@ -119,7 +121,7 @@ mod tests {
     }
 
     /// The decision of node 1. Nodes 1 to 3 are its voters.
-    fn verdict(states: &[NodeState], has_branches: bool) -> Option<RepairDecision> {
+    fn decision(states: &[NodeState], has_branches: bool) -> Option<RepairDecision> {
         let states = (1..).zip(states.iter().copied()).collect();
         Survey {
             me: 1,
@@ -127,20 +129,20 @@ mod tests {
             voter_sets: &[[1, 2, 3].into()],
             given_up: &BTreeSet::new(),
         }
-        .verdict(has_branches)
+        .decision(has_branches)
     }
 
-    fn floor(term: u64, position: Option<LogPosition>) -> Option<RepairDecision> {
-        position.map(|position| RepairDecision::Floor(term, position))
+    fn minimum_vote(term: u64, position: Option<LogPosition>) -> Option<RepairDecision> {
+        position.map(|position| RepairDecision::MinimumVote(term, position))
     }
 
     #[test]
     fn only_the_most_up_to_date_voter_gives_a_floor() {
         let short = waiting(2, at(2, 5));
         let long = waiting(2, at(2, 9));
-        assert_eq!(verdict(&[long, short, trusted(4, None)], false), floor(4, at(2, 9)));
-        assert_eq!(verdict(&[short, long, short], false), None);
-        assert_eq!(verdict(&[trusted(2, at(2, 9)); 3], false), None);
+        assert_eq!(decision(&[long, short, trusted(4, None)], false), minimum_vote(4, at(2, 9)));
+        assert_eq!(decision(&[short, long, short], false), None);
+        assert_eq!(decision(&[trusted(2, at(2, 9)); 3], false), None);
     }
 
     #[test]
@@ -148,10 +150,10 @@ mod tests {
         let voter = waiting(2, at(2, 5));
         let promoted = trusted(3, at(2, 6));
         assert_eq!(
-            verdict(&[voter, voter, voter, NodeState { is_voter: false, ..promoted }], false),
-            floor(3, at(2, 5))
+            decision(&[voter, voter, voter, NodeState { is_voter: false, ..promoted }], false),
+            minimum_vote(3, at(2, 5))
         );
-        assert_eq!(verdict(&[voter, voter, voter, promoted], false), None);
+        assert_eq!(decision(&[voter, voter, voter, promoted], false), None);
     }
 
     #[test]
@@ -159,11 +161,11 @@ mod tests {
         let sound = trusted(2, at(2, 5));
         let torn = waiting(2, at(2, 5));
         let had_more = NodeState { had_synced: at(2, 6), ..torn };
-        assert_eq!(verdict(&[sound, had_more, sound], false), floor(2, at(2, 5)));
-        assert_eq!(verdict(&[sound, had_more, torn], false), Some(RepairDecision::HistoryLost));
+        assert_eq!(decision(&[sound, had_more, sound], false), minimum_vote(2, at(2, 5)));
+        assert_eq!(decision(&[sound, had_more, torn], false), Some(RepairDecision::HistoryLost));
         let knows = |committed_entries| NodeState { committed_entries, ..sound };
-        assert_eq!(verdict(&[sound, torn, knows(6)], false), floor(2, at(2, 5)));
-        assert_eq!(verdict(&[sound, torn, knows(7)], false), Some(RepairDecision::HistoryLost));
+        assert_eq!(decision(&[sound, torn, knows(6)], false), minimum_vote(2, at(2, 5)));
+        assert_eq!(decision(&[sound, torn, knows(7)], false), Some(RepairDecision::HistoryLost));
     }
 
     /// Figure 8 of the Raft paper: the leader of term 4 committed (2, 5) with an entry that is
@@ -172,11 +174,11 @@ mod tests {
     fn branch_that_a_later_leader_may_have_committed_is_not_overwritten() {
         let best = trusted(3, at(3, 5));
         let follower = NodeState { leader_term: 4, ..waiting(4, at(2, 5)) };
-        assert_eq!(verdict(&[best, follower, follower], true), Some(RepairDecision::HistoryLost));
-        assert_eq!(verdict(&[best, follower, follower], false), floor(4, at(3, 5)));
+        assert_eq!(decision(&[best, follower, follower], true), Some(RepairDecision::HistoryLost));
+        assert_eq!(decision(&[best, follower, follower], false), minimum_vote(4, at(3, 5)));
         assert_eq!(
-            verdict(&[best, waiting(4, at(2, 5)), waiting(4, at(2, 5))], true),
-            floor(4, at(3, 5))
+            decision(&[best, waiting(4, at(2, 5)), waiting(4, at(2, 5))], true),
+            minimum_vote(4, at(3, 5))
         );
     }
 }

@@ -107,7 +107,7 @@ mod tests {
             series: SeriesCode::new("CPN").unwrap(),
             quantity: Quantity::new(2).unwrap(),
         };
-        let batch = Batch::of(CommandBatch::new(LedgerTime(1), vec![order; 5]));
+        let batch = Batch::proposed(CommandBatch::new(LedgerTime(1), vec![order; 5]));
         let membership = Membership::new_with_defaults(vec![BTreeSet::from([1, 2, 3])], [4]);
         let entries = [
             Entry::new_blank(log_id(3, 300)),

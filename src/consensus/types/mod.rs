@@ -70,7 +70,8 @@ impl Batch {
         Self(Arc::new(BatchForms { encoded, checksum, decoded: Mutex::new(decoded) }))
     }
 
-    pub(crate) fn of(batch: CommandBatch) -> Self {
+    /// Wraps a batch that this node proposes.
+    pub(crate) fn proposed(batch: CommandBatch) -> Self {
         let encoded = batch.encoded().clone();
         Self::new(encoded, Some(batch))
     }

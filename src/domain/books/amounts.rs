@@ -30,7 +30,7 @@ pub(super) const fn signed(amount: Rupiah) -> i64 {
 impl Amounts {
     /// Fills the columns of money and of used stamps. [`Self::from_series`] fills the other
     /// columns.
-    pub(super) fn of_totals(totals: &Totals) -> Self {
+    pub(super) fn from_totals(totals: &Totals) -> Self {
         Self {
             received: signed(totals.received),
             refunded: signed(totals.refunded),
@@ -45,7 +45,7 @@ impl Amounts {
         }
     }
 
-    pub(super) fn of_series(series: &Series) -> Self {
+    pub(super) fn from_series(series: &Series) -> Self {
         Self {
             stock: series.remaining().cast_signed(),
             issued: series.issued.cast_signed(),

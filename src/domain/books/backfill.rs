@@ -209,7 +209,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
             let series = self.present.series(serials.series)?;
             let are_put_back = series.is_some_and(|series| series.is_skipped(serials.first.get()));
             if are_put_back {
-                self.seal_if_reached(movement, serials.series, end - 1);
+                self.retire_if_reached(movement, serials.series, end - 1);
             } else {
                 self.take_stock_below(movement, serials.series, end);
             }
@@ -228,7 +228,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         let is_new = stamping.is_some_and(|stamping| stamping.place == movement.place);
         movement.order = Some(lost.order);
         movement.amounts.used = is_new.into();
-        self.seal_if_reached(movement, lost.series, lost.number.get());
+        self.retire_if_reached(movement, lost.series, lost.number.get());
         Ok(())
     }
 
@@ -276,16 +276,16 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
     }
 
     /// A receipt for a number that was still in stock retires its series.
-    fn seal_if_reached(&mut self, movement: &mut Movement, series: SeriesCode, number: u64) {
+    fn retire_if_reached(&mut self, movement: &mut Movement, series: SeriesCode, number: u64) {
         movement.series = Some(series);
         if self.stock(series).contains(&number) {
             self.take_stock_below(movement, series, u64::MAX);
         }
     }
 
-    fn take_stock_below(&mut self, movement: &mut Movement, series: SeriesCode, floor: u64) {
+    fn take_stock_below(&mut self, movement: &mut Movement, series: SeriesCode, end: u64) {
         let stock = self.stock(series);
-        let taken = floor.min(stock.end).saturating_sub(stock.start);
+        let taken = end.min(stock.end).saturating_sub(stock.start);
         stock.start += taken;
         movement.series = Some(series);
         movement.amounts.stock -= taken.cast_signed();

@@ -77,13 +77,13 @@ impl<'a> Executed<'a> {
         if kind != MovementKind::Replacement
             && let Some(totals) = new_totals
         {
-            let old = Amounts::of_totals(&before.totals()?);
-            movement.amounts = Amounts::of_totals(totals).minus(old);
+            let old = Amounts::from_totals(&before.totals()?);
+            movement.amounts = Amounts::from_totals(totals).minus(old);
         }
         if let Some(series) = new_series {
             let old = before.series(series.code)?;
-            let old = old.as_ref().map(Amounts::of_series).unwrap_or_default();
-            let moved = Amounts::of_series(series).minus(old);
+            let old = old.as_ref().map(Amounts::from_series).unwrap_or_default();
+            let moved = Amounts::from_series(series).minus(old);
             movement.series = Some(series.code);
             movement.amounts = movement.amounts.plus(moved);
         }

@@ -110,9 +110,9 @@ impl Books {
 /// # Errors
 /// The view could not be read.
 pub fn match_totals<V: LedgerView>(sums: &Sums, view: &V) -> Result<bool, V::Error> {
-    let mut expected = Amounts::of_totals(&view.totals()?);
+    let mut expected = Amounts::from_totals(&view.totals()?);
     for series in view.series_list()? {
-        expected = expected.plus(Amounts::of_series(&series));
+        expected = expected.plus(Amounts::from_series(&series));
     }
     let booked = sums.values().map(|sum| sum.amounts).fold(Amounts::default(), Amounts::plus);
     Ok(booked == expected)

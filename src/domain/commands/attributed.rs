@@ -45,10 +45,10 @@ pub(super) fn refusal<V: LedgerView>(
         },
         Command::Refund(command) => {
             let RefundCommand::Of(name, _) = &**command else { return Ok(None) };
-            let order = payment_ids::find(view, name)?
-                .map(|payment| view.order(payment.order))
-                .transpose()?
-                .flatten();
+            let order = match payment_ids::find(view, name)? {
+                Some(payment) => view.order(payment.order)?,
+                None => None,
+            };
             let is_own = order.is_some_and(|order| caller.sees_account(&order.account));
             return Ok((!is_own).then_some(Refusal::PaymentUnknown));
         }
@@ -71,8 +71,6 @@ pub(super) fn refusal<V: LedgerView>(
         | Command::Portal(_) => return Ok(None),
     };
     // Another portal's order is reported as unknown, so that the caller learns nothing about it.
-    Ok(view
-        .order(order)?
-        .filter(|order| !caller.sees_account(&order.account))
-        .map(|_| Refusal::OrderUnknown))
+    let is_foreign = view.order(order)?.is_some_and(|order| !caller.sees_account(&order.account));
+    Ok(is_foreign.then_some(Refusal::OrderUnknown))
 }

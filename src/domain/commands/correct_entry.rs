@@ -28,7 +28,7 @@ pub(super) fn decide<V: LedgerView>(
         return Ok(repeated(step, known, name, reason));
     }
     let Some(payment) = view.payment(name)? else { return refused(Refusal::PaymentUnknown) };
-    let mut records = PaidRecords::of(view, payment)?;
+    let mut records = PaidRecords::load(view, payment)?;
 
     let correction = if let Some(refund) = refund_settled_at(&records, entry) {
         if is_reversed_since(&records.payment, entry) {

@@ -138,22 +138,15 @@ fn decide<V: LedgerView>(
         Command::RecordRestore { .. } => record_restore::decide(view, step),
         Command::SkipSerials { series, floor } => skip_serials::decide(view, step, *series, *floor),
         Command::Attributed(attributed) => {
-            match attributed::refusal(view, &attributed.0, &attributed.1)? {
-                Some(refusal) => Ok(Decision::refused(place, refusal)),
-                None => {
-                    // Drop the credential id. Rules and records treat all credentials with the same
-                    // name as one person.
-                    let caller = &attributed.0.with_credential_id(None);
-                    let action = &attributed.1;
-                    refund::approval::require(
-                        view,
-                        step,
-                        caller,
-                        action,
-                        decide(view, step, Some(caller), action)?,
-                    )
-                }
+            let (caller, action) = &**attributed;
+            if let Some(refusal) = attributed::refusal(view, caller, action)? {
+                return Ok(Decision::refused(place, refusal));
             }
+            // Drop the credential id. Rules and records treat all credentials with the same name as
+            // one person.
+            let caller = &caller.with_credential_id(None);
+            let decision = decide(view, step, Some(caller), action)?;
+            refund::approval::require(view, step, caller, action, decision)
         }
         Command::Drill(drill) => drill::decide(view, step, drill.0, &drill.1),
         Command::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),

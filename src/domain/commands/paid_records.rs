@@ -29,7 +29,7 @@ pub(super) struct Revocation {
 }
 
 impl PaidRecords {
-    pub(super) fn of<V: LedgerView>(view: &V, payment: Payment) -> Result<Self, V::Error> {
+    pub(super) fn load<V: LedgerView>(view: &V, payment: Payment) -> Result<Self, V::Error> {
         let mut order = view.order(payment.order)?;
         let issue = order.as_ref().and_then(Order::issue);
         if issue.is_none_or(|issue| issue.place != payment.recorded) {

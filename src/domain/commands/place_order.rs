@@ -45,14 +45,12 @@ pub(super) fn decide<V: LedgerView>(
         revoked: None,
         portal: (step.level >= FeatureLevel::TWO).then(|| PortalName::for_order(caller, account)),
     };
-    let charges = match order
-        .portal
-        .map(|portal| quota::charge(view, portal, &order))
-        .transpose()?
-        .transpose()
-    {
-        Ok(charges) => charges,
-        Err(refusal) => return Ok(Decision::refused(step.place, refusal)),
+    let charges = match order.portal {
+        Some(portal) => match quota::charge(view, portal, &order)? {
+            Ok(quotas) => Some(quotas),
+            Err(refusal) => return Ok(Decision::refused(step.place, refusal)),
+        },
+        None => None,
     };
     let mut totals = view.totals()?;
     // The serial lease must cover all reserved stamps too, so that a buyer who pays never has to

@@ -73,7 +73,7 @@ fn decide_transfer<V: LedgerView>(
         Err(refusal) => return Ok(Decision::refused(step.place, refusal)),
     };
 
-    let mut records = PaidRecords::of(view, payment)?;
+    let mut records = PaidRecords::load(view, payment)?;
     let reversal = reverse(view, step, &mut records, transfer, amount)?;
     let outcome = outcome(&records.payment, reversal);
     Ok(Decision::done(step.place, outcome, records.into_changes()))

@@ -12,10 +12,10 @@ pub(super) fn decide<V: LedgerView>(
     step: Step,
     terms: PolicyTerms,
 ) -> Result<Decision, V::Error> {
-    if let Some(there) = view.policy(terms.version())? {
-        return Ok(match first_difference(&there.terms, &terms) {
+    if let Some(known) = view.policy(terms.version())? {
+        return Ok(match first_difference(&known.terms, &terms) {
             Some(field) => Decision::refused(step.place, Refusal::PolicyVersionReused { field }),
-            None => Decision::replayed(there.set, Outcome::PolicySet),
+            None => Decision::replayed(known.set, Outcome::PolicySet),
         });
     }
     let mut totals = view.totals()?;
@@ -32,9 +32,9 @@ pub(super) fn decide<V: LedgerView>(
     ))
 }
 
-fn first_difference(there: &PolicyTerms, terms: &PolicyTerms) -> Option<&'static str> {
+fn first_difference(known: &PolicyTerms, terms: &PolicyTerms) -> Option<&'static str> {
     first_unequal([
-        ("void_refund_percent", there.void_refund_percent() == terms.void_refund_percent()),
-        ("void_window_ms", there.void_window_ms() == terms.void_window_ms()),
+        ("void_refund_percent", known.void_refund_percent() == terms.void_refund_percent()),
+        ("void_window_ms", known.void_window_ms() == terms.void_window_ms()),
     ])
 }

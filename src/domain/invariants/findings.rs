@@ -46,7 +46,7 @@ impl Findings {
         }
     }
 
-    pub(super) fn of(mut self, predicate: Predicate) -> Vec<Violation> {
+    pub(super) fn found_by(mut self, predicate: Predicate) -> Vec<Violation> {
         self.found.remove(&predicate).unwrap_or_default()
     }
 

@@ -108,8 +108,8 @@ pub enum Violation {
 #[must_use]
 pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
     let Ok(mut found) = violations_in(ledger, usize::MAX);
-    let Ok(of_indexes) = account_indexes_match_records(ledger, ledger);
-    found.extend(of_indexes);
+    let Ok(index_violations) = account_indexes_match_records(ledger, ledger);
+    found.extend(index_violations);
     found.extend(ledger.all_drills().flat_map(|(_, drill)| violations(drill)));
     found
 }
@@ -125,7 +125,7 @@ pub fn violations_in<T: Tables>(tables: &T, kept_max: usize) -> Result<Vec<Viola
 
 fn found_by(predicate: findings::Predicate, ledger: &MemoryLedger) -> Vec<Violation> {
     let Ok(findings) = sweep::run(ledger, usize::MAX);
-    findings.of(predicate)
+    findings.found_by(predicate)
 }
 
 /// A small ledger with an order in every state, made by the commands, for the predicates' own

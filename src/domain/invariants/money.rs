@@ -40,8 +40,11 @@ impl MoneySums {
     }
 
     pub(super) fn add_refund(&mut self, refund: &Refund) {
-        *if refund.settled.is_none() { &mut self.refund_due } else { &mut self.refunded } +=
-            idr(refund.amount);
+        if refund.settled.is_none() {
+            self.refund_due += idr(refund.amount);
+        } else {
+            self.refunded += idr(refund.amount);
+        }
         self.refunded += idr(refund.returned);
     }
 
@@ -122,12 +125,12 @@ pub(super) fn check_issue(
     correction: Option<&Correction>,
 ) -> Option<Violation> {
     let applied = PaymentOutcome::Applied(order.serials()?);
-    let is_its = |paid: OrderId, outcome: &PaymentOutcome| paid == order.id && *outcome == applied;
+    let matches_order = |paid: OrderId, outcome: &PaymentOutcome| paid == order.id && *outcome == applied;
     let is_paid = match correction {
         Some(correction) => {
-            matches!(&correction.undone, Undone::Payment(outcome) if is_its(correction.order, outcome))
+            matches!(&correction.undone, Undone::Payment(outcome) if matches_order(correction.order, outcome))
         }
-        None => issuing.is_some_and(|payment| is_its(payment.order, &payment.outcome)),
+        None => issuing.is_some_and(|payment| matches_order(payment.order, &payment.outcome)),
     };
     (!is_paid).then_some(Violation::IssuedWithoutPayment { order: order.id })
 }

@@ -23,7 +23,8 @@ pub(super) fn find_wrong_quotas<T: Tables>(
         };
         next = unpaid.next().transpose()?;
         while let Some((_, more)) = next.take_if(|(same, _)| *same == holder) {
-            (stamps, next) = (stamps + more, unpaid.next().transpose()?);
+            stamps += more;
+            next = unpaid.next().transpose()?;
         }
         Ok::<_, T::Error>(Some((holder, stamps)))
     };

@@ -55,12 +55,11 @@ fn conflict(
 ) -> Option<&'static str> {
     let refund_parts: u128 =
         payment.reversals.iter().map(|reversal| idr(reversal.refund_part)).sum();
-    let (returned, paid_out) = refund.map_or((0, 0), |refund| {
-        (
-            idr(refund.returned),
-            if refund.settled.is_some() { idr(refund.total()) } else { idr(refund.returned) },
-        )
-    });
+    let returned = refund.map_or(0, |refund| idr(refund.returned));
+    let paid_out = match refund {
+        Some(refund) if refund.settled.is_some() => idr(refund.total()),
+        _ => returned,
+    };
     let by_hand: u128 =
         refund.iter().flat_map(|refund| &refund.payout.parts).map(|part| idr(part.amount)).sum();
     let is_due = refund.is_some_and(|refund| refund.settled.is_none());

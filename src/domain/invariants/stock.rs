@@ -84,13 +84,8 @@ impl StockCounts {
             // that were reserved, so only the larger of the reserved and the skipped count is
             // added.
             let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
-            compare(
-                "capacity",
-                series.capacity,
-                series
-                    .capacity
-                    .max(issued + voided + replacements - restored + reserved.max(skipped)),
-            );
+            let taken = issued + voided + replacements - restored + reserved.max(skipped);
+            compare("capacity", series.capacity, series.capacity.max(taken));
         }
         // Orders of series that do not exist.
         for (series, Counts { issued, voided, reserved, replacements, .. }) in self.0 {

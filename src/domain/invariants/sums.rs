@@ -48,8 +48,8 @@ impl Contradiction {
                 totals.payments.applied != totals.orders_issued + totals.orders_voided
             }
             Self::Stock => {
-                let sum = |of: fn(&Series) -> u64| {
-                    series.iter().map(|series| u128::from(of(series))).sum::<u128>()
+                let sum = |count: fn(&Series) -> u64| {
+                    series.iter().map(|series| u128::from(count(series))).sum::<u128>()
                 };
                 let is_over = |series: &Series| {
                     let withheld = series.reserved.max(series.skipped());

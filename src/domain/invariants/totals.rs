@@ -108,7 +108,8 @@ impl Counted {
         match &correction.undone {
             Undone::Payment(outcome) => self.add_outcome(outcome),
             Undone::Settlement => {
-                (self.refunds, self.refunds_settled) = (self.refunds + 1, self.refunds_settled + 1)
+                self.refunds += 1;
+                self.refunds_settled += 1;
             }
         }
     }

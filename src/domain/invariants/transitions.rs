@@ -13,7 +13,7 @@ pub fn order_transition_is_valid(
     before: Option<&Order>,
     after: Option<&Order>,
 ) -> Result<(), Violation> {
-    let strayed = match (before, after) {
+    let (order, strayed) = match (before, after) {
         (None, None) => return Ok(()),
         (None, Some(after)) if after.is_awaiting_payment() => return Ok(()),
         // A receipt places and pays a lost order in one step.
@@ -33,7 +33,7 @@ pub fn order_transition_is_valid(
         }
         (Some(before), Some(_)) => (before.id, "made an invalid state transition"),
     };
-    Err(Violation::OrderStrayed { order: strayed.0, strayed: strayed.1 })
+    Err(Violation::OrderStrayed { order, strayed })
 }
 
 /// Returns whether one or more transitions lead from `before` to `after`.

@@ -247,7 +247,7 @@ impl MemoryLedger {
         let totals = self.totals.map(Change::Totals);
         let corrections = self.corrections.into_values().map(Box::new).map(Change::Correction);
         let approvals = self.approvals.into_values().map(Box::new).map(Change::Approval);
-        let of_drill = |(id, ledger): (DrillId, Self)| {
+        let drill_changes = |(id, ledger): (DrillId, Self)| {
             ledger.into_changes().into_iter().map(move |change| change.in_drill(id))
         };
         let real = series
@@ -266,7 +266,7 @@ impl MemoryLedger {
             .chain(
                 self.endpoints.into_values().map(|endpoint| Change::Endpoint(Box::new(endpoint))),
             )
-            .chain(self.drills.into_iter().flat_map(of_drill))
+            .chain(self.drills.into_iter().flat_map(drill_changes))
             .collect()
     }
 }
@@ -335,8 +335,8 @@ impl LedgerView for MemoryLedger {
     ) -> Result<Option<OrderId>, Infallible> {
         let nearest =
             self.issued.range(..=(series, number)).next_back().map(|(_, id)| &self.orders[id]);
-        let of_range = nearest.filter(|order| order.holds(series, number)).map(|order| order.id);
-        Ok(of_range.or_else(|| self.documents.get(&(series, number)).map(|(order, _)| *order)))
+        let range_owner = nearest.filter(|order| order.holds(series, number)).map(|order| order.id);
+        Ok(range_owner.or_else(|| self.documents.get(&(series, number)).map(|(order, _)| *order)))
     }
 
     fn document(

@@ -295,9 +295,9 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     }
 
     fn first_series(&self) -> Result<Option<Series>, V::Error> {
-        let of_base = self.base.first_series()?.map(|series| series.code);
+        let first_in_base = self.base.first_series()?.map(|series| series.code);
         let first =
-            self.tables.series.borrow().differing().map(|series| series.code).chain(of_base).min();
+            self.tables.series.borrow().differing().map(|series| series.code).chain(first_in_base).min();
         first.map_or(Ok(None), |code| self.series(code))
     }
 
@@ -362,9 +362,9 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     /// this.
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, V::Error> {
         let orders = self.tables.orders.borrow();
-        let of_range =
+        let range_owner =
             orders.differing().find(|order| order.holds(series, number)).map(|order| order.id);
-        match of_range
+        match range_owner
             .or_else(|| self.tables.stamping_with(series, number).map(|stamping| stamping.order))
         {
             Some(order) => Ok(Some(order)),

@@ -19,8 +19,11 @@ const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr
 const UUID_CHARS: usize = 36;
 
 /// Splits one of Xendit's ids into its prefix, which may be empty, and its UUID.
-fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, &'a str)> {
-    let id = Some(id.as_str()).filter(|_| of.gateway.as_str() == "xendit")?;
+fn split<'a>(name: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, &'a str)> {
+    if name.gateway.as_str() != "xendit" {
+        return None;
+    }
+    let id = id.as_str();
     let (prefix, uuid) = id.split_at(id.len().checked_sub(UUID_CHARS)?);
     let letters = prefix.strip_suffix(['_', '-']);
     let is_prefix = letters.is_some_and(|letters| {

@@ -153,7 +153,7 @@ impl Series {
     /// other order has them.
     pub(super) fn restore(&mut self, serials: SerialRange) {
         let quantity = u64::from(serials.quantity.get());
-        self.seal_if_reached(serials.first.get() + quantity - 1);
+        self.retire_if_reached(serials.first.get() + quantity - 1);
         self.issued += quantity;
         self.recovery.restored += quantity;
     }
@@ -161,7 +161,7 @@ impl Series {
     /// Retires the series if it could still issue `number`, which a lost history has issued. The
     /// floor of the restore was then too low, and that history's highest serial is unknown. Returns
     /// whether the series was retired.
-    pub(super) fn seal_if_reached(&mut self, number: u64) -> bool {
+    pub(super) fn retire_if_reached(&mut self, number: u64) -> bool {
         let is_reached = number >= self.next_number();
         if is_reached {
             self.skip_to(self.end_number());

@@ -34,14 +34,14 @@ impl Stamping {
 
     /// Returns the keys under which the account's index lists this stamping.
     pub fn account_keys(&self) -> impl Iterator<Item = DocumentDigest> + use<> {
-        let of_reference = self
+        let reference_keys = self
             .reference
             .map(|it| [it.index_key(), reference::order_index_key(self.order, self.document)]);
         // A stamping that a receipt put back may share its reference with an earlier stamping, so
         // it is also listed under its own key.
         let is_put_back = matches!(self.recovery.origin, SerialOrigin::Restored | SerialOrigin::Surplus);
         let own = self.reference.filter(|_| is_put_back).map(|_| self.key());
-        std::iter::once(self.document).chain(of_reference.into_iter().flatten()).chain(own)
+        std::iter::once(self.document).chain(reference_keys.into_iter().flatten()).chain(own)
     }
 
     /// Every serial that is on the document. Only a restore leads to more than one.

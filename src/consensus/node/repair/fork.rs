@@ -59,8 +59,8 @@ where
     ) -> Result<(), PeerError> {
         // Read the commit position before the terms. The terms are then at least as high as the
         // term in which that position was committed.
-        let committed =
-            self.inner.log.committed_and_last().0.max(applied.as_ref().map(wire::log_id_of));
+        let (committed_in_log, _) = self.inner.log.committed_and_last();
+        let committed = committed_in_log.max(applied.as_ref().map(wire::log_id_of));
         let leader_term = self.inner.gate.check_follow(leader.node_id, leader.term)?;
         let own = self.inner.log.vote();
         let (Some(committed), Some(own)) = (committed.as_ref().map(wire::position), own) else {

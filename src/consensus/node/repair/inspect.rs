@@ -56,12 +56,12 @@ where
     node.inner.gate.end_start();
     node.allow_elections();
     let mut previous_round = None;
-    let mut floors = BTreeMap::new();
+    let mut minimum_votes = BTreeMap::new();
     while !node.inner.stopped.load(Ordering::Acquire) {
         if node.hears_leader() {
             previous_round = None;
             node.inner.gate.set_waits_for(Vec::new());
-            node.help_silent_members(&mut floors).await;
+            node.help_silent_members(&mut minimum_votes).await;
         } else {
             node.survey(&mut previous_round).await;
         }
@@ -78,21 +78,11 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    let history_index = node
-        .inner
-        .ledger
-        .meta()
-        .applied
-        .map(|applied| applied.index)
-        .filter(|_| node.inner.gate.fork().is_none());
+    let applied_index = node.inner.ledger.meta().applied.map(|applied| applied.index);
+    let history_index = applied_index.filter(|_| node.inner.gate.fork().is_none());
     let inspect = |(node_id, member): (u64, Member)| async move {
-        let response = node
-            .inspect(
-                node_id,
-                &member,
-                InspectRequest { history_index, ..InspectRequest::default() },
-            )
-            .await?;
+        let request = InspectRequest { history_index, ..InspectRequest::default() };
+        let response = node.inspect(node_id, &member, request).await?;
         let same_entries_through = match response.history {
             Some(theirs) => node.compare_with_peer(node_id, &member, theirs).await,
             None => None,
@@ -143,7 +133,7 @@ where
         gate.check_peer(node_id).ok()?;
         let request = InspectRequest {
             node_id: gate.run.node_id,
-            mark: gate.mark_of(node_id),
+            mark: gate.member_record(node_id),
             fork: gate.fork(),
             ..request
         };
@@ -152,13 +142,13 @@ where
         // The errors can be ignored: on a fork or an old copy, these calls close the gate
         // themselves.
         let _forked = response.fork.map(|fork| gate.record_fork(fork));
-        let _is_old_copy = gate.learn_marks(&response.mark);
+        let _is_old_copy = gate.learn_member_records(&response.mark);
         Some(response)
     }
 
     /// On the leader: gives a minimum vote to each member that waits for one. `minimum_votes`
     /// remembers what each member was sent, so that sending it again needs no new log entry.
-    async fn help_silent_members(&self, floors: &mut BTreeMap<u64, Floor>) {
+    async fn help_silent_members(&self, minimum_votes: &mut BTreeMap<u64, Floor>) {
         if !self.hears_a_majority() {
             return;
         }
@@ -167,27 +157,24 @@ where
         silent.retain(|node_id, _| {
             !has_recent_ack(&self.inner.raft.metrics().borrow_watched(), *node_id, within)
         });
-        let known = &*floors;
+        let known = &*minimum_votes;
         let help = |(node_id, member): (u64, Member)| async move {
             let state = self.inspect(node_id, &member, InspectRequest::default()).await?.state?;
-            let floor = match known.get(&node_id) {
-                _ if state.phase() != RepairPhase::Waiting => return None,
-                Some(floor) if floor.nonce == state.nonce => *floor,
-                _ => self.commit_barrier().await.map(|at| Floor {
-                    nonce: state.nonce,
-                    term: at.term,
-                    position: Some(at),
-                })?,
+            if state.phase() != RepairPhase::Waiting {
+                return None;
+            }
+            let minimum_vote = match known.get(&node_id) {
+                Some(sent) if sent.nonce == state.nonce => *sent,
+                _ => {
+                    let barrier = self.commit_barrier().await?;
+                    Floor { nonce: state.nonce, term: barrier.term, position: Some(barrier) }
+                }
             };
-            self.inspect(
-                node_id,
-                &member,
-                InspectRequest { floor: Some(floor), ..InspectRequest::default() },
-            )
-            .await;
-            Some((node_id, floor))
+            let request = InspectRequest { floor: Some(minimum_vote), ..InspectRequest::default() };
+            self.inspect(node_id, &member, request).await;
+            Some((node_id, minimum_vote))
         };
-        *floors = join_all(silent.into_iter().map(help)).await.into_iter().flatten().collect();
+        *minimum_votes = join_all(silent.into_iter().map(help)).await.into_iter().flatten().collect();
     }
 
     /// On the leader: commits a blank entry in its own term, and returns the position.
@@ -196,13 +183,9 @@ where
             return self.inner.log.committed_and_last().0.as_ref().map(wire::position);
         }
         let within = self.inner.settings.scaled(limits::APPEND_TIMEOUT);
-        let at = wire::position(
-            &TypeConfig::<RT>::timeout(within, self.inner.raft.write_blank())
-                .await
-                .ok()?
-                .ok()?
-                .log_id,
-        );
+        let in_time = TypeConfig::<RT>::timeout(within, self.inner.raft.write_blank()).await.ok()?;
+        let written = in_time.ok()?;
+        let at = wire::position(&written.log_id);
         // The write also succeeds if a later leader commits the entry, so check that the term is
         // unchanged.
         (self.inner.log.term() == at.term).then_some(at)
@@ -232,7 +215,7 @@ where
                 && inspected.values().all(|other| other.given_up.contains(node_id))
         });
         let mut states: BTreeMap<_, _> =
-            inspected.into_iter().map(|(id, it)| (id, it.state)).collect();
+            inspected.into_iter().map(|(id, other)| (id, other.state)).collect();
         let mut silent: Vec<u64> = others
             .keys()
             .copied()
@@ -262,14 +245,14 @@ where
         }
         // The read fails if its entry is purged meanwhile. The next round tries again.
         let Ok(has_branches) = self.has_branches(&survey).await else { return };
-        let Some(verdict) =
-            survey.verdict(has_branches).filter(|_| self.inner.gate.fork().is_none())
+        let Some(decision) =
+            survey.decision(has_branches).filter(|_| self.inner.gate.fork().is_none())
         else {
             return;
         };
-        let tell = |(node_id, state): (&u64, &NodeState)| {
-            let request = match verdict {
-                RepairDecision::Floor(term, at) => InspectRequest {
+        let send_decision = |(node_id, state): (&u64, &NodeState)| {
+            let request = match decision {
+                RepairDecision::MinimumVote(term, at) => InspectRequest {
                     floor: Some(Floor { nonce: state.nonce, term, position: Some(at) }),
                     ..Default::default()
                 },
@@ -284,7 +267,7 @@ where
                 }
             }
         };
-        join_all(states.iter().filter(|(_, state)| state.phase() != RepairPhase::None).map(tell))
-            .await;
+        let in_repair = states.iter().filter(|(_, state)| state.phase() != RepairPhase::None);
+        join_all(in_repair.map(send_decision)).await;
     }
 }

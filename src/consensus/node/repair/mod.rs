@@ -52,12 +52,12 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     }
     let log = log.clone();
     let ledger = ledger.clone();
-    let holds = move |entries| {
+    let has_entries = move |entries| {
         log.next_index() >= entries
             || ledger.meta().applied.is_some_and(|at| at.index + 1 >= entries)
     };
-    let marks = store.member_marks();
-    Ok(Arc::new(Gate::new(run, repair, before.fork, before.given_up, marks, Box::new(holds))))
+    let records = store.member_marks();
+    Ok(Arc::new(Gate::new(run, repair, before.fork, before.given_up, records, Box::new(has_entries))))
 }
 
 fn random_nonce(mut source: impl rand::Rng) -> u64 {

@@ -56,7 +56,7 @@ where
     async fn save_progress(&self, saved: &mut Saved) -> Result<(), StorageError> {
         let gate = &self.inner.gate;
         let store = self.inner.log.store();
-        self.update_marks();
+        self.update_member_records();
         self.save_given_up().await?;
         let membership = self.inner.ledger.meta().membership;
         if membership.as_ref().map(AppliedMembership::index) > saved.membership_index {
@@ -64,11 +64,8 @@ where
             store.update_integrity(|record| record.membership = membership).await?;
         }
         if let Some(fork) = gate.fork() {
-            return if saved.fork.replace(fork).is_none() {
-                self.halt_for(fork).await
-            } else {
-                Ok(())
-            };
+            let is_new = saved.fork.replace(fork).is_none();
+            return if is_new { self.halt_for(fork).await } else { Ok(()) };
         }
         if let Some((cause, detail)) = gate.demanded_repair() {
             let repair = Repair::new(cause, detail.clone(), self.inner.time.local_ms());
@@ -79,30 +76,27 @@ where
                 corrupt("ledger", detail)
             });
         }
-        match gate.phase() {
-            Phase::CatchingUp(floor) if self.inner.log.committed_and_last().1 >= Some(floor) => {
-                self.finish_repair().await
-            }
-            _ => Ok(()),
-        }
+        let Phase::CatchingUp(minimum) = gate.phase() else { return Ok(()) };
+        let (_, last) = self.inner.log.committed_and_last();
+        if last >= Some(minimum) { self.finish_repair().await } else { Ok(()) }
     }
 
     /// On the leader, notes how many committed entries each member has acknowledged.
-    fn update_marks(&self) {
+    fn update_member_records(&self) {
         let gate = &self.inner.gate;
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
         for (node_id, matched) in metrics.replication.iter().flatten() {
             let entries = (*matched).min(metrics.local_committed).map_or(0, |at| at.index + 1);
-            gate.record_mark(&MemberMark { node_id: *node_id, entries, start: 0 });
+            gate.merge_member_record(&MemberMark { node_id: *node_id, entries, start: 0 });
         }
         // Drop the records of removed members. An id above all known ids may belong to a new member
         // that this node has not heard of yet, so its record stays.
         let newest_id = metrics.membership_config.nodes().map(|(node_id, _)| *node_id).max();
-        gate.retain_marks(|node_id| {
+        gate.retain_member_records(|node_id| {
             Some(node_id) > newest_id || metrics.membership_config.get_node(&node_id).is_some()
         });
-        self.inner.log.store().save_member_marks(gate.marks());
+        self.inner.log.store().save_member_marks(gate.member_records());
     }
 
     async fn halt_for(&self, fork: Fork) -> Result<(), StorageError> {
@@ -148,7 +142,7 @@ where
         let repair = old_copy.unwrap_or_else(|| repair.clone());
         let listed = (repair.cause() != RepairCause::Restart).then(|| repair.clone());
         let now_ms = self.inner.time.local_ms();
-        let known_start = gate.mark_of(gate.run.node_id).map_or(0, |own| own.start);
+        let known_start = gate.member_record(gate.run.node_id).map_or(0, |own| own.start);
         let finish = move |record: &mut Integrity| {
             record.forget_earlier_starts(known_start);
             listed.into_iter().for_each(|repair| record.finish(repair, now_ms));

@@ -33,10 +33,12 @@ where
         // The errors can be ignored: on a fork or an old copy, these calls close the gate
         // themselves.
         let _forked = request.fork.map(|fork| gate.record_fork(fork));
-        let _is_old_copy = gate.learn_marks(&request.mark);
+        let _is_old_copy = gate.learn_member_records(&request.mark);
         if gate.phase() != Phase::Trusted {
-            if let Some(floor) = request.floor.filter(|floor| floor.nonce == gate.run.nonce) {
-                self.accept_floor(floor).await?;
+            if let Some(minimum_vote) = request.floor
+                && minimum_vote.nonce == gate.run.nonce
+            {
+                self.accept_minimum_vote(minimum_vote).await?;
             }
             if request.history_lost && gate.set_history_lost() {
                 tracing::error!(
@@ -57,7 +59,7 @@ where
         let state = gate.demanded_repair().is_none().then(|| self.node_state());
         Ok(InspectResponse {
             state,
-            mark: gate.mark_of(request.node_id),
+            mark: gate.member_record(request.node_id),
             fork: gate.fork(),
             history,
             may_discard,
@@ -67,13 +69,13 @@ where
 
     /// Makes Raft save a vote in the term of `minimum_vote`, and only then opens the gate. The node
     /// votes for itself without campaigning, so it can vote for no other candidate in that term.
-    async fn accept_floor(&self, floor: Floor) -> Result<(), PeerError> {
-        let position = floor
+    async fn accept_minimum_vote(&self, minimum_vote: Floor) -> Result<(), PeerError> {
+        let position = minimum_vote
             .position
             .ok_or_else(|| PeerError::Refused("the minimum vote has no position".to_owned()))?;
-        if self.inner.log.term() < floor.term {
+        if self.inner.log.term() < minimum_vote.term {
             let mut own = VoteRequest::new(
-                vote(floor.term, self.inner.settings.node_id, false),
+                vote(minimum_vote.term, self.inner.settings.node_id, false),
                 Some(log_id(u64::MAX, 0)),
             );
             // With this flag, Raft grants the vote even while a leader's lease is running.
@@ -84,10 +86,10 @@ where
                 .await
                 .map_err(|error| PeerError::Stopped(error.to_string()))?;
         }
-        if self.inner.log.term() < floor.term {
+        if self.inner.log.term() < minimum_vote.term {
             return Err(PeerError::Refused("the term of the minimum vote is not saved yet".to_owned()));
         }
-        self.inner.gate.set_floor(wire::log_id_of(&position));
+        self.inner.gate.start_catching_up(wire::log_id_of(&position));
         Ok(())
     }
 
@@ -106,7 +108,8 @@ where
         let last = last.max(applied).as_ref().map(wire::position);
         let terms =
             [log.term(), last.map_or(0, |last| last.term), repair.map_or(0, |repair| repair.term)];
-        let acknowledged = gate.marks().into_iter().map(|mark| mark.entries);
+        let acknowledged = gate.member_records().into_iter().map(|record| record.entries);
+        let committed_here = committed.max(applied).map_or(0, |at| at.index + 1);
         NodeState {
             nonce: gate.run.nonce,
             phase: phase.into(),
@@ -117,8 +120,7 @@ where
                 .map_or(0, |vote| vote.leader_id.term),
             last,
             had_synced: repair.and_then(|repair| repair.synced),
-            committed_entries: acknowledged
-                .fold(committed.max(applied).map_or(0, |at| at.index + 1), u64::max),
+            committed_entries: acknowledged.fold(committed_here, u64::max),
             is_voter: self.voter_sets().iter().any(|voters| voters.contains(&me)),
             leads: self.hears_a_majority(),
             is_rebuilding: gate.is_rebuilding(),

@@ -52,9 +52,9 @@ fn decide<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers>(
         applied: metrics.last_applied.next_index(),
     };
     let policy = Policy::new(&node.settings, node.log_budget, node.low_disks.is_local_low());
-    let floor = node.log.with_sizes(|sizes| policy.catch_up_floor(sizes, ends));
+    let oldest_allowed = node.log.with_sizes(|sizes| policy.oldest_for_catch_up(sizes, ends));
     let matched_end = |node_id| Some(metrics.replication.as_ref()?.get(&node_id)?.next_index());
-    let needed = node.catch_ups.advance(floor, ends.applied, matched_end);
+    let needed = node.catch_ups.advance(oldest_allowed, ends.applied, matched_end);
     node.log.with_sizes(|sizes| {
         (policy.is_snapshot_due(sizes, ends, turn), policy.purge_through(sizes, ends, needed))
     })

@@ -73,7 +73,9 @@ where
         let (leader, term) =
             leadership.current().filter(|(leader, _)| !leadership.is_me(*leader))?;
         let link = self.inner.links.get(leader, &leadership.member(leader)?);
-        link.refuses_connections(heartbeat).await.then_some(())?;
+        if !link.refuses_connections(heartbeat).await {
+            return None;
+        }
         tracing::info!(
             event = "leader_down",
             leader,
@@ -83,14 +85,8 @@ where
         *self.inner.leader_probe.gave_up.lock() = Some((term, TypeConfig::<RT>::now()));
         // End the lease by simulating a leadership transfer. The target is another node, so no
         // election starts here. If the vote has changed meanwhile, the request has no effect.
-        raft.handle_transfer_leader(TransferLeaderRequest::new(
-            vote(term, leader, true),
-            leader,
-            None,
-        ))
-        .await
-        .ok()?
-        .ok()?;
+        let transfer = TransferLeaderRequest::new(vote(term, leader, true), leader, None);
+        raft.handle_transfer_leader(transfer).await.ok()?.ok()?;
 
         // The voters campaign in turn, so that they do not split the vote. A new leader responds
         // only once it has applied its log, so a voter that is behind lets the others go first.

@@ -57,9 +57,9 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore>(
         // A new leader has not had a response from every voter yet.
         let is_new = since.elapsed() <= heard_within;
         let voters = voters(&raft.metrics().borrow_watched(), &disks, heard_within, is_new);
-        let verdict = decide(*raft.node_id(), &voters, may_hand_over);
-        publish_decision(&disks, term, verdict == LowDiskAction::RejectOrders, &voters);
-        let LowDiskAction::TransferLeadershipTo(to) = verdict else { continue };
+        let action = decide(*raft.node_id(), &voters, may_hand_over);
+        publish_decision(&disks, term, action == LowDiskAction::RejectOrders, &voters);
+        let LowDiskAction::TransferLeadershipTo(to) = action else { continue };
         tracing::warn!(
             event = "disk_low_hand_over",
             term,
@@ -79,7 +79,7 @@ fn publish_decision(disks: &LowDiskState, term: u64, refuses: bool, voters: &[Vo
     if !disks.record_decision(term, refuses) {
         return;
     }
-    let of = |pick: fn(&Voter) -> bool| {
+    let ids_where = |pick: fn(&Voter) -> bool| {
         let picked: Vec<String> = voters
             .iter()
             .filter(|voter| pick(voter))
@@ -87,8 +87,8 @@ fn publish_decision(disks: &LowDiskState, term: u64, refuses: bool, voters: &[Vo
             .collect();
         picked.join(",")
     };
-    let low = of(|voter| voter.is_low);
-    let silent = of(|voter| !voter.is_reachable);
+    let low = ids_where(|voter| voter.is_low);
+    let silent = ids_where(|voter| !voter.is_reachable);
     match refuses {
         true => tracing::error!(
             event = "new_orders_refused",

@@ -70,7 +70,8 @@ fn apply(step: Step, mut endpoint: Endpoint, change: &EndpointChange) -> Endpoin
     let progress = &mut endpoint.progress;
     match change {
         EndpointChange::Set { target, .. } => {
-            (endpoint.target, progress.problem) = (target.clone(), None)
+            endpoint.target = target.clone();
+            progress.problem = None;
         }
         EndpointChange::RotateSecret { secret, overlap_ms } => {
             let old = std::mem::replace(&mut endpoint.secret, *secret);

@@ -42,19 +42,19 @@ pub(in crate::commands) fn charge<V: LedgerView>(
         let unpaid = quota.unpaid + u64::from(order.quantity.get());
         Ok(Quota { unpaid, expires_by: quota.expires_by.max(order.expires_at), ..quota })
     };
-    let of_portal = charged(QuotaHolder::Portal(portal))?;
-    let of_account = charged(QuotaHolder::Account(order.account.clone()))?;
-    let own = of_portal.terms();
+    let portal_quota = charged(QuotaHolder::Portal(portal))?;
+    let account_quota = charged(QuotaHolder::Account(order.account.clone()))?;
+    let own = portal_quota.terms();
     let default = view.quota_or_unused(QuotaHolder::Default)?.terms();
     // A limit is the most that may be unpaid, so reaching it is allowed.
     let account_limit =
         own.account.or(default.account).filter(|_| !PortalBug::IgnoreAccountQuota.is_active());
-    Ok(if account_limit.is_some_and(|limit| of_account.unpaid > limit) {
+    Ok(if account_limit.is_some_and(|limit| account_quota.unpaid > limit) {
         Err(Refusal::AccountQuotaExceeded)
-    } else if own.portal.or(default.portal).is_some_and(|limit| of_portal.unpaid > limit) {
+    } else if own.portal.or(default.portal).is_some_and(|limit| portal_quota.unpaid > limit) {
         Err(Refusal::PortalQuotaExceeded)
     } else {
-        Ok([of_portal, of_account])
+        Ok([portal_quota, account_quota])
     })
 }
 

@@ -17,8 +17,8 @@ pub(super) fn begin<V: LedgerView>(
     // Count the stamps that may be on a lost document. A stamp that got a replacement serial still
     // counts, because an earlier lost history may have used its original serial.
     let used = totals.stampings.saturating_sub(totals.recovery.counts.surplus_stamps);
-    let stamps = totals.serials_issued.saturating_sub(used)
-        + series.iter().map(|it| it.recovery.replacements).sum::<u64>();
+    let replacements: u64 = series.iter().map(|series| series.recovery.replacements).sum();
+    let stamps = totals.serials_issued.saturating_sub(used) + replacements;
     let face_value =
         series.iter().map(|series| series.face_value.as_idr()).max().unwrap_or_default();
     let value = Rupiah::from_idr(stamps.saturating_mul(face_value)).min(totals.issued_value());
@@ -68,7 +68,7 @@ pub(super) fn finish<V: LedgerView>(view: &V, step: Step) -> Result<Decision, V:
         return Ok(Decision::replayed(step.place, done()));
     };
     recovery.finished_at = step.now;
-    recovery.void_delay_ms =
-        recovery.void_delay_ms.saturating_add(step.now.0.saturating_sub(open.since.0));
+    let open_for_ms = step.now.0.saturating_sub(open.since.0);
+    recovery.void_delay_ms = recovery.void_delay_ms.saturating_add(open_for_ms);
     Ok(Decision::done(step.place, done(), vec![Change::Totals(totals)]))
 }

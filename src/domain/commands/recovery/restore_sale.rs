@@ -47,20 +47,20 @@ pub(super) fn decide<V: LedgerView>(
         details: &sale.details,
     };
     let found = record_payment::find_recorded(view, step, &report)?;
-    let is_its_issue = |issue: &&Issue| {
+    let is_same_sale = |issue: &&Issue| {
         order.serials() == Some(sale.serials) || issue.paid_by == sale.payment || found.is_some()
     };
-    if let Some(issue) = order.issue().filter(is_its_issue) {
+    if let Some(issue) = order.issue().filter(is_same_sale) {
         return Ok(Decision::replayed(issue.place, done()));
     }
     let price = series.face_value.times(sale.serials.quantity);
-    let claim = claim(view, &series, sale.serials, sale.order)?;
-    let is_priced = sale.amount.minus(sale.details.fee) == price;
+    let serial_use = serial_use(view, &series, sale.serials, sale.order)?;
+    let has_right_price = sale.amount.minus(sale.details.fee) == price;
     let is_of_other_order = found.as_ref().is_some_and(|payment| payment.order != sale.order);
     if !view.totals()?.recovery.has_begun()
-        || !is_priced
+        || !has_right_price
         || is_of_other_order
-        || claim == Claim::Other
+        || serial_use == SerialUse::Other
     {
         return refused(Refusal::ReceiptConflict);
     }
@@ -70,7 +70,7 @@ pub(super) fn decide<V: LedgerView>(
     let is_payable =
         matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. });
     let serials =
-        Some(sale.serials).filter(|_| is_same_order && is_payable && claim == Claim::None);
+        Some(sale.serials).filter(|_| is_same_order && is_payable && serial_use == SerialUse::Free);
     let mut draft = Draft::new(view);
     let mut effects =
         SaleEffects { order: order.id, placed: None, corrected: None, recorded: None };
@@ -83,19 +83,13 @@ pub(super) fn decide<V: LedgerView>(
     let recorded = match found {
         None => record(&mut draft, step, &report, serials, &mut effects)?,
         Some(payment)
-            if is_payable && is_waiting(view, &payment)? && pays(&payment, sale, price) =>
+            if is_payable && is_waiting(view, &payment)? && has_sale_amount(&payment, sale, price) =>
         {
-            let recorded = record_again(
-                &mut draft,
-                step,
-                &payment,
-                payment.amount.minus(price),
-                serials,
-                &mut effects,
-            )?;
+            let fee = payment.amount.minus(price);
+            let recorded = record_again(&mut draft, step, &payment, fee, serials, &mut effects)?;
             // The payment issues nothing only if the order was placed again on other terms. Discard
             // the draft then, so that the refund stays as it is.
-            if recorded.is_ok() && !is_issue(&effects) {
+            if recorded.is_ok() && !has_issued_stamps(&effects) {
                 return Ok(Decision::replayed(payment.recorded, done()));
             }
             recorded
@@ -109,7 +103,7 @@ pub(super) fn decide<V: LedgerView>(
         return refused(refusal);
     }
     let mut totals = draft.view.totals()?;
-    if serials.is_some() && is_issue(&effects) {
+    if serials.is_some() && has_issued_stamps(&effects) {
         let counts = &mut totals.recovery.counts;
         counts.sales_restored += 1;
         counts.unconfirmed_stamps += u64::from(sale.serials.quantity.get());
@@ -130,12 +124,9 @@ pub(super) fn reapply<V: LedgerView>(
     let Some(payment) = find_payment(view, step, name)? else {
         return refused(Refusal::PaymentUnknown);
     };
-    let is_early = view
-        .totals()?
-        .recovery
-        .open
-        .is_some_and(|open| payment.recorded.log_index > open.since_index);
-    if !is_early || payment.outcome != PaymentOutcome::OrderUnknown || !is_waiting(view, &payment)?
+    let open = view.totals()?.recovery.open;
+    let arrived_in_recovery = open.is_some_and(|open| payment.recorded.log_index > open.since_index);
+    if !arrived_in_recovery || payment.outcome != PaymentOutcome::OrderUnknown || !is_waiting(view, &payment)?
     {
         return refused(Refusal::RefundUnknown);
     }
@@ -149,7 +140,7 @@ pub(super) fn reapply<V: LedgerView>(
     if let Err(refusal) = record_again(&mut draft, step, &payment, fee, None, &mut effects)? {
         return refused(refusal);
     }
-    if !is_issue(&effects) {
+    if !has_issued_stamps(&effects) {
         return refused(Refusal::OrderNotIssued);
     }
     let mut totals = draft.view.totals()?;
@@ -178,53 +169,56 @@ fn expired_order(step: Step, sale: &LostSale, account: AccountId, series: &Serie
 
 /// The present use of the serials that a receipt names.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Claim {
-    None,
+pub(super) enum SerialUse {
+    /// No order has any of the serials.
+    Free,
     /// Some of the serials are on documents, but only by stampings of the receipt's own order.
     Own,
+    /// A serial was issued in this history, is on another order's document, or is not in the
+    /// series.
     Other,
 }
 
-pub(super) fn claim<V: LedgerView>(
+pub(super) fn serial_use<V: LedgerView>(
     view: &V,
     series: &Series,
     serials: SerialRange,
     order: OrderId,
-) -> Result<Claim, V::Error> {
-    let mut claim = Claim::None;
+) -> Result<SerialUse, V::Error> {
+    let mut serial_use = SerialUse::Free;
     for number in serials.numbers() {
         let is_unissued = series.is_skipped(number)
             || (series.next_number()..series.end_number()).contains(&number);
         let Some(number) = StampNumber::new(number).ok().filter(|_| is_unissued) else {
-            return Ok(Claim::Other);
+            return Ok(SerialUse::Other);
         };
         match view.holder(series.code, number)? {
-            Some(holder) if holder != order => return Ok(Claim::Other),
-            Some(_) => claim = Claim::Own,
+            Some(holder) if holder != order => return Ok(SerialUse::Other),
+            Some(_) => serial_use = SerialUse::Own,
             None => {}
         }
     }
-    Ok(claim)
+    Ok(serial_use)
 }
 
 /// Whether the payment issued nothing, and none of its money has gone back or is being paid back.
 fn is_waiting<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Error> {
     let is_unapplied = !matches!(payment.outcome, PaymentOutcome::Applied(_));
     let is_untouched = payment.reversals.is_empty() && payment.undone_reversals().next().is_none();
-    let is_here = |it: Refund| {
-        it.settled.is_none() && it.payout.open_attempt().is_none() && it.payout.claim.is_none()
+    let is_unpaid = |refund: Refund| {
+        refund.settled.is_none() && refund.payout.open_attempt().is_none() && refund.payout.claim.is_none()
     };
-    Ok(is_unapplied && is_untouched && view.refund(&payment.name)?.is_some_and(is_here))
+    Ok(is_unapplied && is_untouched && view.refund(&payment.name)?.is_some_and(is_unpaid))
 }
 
 /// Whether the recorded payment has the amount of the sale. A gateway's statement may have left the
 /// fee out of the amount, or included the fee without naming it.
-fn pays(payment: &Payment, sale: &LostSale, price: Rupiah) -> bool {
+fn has_sale_amount(payment: &Payment, sale: &LostSale, price: Rupiah) -> bool {
     payment.amount == sale.amount
         || [payment.amount, payment.amount.minus(payment.fee)].contains(&price)
 }
 
-const fn is_issue(effects: &SaleEffects) -> bool {
+const fn has_issued_stamps(effects: &SaleEffects) -> bool {
     matches!(effects.recorded, Some((.., PaymentOutcome::Applied(_))))
 }
 

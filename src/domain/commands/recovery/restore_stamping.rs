@@ -7,7 +7,7 @@
 
 use stampede_base::planted::{ReadBackBug, RestoreBug};
 
-use super::restore_sale::{Claim, claim};
+use super::restore_sale::{SerialUse, serial_use};
 use super::{Step, done};
 use crate::commands::series_of_order;
 use crate::commands::stamping::record_seal;
@@ -44,7 +44,7 @@ pub(super) fn decide<V: LedgerView>(
         // other order uses its own serials, and could put this serial on a second document.
         is_unconfirmed && view.document(lost.series, lost.number)?.is_none()
     } else {
-        claim(view, &series, SerialRange::one(lost.series, lost.number), order.id)? == Claim::None
+        serial_use(view, &series, SerialRange::one(lost.series, lost.number), order.id)? == SerialUse::Free
     };
     // An earlier release accepted any digest, even one that equals a derived key. So the stamping
     // under this key may be for another document.
@@ -80,7 +80,7 @@ pub(super) fn decide<V: LedgerView>(
             reference,
         }
     };
-    if series.seal_if_reached(lost.number.get()) {
+    if series.retire_if_reached(lost.number.get()) {
         changes.push(Change::Series(series));
     }
     let counts = &mut totals.recovery.counts;

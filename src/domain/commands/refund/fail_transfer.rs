@@ -44,7 +44,7 @@ pub(super) fn decide<V: LedgerView>(
     if let Some(known) = payment.failure(reference) {
         return Ok(Decision::replayed(known.place, outcome(&payment, known.clone())));
     }
-    let mut records = PaidRecords::of(view, payment)?;
+    let mut records = PaidRecords::load(view, payment)?;
     if let Err(refusal) = check(&records, caller, reference) {
         return Ok(Decision::refused(step.place, refusal));
     }

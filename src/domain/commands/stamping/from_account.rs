@@ -28,8 +28,8 @@ pub(in crate::commands) fn decide<V: LedgerView>(
         series,
         number,
     };
-    let earlier =
-        view.account_stamping(account, reference.map_or(document, DocumentRef::index_key))?;
+    let key = reference.map_or(document, DocumentRef::index_key);
+    let earlier = view.account_stamping(account, key)?;
     let earlier = earlier.filter(|_| !RepeatBug::StampFromAccountAgain.is_active());
     if let Some(earlier) = earlier.filter(|earlier| {
         earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active()

@@ -21,7 +21,8 @@ impl Waits {
             return;
         };
         let wait_ms = settled.at.0.saturating_sub(refund.due_at.0);
-        self.counts[REFUND_WAIT_BOUNDS_MS.partition_point(|bound| *bound < wait_ms)] += 1;
+        let bucket = REFUND_WAIT_BOUNDS_MS.partition_point(|bound| *bound < wait_ms);
+        self.counts[bucket] += 1;
         self.sum_ms = self.sum_ms.saturating_add(wait_ms);
     }
 }
