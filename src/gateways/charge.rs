@@ -1,11 +1,12 @@
 //! Recording of a Midtrans transaction that is confirmed as paid, with all that has gone back.
 //!
-//! A payment is named by its `order_id`, and has its transaction as an alias. Another confirmed
-//! transaction of that `order_id` is new money, and is named by its own id.
+//! A payment is named by its `order_id`, and has its transaction's id as an alias. A second
+//! confirmed transaction with that `order_id` is a separate payment, and is named by its
+//! transaction's id.
 //!
-//! The status and the ledger are not read at one instant. So a status undoes a reversal only if
-//! the payment was the same before and after it was fetched, and if the reversal is older than the
-//! time by which a status may lag.
+//! Midtrans' status and the ledger are not read at the same instant. So a status undoes a recorded
+//! reversal only under two conditions. The ledger's payment must be unchanged from before the
+//! status was fetched, and the reversal must be older than the time by which a status may lag.
 
 use std::time::Duration;
 
@@ -30,10 +31,11 @@ use crate::limits::MIDTRANS_DECISIONS_MAX;
 
 /// The place of a confirmed transaction in the ledger.
 enum Target {
-    /// It is to be recorded under the first name, after which the second names it alone.
+    /// The transaction is not recorded yet. The first name is the name to record it under. The
+    /// second is for later commands, and uses the transaction's own id if possible.
     New(PaymentName, PaymentName),
     Recorded(Recorded),
-    /// Its `order_id` is recorded, and the ledger cannot tell for which transaction.
+    /// The ledger has a payment with this `order_id`, but cannot tell which transaction paid it.
     Uncertain(Recorded),
 }
 
@@ -41,7 +43,8 @@ enum Decided {
     Done(WebhookResponse),
     /// Another transaction may have taken the name.
     Raced,
-    /// The status is at odds with this record, and may be older.
+    /// The status contradicts this recorded payment. The status may be the older of the two, so it
+    /// must be fetched again.
     Contradicts(Box<Payment>),
 }
 
@@ -59,7 +62,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         mut confirmed: Confirmed,
         deadline: &mut Deadline,
     ) -> Handled {
-        let subject = Subject::of(notification)
+        let subject = Subject::from_notification(notification)
             .filter(|_| confirmed.returned.is_none() || self.has_level_one());
         let Some(subject) = subject else { return Ok(reversed(words)) };
         let mut has_raced = false;
@@ -98,7 +101,8 @@ impl<N: LedgerNode> WebhookServer<N> {
                 Decided::Contradicts(payment) => {
                     match self.current_status(notification, deadline).await? {
                         Some(ChargeStatus::Paid(current)) => {
-                            (seen, confirmed) = (Some(payment), current)
+                            seen = Some(payment);
+                            confirmed = current;
                         }
                         _ => break,
                     }
@@ -130,12 +134,9 @@ impl<N: LedgerNode> WebhookServer<N> {
             }
             Ok(found)
         };
-        Ok(self
-            .handler
-            .read(Consistency::Linearizable, deadline.left(), look_up)
-            .await
-            .map_err(unavailable)?
-            .1)
+        let read = self.handler.read(Consistency::Linearizable, deadline.left(), look_up).await;
+        let (_, found) = read.map_err(unavailable)?;
+        Ok(found)
     }
 
     async fn locate(
@@ -162,7 +163,8 @@ impl<N: LedgerNode> WebhookServer<N> {
                 "{why}: check the transaction at Midtrans, and record it under its own id"
             ))
         };
-        // The holder of one signed notification could name any other buyer's transaction.
+        // The transaction's id is not signed. An attacker with one signed notification could
+        // replace it by the id of another buyer's transaction.
         let not_linked = "this order_id has another transaction, and GET Status does not show the \
                           order of this one";
         if confirmed.is_sole_link && confirmed.has_twin {
@@ -183,7 +185,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         if confirmed.is_sole_link {
             return Err(unproven(not_linked));
         }
-        // A caller of `RecordPayment` may have given the payment any alias.
+        // An alias does not prove a first transaction, because a caller of `RecordPayment` can set
+        // any alias. So ask Midtrans whether it knows one of them.
         let has_money = first.payment.reversed_at_gateway() < first.payment.amount;
         if has_money && !self.is_any_a_transaction(subject.charge, others, deadline).await? {
             return Ok(Target::Uncertain(first));
@@ -195,7 +198,7 @@ impl<N: LedgerNode> WebhookServer<N> {
                 return Err(unproven(why));
             }
         }
-        // An older node would take its refund for one of the first.
+        // Below level 2, a node would record a refund of the second transaction against the first.
         if !self.has_level_two() {
             return Err(unproven("a second transaction of one order_id needs feature level 2"));
         }
@@ -221,8 +224,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(false)
     }
 
-    /// Whether Midtrans has cancelled or denied the transaction of a SNAP notification that came
-    /// late. The status check need not find it, because the notification proves the rest.
+    /// Whether Midtrans has cancelled or denied a transaction since it sent a SNAP notification of
+    /// its payment. If GET Status does not find the transaction, the signed notification is
+    /// believed.
     async fn has_ended(
         &self,
         charge: &Charge,
@@ -250,13 +254,9 @@ impl<N: LedgerNode> WebhookServer<N> {
             .flat_map(|payment| &payment.reversals)
             .filter(|it| failed.contains(&it.reference));
         let sum = undone.fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount));
-        (
-            failed
-                .into_iter()
-                .map(|reference| RefundStep::FailTransfer { reference }.into_command(books.address.clone()))
-                .collect(),
-            sum,
-        )
+        let steps = failed.into_iter().map(|reference| RefundStep::FailTransfer { reference });
+        let commands = steps.map(|step| step.into_command(books.address.clone())).collect();
+        (commands, sum)
     }
 
     /// Records a payment and its reversals in one log entry, so that returned money never has
@@ -271,7 +271,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         deadline: &Deadline,
     ) -> Result<Decided, WebhookResponse> {
         let gross = confirmed.amount;
-        // The status check stops a late notification, and the order stays payable.
+        // Do not record a payment that has already gone back in full. The order then stays payable,
+        // and the status check stops any late notification of the payment.
         if !subject.charge.is_snap()
             && confirmed
                 .returned
@@ -285,7 +286,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         let mut commands = vec![
             self.payment_command(subject, name.clone(), gross, Some(confirmed), deadline).await?,
         ];
-        commands.extend(self.failures(subject.charge, &books).0);
+        let (failures, _) = self.failures(subject.charge, &books);
+        commands.extend(failures);
         if let Some(returned) = &confirmed.returned {
             commands.extend(self.reversals(returned, &books, false)?);
         }
@@ -294,7 +296,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(if is_taken && !has_raced { Decided::Raced } else { Decided::Done(response) })
     }
 
-    /// Undoes what a current status no longer shows, and records what it adds.
+    /// Updates a recorded payment from the current status: undoes the reversals that the status no
+    /// longer shows, and records the new reversals.
     async fn update(
         &self,
         words: &str,
@@ -307,7 +310,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         let payment = &recorded.payment;
         let gross = confirmed.amount;
         let returned = confirmed.returned.as_ref();
-        // A notification of more than the status shows may be the newer of the two.
+        // If the notification reports more returned money than the status, the status may be out of
+        // date.
         let is_behind = sum(subject.charge.returned.as_ref(), gross) > sum(returned, gross);
         let is_current = !subject.charge.is_snap() && !is_behind;
         if !is_current || !self.has_level_two() || payment.order != subject.order {
@@ -316,7 +320,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             return Ok(Decided::Done(response));
         }
         let books = recorded.books(gross);
-        let gone = Gone::of(payment, returned, gross);
+        let gone = Gone::find(payment, returned, gross);
         let renewed = returned.and_then(|returned| returned.renewed_reference(&books));
         let is_renewed = renewed.is_some_and(|reference| !payment.has_reversal(&reference));
         let contradicts = !gone.steps.is_empty() || gone.unexplained > Rupiah::ZERO || is_renewed;
@@ -352,7 +356,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Duration::from_millis(age_ms) < self.status_lag
     }
 
-    /// Records what a status states, and undoes nothing that it merely lacks.
+    /// Records what a possibly outdated status states. A reversal is not undone just because this
+    /// status lacks it.
     async fn record_stated(
         &self,
         words: &str,
@@ -383,7 +388,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(response)
     }
 
-    /// Reports a recorded payment again, or its reversals, after the given commands.
+    /// Submits `commands`, followed by the confirmed reversals. If there are no reversals, it
+    /// submits the recorded payment again instead.
     async fn repeat(
         &self,
         words: &str,
@@ -413,7 +419,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(self.submit_for(subject, commands, deadline).await.naming(payment.name.clone()))
     }
 
-    /// A clerk's wrong entry must be corrected first, which a reversal would rule out.
+    /// Checks that the recorded payment has the charge's order and amount. A clerk's wrong entry
+    /// must be corrected before a reversal is recorded, because it cannot be corrected afterwards.
     pub(super) fn check_same_charge(
         &self,
         words: &str,
@@ -430,7 +437,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         Err(WebhookResponse::new(Outcome::Conflict, Some(why)))
     }
 
-    /// Below level 2 nothing can be held or undone, and older nodes know only the totals.
+    /// Returns the commands that record returned money. Below feature level 2, that is a single
+    /// reversal of the running total, because the ledger can neither hold nor undo a refund at
+    /// those levels.
     pub(super) fn reversals(
         &self,
         returned: &Returned,

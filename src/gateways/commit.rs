@@ -1,4 +1,4 @@
-//! Submission of a notification's commands, and the response that the ledger's replies make.
+//! Submission of a notification's commands, and conversion of the ledger's replies into a response.
 
 use stampede_base::planted::Bug;
 use stampede_consensus::admission::PriorityClass;
@@ -67,8 +67,8 @@ impl<N: LedgerNode> WebhookServer<N> {
             .await
     }
 
-    /// Like [`Self::record`], for commands that may be about another gateway's payment. No gateway
-    /// has that right, so the node gives those itself.
+    /// Like [`Self::record`], for commands that may be about another gateway's payment. A gateway
+    /// has no right to change such a payment, so the node submits those commands in its own name.
     pub(super) async fn record_from(
         &self,
         source: Source,
@@ -109,7 +109,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         ))
     }
 
-    /// Marks a command as coming from a signed notice, once the log has room for that.
+    /// Attributes a command to the gateway that signed the notification. The log stores callers
+    /// only from feature level 1 on.
     fn signed(&self, command: Command) -> Command {
         let role = if self.handler.drill().is_some() { Role::Drill } else { Role::Gateway };
         match payment_of(&command)
@@ -120,7 +121,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         }
     }
 
-    /// Responds with the first refusal, else with the last result that is new, else with the last.
+    /// Commits the commands, and builds the response from one reply. It prefers the first refusal,
+    /// then the last reply that is not a replay, and then the last reply.
     pub(super) async fn commit(
         &self,
         commands: Vec<Command>,
@@ -161,14 +163,15 @@ fn respond(reply: &Reply, term: u64) -> Option<WebhookResponse> {
             }
         },
         domain::Outcome::Refused(refusal) => {
-            let receipt = wire::receipt(reply.place, reply.replayed, term);
-            // These say nothing against the notification, so the gateway must send it again.
+            let commit_info = wire::receipt(reply.place, reply.replayed, term);
+            // These refusals are caused by the cluster's state rather than by the notification, so
+            // the gateway must send it again.
             let is_not_now = matches!(
                 refusal,
                 Refusal::TrafficHeld | Refusal::LeaseExhausted | Refusal::Rehearsal
             );
             let outcome = if is_not_now { Outcome::Unavailable } else { Outcome::Conflict };
-            WebhookResponse::from_failure(outcome, Failure::refused(*refusal, Some(receipt)))
+            WebhookResponse::from_failure(outcome, Failure::refused(*refusal, Some(commit_info)))
         }
         domain::Outcome::SeriesOpened
         | domain::Outcome::OrderPlaced { .. }

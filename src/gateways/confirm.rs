@@ -17,7 +17,7 @@ use super::subject::{Recorded, Subject};
 use super::{Notification, Outcome, ReportedStatus};
 use crate::limits::{SESSION_FEE_IDR_MAX, SESSION_FEE_PERCENT_MAX};
 
-/// The response. An error is one that ends the handling early.
+/// The response to a notification. `Err` is also a response, which lets `?` end the handling early.
 pub(crate) type Handled = Result<WebhookResponse, WebhookResponse>;
 
 impl<N: LedgerNode> WebhookServer<N> {
@@ -45,7 +45,8 @@ impl<N: LedgerNode> WebhookServer<N> {
                 .flatten()
                 .find_map(|name| view.payment(name).transpose())
                 .transpose()?;
-            // A restore may have lost the order. The payment then waits until it is placed again.
+            // During a recovery, treat the order as existing, because the restore may have lost it.
+            // The payment then waits until the order is placed again.
             Ok((recorded, view.order(ours)?.is_some() || view.totals()?.recovery.open.is_some()))
         };
         let (_, (recorded, exists)) = self
@@ -92,7 +93,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         let status = self.get_status(charge, deadline).await?;
         let is_sole_link =
             matches!(status, Some(ChargeStatus::Paid(Confirmed { is_sole_link: true, .. })));
-        // Without aliases, nothing would keep that transaction from confirming a second payment.
+        // Below level 1 the ledger has no aliases, so it could not keep the same transaction from
+        // confirming a second payment.
         if is_sole_link && !self.has_level_one() {
             return Ok(Some(ChargeStatus::NotFound));
         }
@@ -112,8 +114,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         status.map(Some).map_err(not_now)
     }
 
-    /// Leaves a new payment of a reusable code to an operator if a caller of `RecordPayment` has
-    /// named a payment of its order by the code's request. The two may be the same money.
+    /// Checks a new payment of a reusable payment code. A caller of `RecordPayment` may have
+    /// recorded a payment for the same order under the id of the code's payment request. The two
+    /// may be the same money, so an operator has to decide.
     pub(super) async fn check_shared_request(
         &self,
         notification: &Notification,
@@ -133,7 +136,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(())
     }
 
-    /// Returns an order's price. It never changes, so this node's own state will do if it has the
+    /// Returns an order's price. A price never changes, so a stale read is enough if it finds the
     /// order.
     async fn price_of(
         &self,
@@ -172,8 +175,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(Command::record_payment(payment, order, amount, details))
     }
 
-    /// Takes what the capture of a Xendit session pays above the price as the session's fee. More
-    /// than a fee is left to the session's own notification, which lists its items.
+    /// Infers the fee of a Xendit session from its capture, as the amount paid above the price. If
+    /// that amount is too large for a fee, the payment is left to the session's own notification,
+    /// which lists the items.
     pub(super) async fn infer_fee(
         &self,
         notification: &mut Notification,
@@ -214,7 +218,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         deadline: &mut Deadline,
     ) -> Handled {
         let (Some(subject), Command::RecordPayment { amount, .. }) =
-            (Subject::of(notification), &command)
+            (Subject::from_notification(notification), &command)
         else {
             let command =
                 self.with_details(command, notification.details.clone(), deadline).await?;
@@ -245,7 +249,8 @@ impl<N: LedgerNode> WebhookServer<N> {
             Err(failed) if unconfirmed.outcome != Outcome::Unavailable => return Err(failed),
             found => found.ok().flatten().map(|recorded| recorded.payment),
         };
-        // Only the status could show that a reversal is gone.
+        // Without a confirming status, only a plain replay is safe. If the payment has a reversal,
+        // only the status could show whether that reversal was undone.
         let Some(payment) = found
             .filter(|payment| payment.reversals.is_empty() && subject.doubt(payment).is_none())
         else {
@@ -273,10 +278,14 @@ impl<N: LedgerNode> WebhookServer<N> {
             .find_notified(subject, deadline)
             .await?
             .and_then(|recorded| subject.doubt(&recorded.payment));
-        Ok(doubt.into_iter().fold(response, WebhookResponse::needing_review))
+        Ok(match doubt {
+            Some(why) => response.needing_review(why),
+            None => response,
+        })
     }
 
-    /// Returns the payment of the order that a notification's unsigned ids name.
+    /// Returns the recorded payment that a notification names. The unsigned transaction id is used
+    /// only if it leads to a payment of the notified order.
     pub(super) async fn find_notified(
         &self,
         subject: Subject<'_>,
@@ -287,7 +296,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(by_transaction.filter(|recorded| recorded.payment.order == subject.order).or(by_name))
     }
 
-    /// Returns the payment that the first known one of `names` means.
+    /// Looks up each of `names` in turn, and returns the first payment that it finds.
     pub(super) async fn find_payment(
         &self,
         names: &[PaymentName],
@@ -297,12 +306,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         let look_up = move |view: &N::View| {
             names.iter().find_map(|name| payment_ids::find(view, name).transpose()).transpose()
         };
-        Ok(self
-            .handler
-            .read(Consistency::Linearizable, deadline.left(), look_up)
-            .await
-            .map_err(unavailable)?
-            .1)
+        let read = self.handler.read(Consistency::Linearizable, deadline.left(), look_up).await;
+        let (_, payment) = read.map_err(unavailable)?;
+        Ok(payment)
     }
 }
 

@@ -131,7 +131,8 @@ mod tests {
 
     #[tokio::test]
     async fn client_that_never_reads_does_not_block_others() {
-        // With the last permit, the connection would be closed after its first response.
+        // Allow two connections. A connection that takes the last permit is closed after its first
+        // response.
         let port = port(ConnectionLimits { response_timeout: SHORT, ..bounds(2) }).await;
         let mut deaf = connection(&port, "");
         let many = "GET / HTTP/1.1\r\nhost: node\r\n\r\n".repeat(1_000);

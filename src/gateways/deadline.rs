@@ -1,4 +1,4 @@
-//! Time budget of one notification, and whether a part of it has taken effect by now.
+//! Time budget of one notification. It also tracks whether the notification has changed the ledger.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -34,7 +34,8 @@ impl Deadline {
         self.at.saturating_duration_since(Instant::now())
     }
 
-    /// Runs a call to a gateway, which must end by the instant that it is given.
+    /// Runs a call to a gateway on the gateway's time budget. `call` receives the instant by which
+    /// it must end.
     pub(super) async fn at_gateway<F: Future>(
         &mut self,
         call: impl FnOnce(Instant) -> F,

@@ -50,8 +50,9 @@ impl ForeignIds {
         }
     }
 
-    /// Returns whether `order` may be a derived id. No order can be placed under one: once a
-    /// payment is recorded, the id is readable in the ledger, and the same payer may pay again.
+    /// Returns whether `order` may be a derived id. No order can be placed under such an id.
+    /// Otherwise an attacker could read the id from a recorded payment, place an order under it,
+    /// and get stamps when the same payer pays again.
     #[must_use]
     pub fn may_include(order: OrderId) -> bool {
         is_reserved_order_id(order)

@@ -251,7 +251,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         };
         let (Ok(response) | Err(response)) = self.process(&mut received, key, &mut deadline).await;
         let response = if deadline.has_written() { response.after_write() } else { response };
-        self.counted(source, response.of_notification(received.notification))
+        self.counted(source, response.about_notification(received.notification))
     }
 
     fn not_configured(&self, source: Source, key: &str) -> WebhookResponse {

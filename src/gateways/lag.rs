@@ -2,8 +2,10 @@
 //!
 //! The status decides what is recorded, but it may be minutes behind, and Midtrans never resends a
 //! notification that was acknowledged. So the node records what the status shows, and refuses a
-//! notification that states more. The refusal is a 422, which raises an alert, because the status
-//! may never agree. It is a 503 if nothing is lost when Midtrans gives up.
+//! notification that states more.
+//!
+//! The refusal is normally a 422, which raises an alert, because the status may never agree. It is
+//! a 503 in the cases where nothing is lost if Midtrans stops resending.
 
 use stampede_domain::refund::key::attempt_of_key;
 use stampede_transport::ledger_node::LedgerNode;
@@ -31,7 +33,8 @@ fn lacks_transaction(charge: &Charge, shown: &Confirmed) -> bool {
 }
 
 impl<N: LedgerNode> WebhookServer<N> {
-    /// Records what the status shows, and acknowledges the notification unless it states more.
+    /// Records what the status shows. Acknowledges the notification, unless the notification states
+    /// more than the status.
     pub(super) async fn follow_and_check_lag(
         &self,
         words: &str,
@@ -53,7 +56,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         shown: &Confirmed,
         deadline: &Deadline,
     ) -> Result<(), WebhookResponse> {
-        let subject = Subject::of(notification).filter(|subject| !subject.charge.is_snap());
+        let subject = Subject::from_notification(notification).filter(|subject| !subject.charge.is_snap());
         let Some(subject) = subject else { return Ok(()) };
         let charge = subject.charge;
         let is_paid = subject.is_notified_as_paid();
@@ -90,7 +93,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         if missing.is_empty() {
             return Ok(());
         }
-        // The leader polls the refunds that it has asked for.
+        // The leader polls the refunds that it requested, so losing their notification needs no
+        // alert.
         let are_polled =
             missing.iter().all(|key| attempt_of_key(&payment.name, key.as_str()).is_some());
         Err(if are_polled { not_now(why) } else { unknown(why) })

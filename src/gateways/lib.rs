@@ -59,19 +59,22 @@ pub struct Notification {
     pub extends: Option<OrderId>,
     /// The fee and the further ids of a paid notification, as it states them.
     pub details: PaymentDetails,
-    /// Set if it is [`ReportedStatus::Reversed`] and says enough to be recorded.
+    /// Set if `told` is [`ReportedStatus::Reversed`], and the notification has enough details to
+    /// record the reversal.
     pub reversal: Option<ReportedReversal>,
 }
 
-/// A notification, with what only the webhook port reads of it.
+/// A notification, with the further details that only the webhook port needs.
 #[derive(Debug)]
 pub(crate) struct Received {
     pub(crate) notification: Notification,
     /// Set if it is about a dispute, a failed refund or a payout.
     transfer: Option<xendit::transfers::Transfer>,
-    /// It is the capture of a session, which lists no fee.
+    /// Whether this is the capture of a Xendit session. Its amount may include a fee that it does
+    /// not list.
     may_hide_fee: bool,
-    /// The payment request of a reusable code. Many payments share it, so it is no alias.
+    /// The payment request of a reusable code. Many payments share the request, so its id cannot be
+    /// an alias.
     shared_request: Option<PaymentName>,
 }
 
@@ -84,7 +87,7 @@ impl From<Notification> for Received {
 /// A refund or chargeback that a gateway reported.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportedReversal {
-    /// The ids by which it may name its payment, the most specific first.
+    /// The ids that may name the reversed payment, the most specific first.
     pub names: Vec<PaymentName>,
     pub reference: SettlementReference,
     pub kind: ReversalKind,
@@ -97,7 +100,8 @@ pub struct ReportedReversal {
 pub struct NotificationIds {
     pub payment: Option<PaymentName>,
     pub order: Option<OrderId>,
-    /// The gateway's own id, if it is neither of the above. Its dashboard finds the payment by it.
+    /// The gateway's id of the transaction, if it differs from the ids above. An operator can
+    /// search for it in the gateway's dashboard.
     pub transaction: Option<uuid::Uuid>,
 }
 
@@ -198,11 +202,11 @@ pub struct Gateways {
 
 /// How the notifications of Midtrans are checked.
 pub struct MidtransSettings {
-    /// Asked before anything is recorded.
+    /// The client for GET Status. If it is set, Midtrans is asked before anything is recorded.
     pub status: Option<StatusClient>,
     /// The largest fee that is taken from a notification's unsigned fields.
     pub unconfirmed_fee_max: Rupiah,
-    /// Needs `status`.
+    /// Polling of unpaid orders that are about to expire. It works only if `status` is set.
     pub polling: Option<Polling>,
 }
 
@@ -225,7 +229,7 @@ pub enum Outcome {
     Conflict,
     Unavailable,
     NotConfigured,
-    /// Its response says `reversed`, but it needs no operator.
+    /// A reversal was recorded. The response says `reversed`, but no operator has to review it.
     ReversalRecorded,
 }
 

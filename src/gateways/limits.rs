@@ -2,14 +2,16 @@
 
 use std::time::Duration;
 
-/// Time by which Midtrans' status may be behind, on a port that has no node's configuration.
-/// Midtrans states no bound, and resends a notification for about two hours.
+/// Time by which Midtrans' status may lag, for a webhook port that is served without a node's
+/// configuration. Midtrans states no bound, and resends a notification for about two hours.
 pub(crate) const MIDTRANS_STATUS_LAG_DEFAULT: Duration = Duration::from_secs(10 * 60);
-/// Decisions about one Midtrans notification: one that loses a race for the payment's name, one
-/// that finds the status at odds with the ledger, and one that has seen both again.
+/// Tries to decide what one Midtrans notification means. The first may lose a race for the
+/// payment's name, and the second may find that the status contradicts the ledger. The third has
+/// read the status and the ledger again.
 pub(crate) const MIDTRANS_DECISIONS_MAX: usize = 3;
-/// The capture of a Xendit session lists no fee. What it pays above the price counts as one up to
-/// this sum plus [`SESSION_FEE_PERCENT_MAX`] of the price, which covers transfers and cards.
+/// The fixed part of the largest fee that is inferred from the capture of a Xendit session, which
+/// lists no fee. The largest fee is this sum plus [`SESSION_FEE_PERCENT_MAX`] of the price, which
+/// covers the fees of bank transfers and cards.
 pub(crate) const SESSION_FEE_IDR_MAX: u64 = 7_500;
 /// See [`SESSION_FEE_IDR_MAX`]. Cards cost about 3%, plus tax.
 pub(crate) const SESSION_FEE_PERCENT_MAX: u64 = 5;
@@ -25,7 +27,7 @@ pub const WEBHOOK_MESSAGE_CHARS_MAX: usize = 300;
 /// Gateways are promised two seconds.
 pub const WEBHOOK_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Timeout of Midtrans' GET Status call, which adds to the response time. Midtrans waits 15 seconds
-/// for a response, and a graceful shutdown 7.5.
+/// for a response, and a graceful shutdown waits 7.5 seconds.
 pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an idle connection to Midtrans is kept. Reuse saves a TLS handshake, but a firewall may
 /// silently drop a connection that is idle for minutes.

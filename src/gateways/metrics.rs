@@ -18,7 +18,7 @@ pub struct WebhookMetrics {
     /// Orders about which Midtrans was asked before their expiry, by what it said.
     pub polled_paid: Counter,
     pub polled_unpaid: Counter,
-    /// Such questions that got no answer, or whose payment could not be recorded.
+    /// Polls that got no answer, or whose payment could not be recorded.
     pub polls_failed: Counter,
 }
 

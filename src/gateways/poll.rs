@@ -1,8 +1,9 @@
 //! Status requests to Midtrans about unpaid orders that are about to expire, so that a payment
 //! whose notification was lost still issues its stamps.
 //!
-//! Only the leader asks, once for each order, soonest expiry first. Orders that the rate does not
-//! reach expire as usual, and reconciliation finds their payments.
+//! Only the leader polls. It asks once for each order, starting with the order that expires first.
+//! If the rate limit leaves an order out, the order expires as usual, and reconciliation finds its
+//! payment.
 
 use std::collections::BTreeSet;
 use std::num::NonZero;
@@ -28,13 +29,14 @@ pub struct Polling {
     pub is_leader: Box<dyn Fn() -> bool + Send + Sync>,
 }
 
-/// An order with a short payment window is asked about in the last quarter of it.
+/// Whether the order is in the last quarter of its payment window. This keeps an order with a short
+/// window from being polled too early.
 fn is_due(order: &Order, now: LedgerTime) -> bool {
     order.expires_at.0.saturating_sub(now.0) <= (order.expires_at.0 - order.placed_at.0) / 4
 }
 
 impl<N: LedgerNode> WebhookServer<N> {
-    /// Never returns.
+    /// Polls Midtrans whenever this node leads and polling is configured. Never returns.
     pub async fn poll(&self) {
         let Some((polling, client)) =
             self.midtrans.polling.as_ref().zip(self.midtrans.status.as_ref())
@@ -73,7 +75,7 @@ impl<N: LedgerNode> WebhookServer<N> {
     async fn ask(&self, client: &StatusClient, order: OrderId) -> Option<OrderId> {
         let secrets = self.secrets.load_full();
         let deadline = Instant::now() + MIDTRANS_STATUS_TIMEOUT;
-        let charge = Charge::of_order(order);
+        let charge = Charge::for_order(order);
         let confirmed = match client.query(&charge, &secrets.midtrans, deadline).await {
             Ok(ChargeStatus::Paid(confirmed)) if confirmed.returned.is_none() => confirmed,
             Ok(_) => {

@@ -156,7 +156,8 @@ impl WebhookResponse {
         Self { about: self.about, extra: self.extra, ..Self::new(self.outcome, Some(message)) }
     }
 
-    /// Raises the alert about unrecorded notifications, unless it is refused or resent anyway.
+    /// Flags the response for review, which raises the alert about unrecorded notifications. A
+    /// conflict or an unavailable outcome stays as it is, because the gateway resends those.
     pub(super) fn needing_review(self, why: &str) -> Self {
         if matches!(self.outcome, Outcome::Conflict | Outcome::Unavailable) {
             return self;
@@ -180,7 +181,7 @@ impl WebhookResponse {
         self
     }
 
-    pub(super) fn of_payment(mut self, payment: &Payment) -> Self {
+    pub(super) fn about_payment(mut self, payment: &Payment) -> Self {
         self.about.order = Some(payment.order);
         self.naming(payment.name.clone())
     }
@@ -193,8 +194,8 @@ impl WebhookResponse {
         Self { about: About { payment, order, transaction }, ..self }
     }
 
-    /// Like [`Self::about`], also with a transaction's id that is not a UUID.
-    pub(super) fn of_notification(self, notification: Notification) -> Self {
+    /// Like [`Self::about`], but also adds a transaction id that is not a UUID.
+    pub(super) fn about_notification(self, notification: Notification) -> Self {
         let mut response = self.about(notification.about);
         if let Some(id) = notification.charge.as_ref().and_then(Charge::loggable_transaction) {
             response.about.transaction = Some(id.as_str().into());
@@ -202,7 +203,7 @@ impl WebhookResponse {
         response
     }
 
-    /// Whether the gateway takes it as final, and does not resend the notification.
+    /// Whether the gateway takes this response as final, and does not resend the notification.
     pub(super) fn is_acknowledged(&self) -> bool {
         status_of(self.outcome).is_success()
     }

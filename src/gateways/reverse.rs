@@ -1,8 +1,8 @@
 //! Notifications that money went back to the buyer.
 //!
-//! A reversal voids stamps for good, so it is recorded only if it is certain. Midtrans' status, if
-//! it is configured, decides over the notification. A cancelled or denied charge may be an earlier
-//! attempt of a paid one, so without that status it is left to an operator.
+//! A reversal voids stamps permanently, so it is recorded only if it is certain. If GET Status is
+//! configured, Midtrans' status overrides the notification. A cancellation or denial may concern an
+//! earlier attempt of a paid charge, so without GET Status an operator has to decide.
 
 use stampede_domain::{Command, PaymentName};
 use stampede_transport::ledger_node::LedgerNode;
@@ -59,8 +59,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         }
     }
 
-    /// Handles a charge that has ended. It is a reversal if the ledger has it, unless the gateway
-    /// says that it is paid: then only an earlier attempt has ended.
+    /// Handles a charge that has ended. If the ledger has its payment, the end is a reversal. But
+    /// if the gateway says that the charge is paid, only an earlier attempt has ended.
     pub(super) async fn handle_ended(
         &self,
         words: &str,
@@ -70,9 +70,10 @@ impl<N: LedgerNode> WebhookServer<N> {
         let Some(name) = &notification.about.payment else {
             return Err(unknown(format!("{words} does not identify a payment")));
         };
-        let is_recorded = match Subject::of(notification) {
+        let is_recorded = match Subject::from_notification(notification) {
             Some(subject) => self.find_notified(subject, deadline).await?.is_some(),
-            // Only its own name counts: a failed attempt may share an alias with the one that paid.
+            // Match only the payment's name, because a failed attempt may share an alias with the
+            // attempt that paid.
             None => self
                 .find_payment(std::slice::from_ref(name), deadline)
                 .await?
@@ -99,7 +100,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         status: ChargeStatus,
         deadline: &Deadline,
     ) -> Handled {
-        let Some(subject) = Subject::of(notification) else { return Ok(reversed(words)) };
+        let Some(subject) = Subject::from_notification(notification) else { return Ok(reversed(words)) };
         let charge = subject.charge;
         let is_superseded = matches!(status, ChargeStatus::Superseded(_));
         let transaction = match status {
@@ -144,7 +145,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         notification: &Notification,
         deadline: &Deadline,
     ) -> Handled {
-        let stated = Subject::of(notification)
+        let stated = Subject::from_notification(notification)
             .and_then(|it| Some((it, it.charge.amount?, it.charge.returned.as_ref()?)));
         let Some((subject, gross, returned)) = stated else { return Ok(reversed(words)) };
         let commands = if let Some(recorded) = self.find_notified(subject, deadline).await? {

@@ -11,13 +11,13 @@ use super::{Notification, ReportedStatus};
 pub(super) struct Subject<'a> {
     pub(super) notification: &'a Notification,
     pub(super) charge: &'a Charge,
-    /// The name that its `order_id` gives it.
+    /// The payment name that is derived from the charge's `order_id`.
     pub(super) name: &'a PaymentName,
     pub(super) order: OrderId,
 }
 
 impl<'a> Subject<'a> {
-    pub(super) fn of(notification: &'a Notification) -> Option<Self> {
+    pub(super) fn from_notification(notification: &'a Notification) -> Option<Self> {
         let charge = notification.charge.as_ref()?;
         let about = &notification.about;
         Some(Self { notification, charge, name: about.payment.as_ref()?, order: about.order? })
@@ -36,7 +36,8 @@ impl<'a> Subject<'a> {
             .collect()
     }
 
-    /// Returns why a paid notification that nothing current confirms may not be about `payment`.
+    /// Returns a reason to doubt that a notification of payment only repeats `payment`. It is used
+    /// when no current status confirms the notification.
     pub(super) fn doubt(self, payment: &Payment) -> Option<&'static str> {
         let known = self.transactions(payment);
         let notified = self.charge.transaction.as_ref();
@@ -49,7 +50,8 @@ impl<'a> Subject<'a> {
             return Some("notified as paid by another transaction than the recorded one");
         }
         let is_late = |reversal: &Reversal| {
-            // A refund that came first was recorded together with the payment that is now notified.
+            // If the refund's notification arrived first, the refund and the payment were recorded
+            // in one log entry. The payment's notification is then merely late.
             reversal.place.log_index == payment.recorded.log_index
                 || (is_same && reversal.kind == ReversalKind::Refund)
         };

@@ -36,8 +36,8 @@ fn reversals(payment: &Payment, kind: ReversalKind) -> impl Iterator<Item = &Rev
     payment.gateway_reversals().filter(move |reversal| reversal.kind == kind)
 }
 
-/// Returns whether two references are ids of one API, which puts its own prefix before a UUID.
-/// Returns `None` unless both have that form.
+/// Returns whether two references come from the same Xendit API. Each API puts its own prefix
+/// before a UUID. Returns `None` unless both references have that form.
 fn are_of_one_api(first: &SettlementReference, second: &SettlementReference) -> Option<bool> {
     fn prefix(id: &str) -> Option<&str> {
         let (prefix, uuid) = id.split_at_checked(id.len().checked_sub(UUID_CHARS)?)?;
@@ -59,8 +59,9 @@ fn same_refund<'a>(payment: &'a Payment, refund: &ReportedReversal) -> Option<&'
     })
 }
 
-/// Returns a reversal that may be the won dispute, or the failed refund, under another reference.
-fn left_standing<'a>(
+/// Returns a recorded reversal that this won dispute or failed refund should perhaps have undone,
+/// but that has a different reference.
+fn reversal_not_undone<'a>(
     payment: &'a Payment,
     transfer: &Transfer,
     is_settled: bool,
@@ -68,7 +69,8 @@ fn left_standing<'a>(
     let reference = &transfer.reference;
     let mut recorded = payment.reversals.iter().chain(payment.undone_reversals());
     let has_own_reversal = recorded.any(|reversal| reversal.reference == *reference);
-    // The leader compares its own refunds with Xendit's list, but only until one is paid.
+    // The leader compares the refunds that it requested with Xendit's list, so they need no review.
+    // It stops comparing once the refund is settled.
     let is_attempt = attempt_of_key(&payment.name, &transfer.merchant_id).is_some();
     let is_compared = is_attempt && (!is_settled || payment.failure(reference).is_some());
     match transfer.kind {
@@ -80,7 +82,7 @@ fn left_standing<'a>(
     }
 }
 
-fn may_be(other: &Reversal) -> String {
+fn possible_duplicate_message(other: &Reversal) -> String {
     format!("it may be the {} that is recorded as {}", other.kind.name(), other.reference)
 }
 
@@ -88,7 +90,8 @@ fn ignored(words: &str) -> WebhookResponse {
     WebhookResponse::new(Outcome::Ignored, Some(words.to_owned()))
 }
 
-/// Xendit resends the notification, by when its payment may have arrived.
+/// Refuses a notification whose payment is unknown. Xendit resends it, and the payment may be
+/// recorded by then.
 fn without_payment(words: &str) -> WebhookResponse {
     unknown(format!("{words} names no recorded payment"))
 }
@@ -107,16 +110,17 @@ impl<N: LedgerNode> WebhookServer<N> {
             let command = refund.command(payment.name.clone());
             return Ok(self.record(vec![command], deadline).await.ignoring_failed_transfer());
         };
-        // Xendit refunds no more than it has received.
+        // Xendit refunds no more than it received. So if the two refunds together exceed the
+        // payment, they must be the same refund.
         let refunded = reversals(&payment, ReversalKind::Refund)
             .fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount));
         let has_room_for_both = refunded.plus(same.amount) <= payment.amount;
         let response = if has_room_for_both {
-            reversed(&may_be(same)).explained(words)
+            reversed(&possible_duplicate_message(same)).explained(words)
         } else {
             WebhookResponse::new(Outcome::Replayed, None)
         };
-        Ok(response.of_payment(&payment))
+        Ok(response.about_payment(&payment))
     }
 
     pub(super) async fn handle_transfer(
@@ -138,7 +142,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             let link = NotifiedLink { payment: payment.name, number: None, id, has_failed: true };
             return self.handle_link(&link, deadline).await;
         }
-        Ok(self.record_transfer(&payment, transfer, deadline).await?.of_payment(&payment))
+        Ok(self.record_transfer(&payment, transfer, deadline).await?.about_payment(&payment))
     }
 
     async fn record_transfer(
@@ -161,18 +165,19 @@ impl<N: LedgerNode> WebhookServer<N> {
                 let kind = ReversalKind::Chargeback;
                 let same = reversals(payment, kind).find(|other| other.amount == amount);
                 if !is_known && let Some(same) = same {
-                    return Ok(reversed(&may_be(same)).explained(words));
+                    return Ok(reversed(&possible_duplicate_message(same)).explained(words));
                 }
                 let amount = ReversedAmount::Part(amount);
                 Command::ReversePayment { payment: name, reference, kind, amount }
             }
-            // A payout cannot undo what a gateway's own books show as refunded.
+            // The failure of a payout must not undo a refund that the gateway's own books show.
             TransferKind::PayoutFailed | TransferKind::PayoutReversed
                 if is_automatic(payment, &reference) =>
             {
                 return Ok(reversed(words));
             }
-            // It had reached the buyer's bank, so a clerk may have settled with the bank's number.
+            // The payout had reached the buyer's bank, so a clerk may have settled the refund under
+            // the bank's reference.
             TransferKind::PayoutReversed if is_settled && !is_known => {
                 let why = format!("{words}, but the refund is settled with another reference");
                 return Ok(reversed(&why));
@@ -180,8 +185,8 @@ impl<N: LedgerNode> WebhookServer<N> {
             _ => RefundStep::FailTransfer { reference }.into_command(name),
         };
         let mut response = self.record_from(Source::Xendit, vec![command], deadline).await;
-        if let Some(other) = left_standing(payment, transfer, is_settled) {
-            response = response.needing_review(&may_be(other));
+        if let Some(other) = reversal_not_undone(payment, transfer, is_settled) {
+            response = response.needing_review(&possible_duplicate_message(other));
         }
         Ok(response.explained(words))
     }
@@ -208,7 +213,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok((is_known, refund.is_some_and(|refund| refund.settled.is_some())))
     }
 
-    /// The notification only prompts a look at the link, because its token proves nothing about it.
+    /// Looks the notified link up at Xendit. The notification itself is not trusted, because its
+    /// token does not authenticate the body.
     async fn handle_link(&self, link: &NotifiedLink, deadline: &mut Deadline) -> Handled {
         let Some(links) = self.links.as_ref().filter(|_| self.has_level_two()) else {
             let why = "a payout link is checked at Xendit, which needs \

@@ -1,7 +1,8 @@
 //! Comparison of one order's rows in a statement with its payments in the ledger.
 //!
-//! A missing payment is recorded only if that cannot count the same money twice: its notification's
-//! id is certain, and no payment of the order may be this one under another name.
+//! A missing payment is recorded only if the same money cannot be counted twice. That takes two
+//! conditions: the id that its notification would use is certain, and none of the order's recorded
+//! payments may be the same payment under another name.
 
 use std::ops::Range;
 
@@ -46,7 +47,8 @@ pub(super) struct Finding<'a> {
     /// Why an operator has to look.
     pub(super) problem: Option<Problem>,
     pub(super) next: Option<String>,
-    /// The ids under which a missing payment without a problem is recorded, its name first.
+    /// The ids under which to record a missing payment, starting with its name. Empty if there is a
+    /// problem.
     pub(super) ids: Vec<String>,
 }
 
@@ -61,15 +63,16 @@ impl<'a> Finding<'a> {
     }
 }
 
-/// What holds for the whole statement.
+/// Facts that apply to the whole statement.
 pub(super) struct Scope {
     pub(super) source: Source,
-    /// The time in which it should have every payment.
+    /// The period for which the statement should list every payment.
     pub(super) period: Range<i64>,
-    /// The smallest refund that names no payment. It may be of any payment that is not smaller.
+    /// The amount of the smallest refund that names no payment. That refund may belong to any
+    /// payment of at least this amount.
     pub(super) unplaced_refund_idr: Option<i64>,
-    /// The cluster's. A payment has other ids from level 1 on, and a second transaction of an order
-    /// id has a name from level 2 on.
+    /// The cluster's feature level. From level 1, a payment can have aliases. From level 2, a
+    /// second transaction with the same order id can be recorded under its own name.
     pub(super) level: FeatureLevel,
 }
 
@@ -80,7 +83,8 @@ struct Unpaired<'a> {
 }
 
 impl<'a> Unpaired<'a> {
-    /// Takes out each row with the first payment that `is_same`, and compares their amounts.
+    /// Pairs each row with the first payment for which `is_same` holds. Removes both from the
+    /// unpaired lists, and compares their amounts.
     fn pair(&mut self, is_same: impl Fn(&Entry, &Recorded) -> bool) -> Vec<Finding<'a>> {
         let mut findings = Vec::new();
         self.rows.retain(|entry| {
@@ -98,7 +102,7 @@ impl<'a> Unpaired<'a> {
     }
 }
 
-/// Only a UUID is surely spelled in a statement as in its notification.
+/// Only a UUID is certain to be spelled the same in a statement and in a notification.
 fn is_uuid(id: &&String) -> bool {
     OrderId::parse(id).is_ok()
 }
@@ -136,25 +140,27 @@ impl Scope {
     }
 
     fn has_same_transaction(&self, entry: &Entry, recorded: &Recorded) -> bool {
-        let is_its = |own: &String| recorded.ids().any(|id| id.eq_ignore_ascii_case(own));
-        self.is_ours(recorded) && entry.transaction.as_ref().is_some_and(is_its)
+        let is_match = |own: &String| recorded.ids().any(|id| id.eq_ignore_ascii_case(own));
+        self.is_ours(recorded) && entry.transaction.as_ref().is_some_and(is_match)
     }
 
     fn has_same_name(&self, entry: &Entry, recorded: &Recorded) -> bool {
-        let is_its = |id: &String| {
+        let is_match = |id: &String| {
             entry.key == Some(key_of(self.source, id)) || entry.linked_ids.contains(id)
         };
-        self.is_ours(recorded) && recorded.ids().any(is_its)
+        self.is_ours(recorded) && recorded.ids().any(is_match)
     }
 
-    /// Several of Midtrans' transactions can share an order id. A refund's row may have its own.
+    /// Whether the row names `recorded`, and not another of the Midtrans transactions that share
+    /// its order id. The transaction is not compared for a refund's row, which may have its own
+    /// transaction id.
     fn has_same_id(&self, entry: &Entry, recorded: &Recorded) -> bool {
         self.has_same_name(entry, recorded)
             && (entry.movement.is_transfer() || !entry.is_other_transaction(recorded))
     }
 
-    /// Whether it has the form of Midtrans' charge ids of this order, which a statement shows as
-    /// they are.
+    /// Whether `recorded` is named by a Midtrans charge id of this order. A statement shows such an
+    /// id unchanged, so the payment can be paired by id.
     fn is_charge_of(&self, order: &str, recorded: &Recorded) -> bool {
         let named = parse_own_order(&recorded.payment_id);
         self.source == Source::Midtrans
@@ -162,7 +168,8 @@ impl Scope {
             && named.is_some_and(|named| named.to_string() == order)
     }
 
-    /// Pairs a row whose id in the ledger cannot be known.
+    /// Whether the row and the payment match by amount and time. This pairs a row that does not
+    /// show which id the ledger would have for it.
     fn is_same_money(&self, order: &str, entry: &Entry, recorded: &Recorded) -> bool {
         let is_near = !entry.is_after(recorded)
             && recorded.at_ms < entry.time.end + STATEMENT_TIME_TOLERANCE_MS;
@@ -181,7 +188,7 @@ impl Scope {
         entries: &'a [Entry],
         ledger: &'a [Recorded],
     ) -> Vec<Finding<'a>> {
-        let order = Order { id, entries, ledger, rows: Rows::of(entries, ledger) };
+        let order = Order { id, entries, ledger, rows: Rows::from_entries(entries, ledger) };
         let mut unpaired =
             Unpaired { rows: order.rows.payments.clone(), ledger: ledger.iter().collect() };
         let mut findings =
@@ -209,12 +216,12 @@ impl Scope {
                 .map(|entry| self.missing_in_ledger(&order, entry, &unpaired.ledger)),
         );
         for (payment, rows) in ledger.iter().zip(&owned) {
-            findings.extend(Returns { payment, rows }.differences().into_iter().map(
-                |(entry, problem, next)| Finding {
-                    next: Some(next),
-                    ..Finding::new(FindingKind::Differs, Some(entry), Some(payment), Some(problem))
-                },
-            ));
+            let differences = Returns { payment, rows }.differences();
+            for (entry, problem, next) in differences {
+                let finding =
+                    Finding::new(FindingKind::Differs, Some(entry), Some(payment), Some(problem));
+                findings.push(Finding { next: Some(next), ..finding });
+            }
         }
         let is_partial = |it: &&Entry| {
             it.takes_money()
@@ -253,7 +260,8 @@ impl Scope {
             .or_else(|| ledger.iter().position(|it| self.has_same_id(entry, it)))
     }
 
-    /// Returns the rows of returned money of each payment in the ledger, and those of none.
+    /// Assigns each row of returned money to a payment. Returns the rows for each payment of
+    /// `order.ledger`, and the rows that belong to no payment.
     fn assign_returns<'a>(
         &self,
         order: &Order<'a>,
@@ -274,11 +282,11 @@ impl Scope {
             .map(|entry| (*entry, self.named_by(entry, order.ledger)))
             .partition(|(_, at)| at.is_some());
         for (entry, named) in named.into_iter().chain(unnamed) {
-            let is_its_row = |at: &usize| row_of(*at).is_some_and(|row| row.is_same_charge(entry));
-            let may_be_its = |at: &usize| {
+            let has_same_charge = |at: &usize| row_of(*at).is_some_and(|row| row.is_same_charge(entry));
+            let may_be_owner = |at: &usize| {
                 let recorded = &order.ledger[*at];
                 let is_free =
-                    entry.movement.is_transfer() || row_of(*at).is_none() || is_its_row(at);
+                    entry.movement.is_transfer() || row_of(*at).is_none() || has_same_charge(at);
                 self.is_ours(recorded) && !self.is_charge_of(order.id, recorded) && is_free
             };
             let room_idr = |at: usize| {
@@ -291,9 +299,9 @@ impl Scope {
             };
             let has_room = |at: &usize| room_idr(*at) >= entry.amount_idr;
             let is_due = |at: &usize| room_idr(*at) + order.ledger[*at].due_idr >= entry.amount_idr;
-            let candidates = || (0..order.ledger.len()).filter(may_be_its);
-            // Midtrans' order id also covers its further transactions, which are refunded as
-            // duplicates.
+            let candidates = || (0..order.ledger.len()).filter(may_be_owner);
+            // At Midtrans, further transactions share the order id, and are refunded as duplicates.
+            // So a refund that names only the order id may belong to any of them.
             let is_shared = |at: &usize| {
                 self.source == Source::Midtrans
                     && entry.movement.is_transfer()
@@ -306,7 +314,7 @@ impl Scope {
                     all().find(has_room).or_else(|| all().find(is_due)).or(named)
                 }
                 None => candidates()
-                    .find(is_its_row)
+                    .find(has_same_charge)
                     .or_else(|| candidates().find(has_room))
                     .or_else(|| candidates().next()),
             };
@@ -322,8 +330,8 @@ impl Scope {
         self.unplaced_refund_idr.is_some_and(|idr| idr <= entry.amount_idr)
     }
 
-    /// Reports a paid row whose payment the ledger has wholly reversed, if the statement should
-    /// show that. Otherwise it may only be older than the reversal.
+    /// Reports a row that shows a payment as paid, although the ledger has reversed all of it.
+    /// Nothing is reported if the statement may simply be older than the reversal.
     fn check_still_paid(&self, order: &Order<'_>, finding: &mut Finding<'_>) {
         let (Some(entry), Some(recorded)) = (finding.entry, finding.recorded) else { return };
         let Some(last) =
@@ -348,8 +356,9 @@ impl Scope {
         }
     }
 
-    /// Whether the row is surely other money than `recorded`, which has its order id. The time or a
-    /// row of its own must bear the ids out.
+    /// Whether the row is certainly a different transaction from `recorded`, which has the same
+    /// order id. Different transaction ids are not enough: the row must also be later, or
+    /// `recorded` must have a row of its own.
     fn is_second_transaction(&self, order: &Order<'_>, entry: &Entry, recorded: &Recorded) -> bool {
         let has_row = || order.entries.iter().any(|it| self.has_same_transaction(it, recorded));
         self.has_same_name(entry, recorded)
@@ -370,22 +379,23 @@ impl Scope {
             && order.ledger.iter().any(|it| self.is_second_transaction(order, entry, it));
         let is_name_taken =
             !is_second && order.ledger.iter().any(|it| self.has_same_name(entry, it));
-        // Only another charge that was recorded before this one was paid is surely other money.
+        // An unpaired payment may be this row under another name. A different charge that was
+        // recorded before this row was paid is certainly not, and neither is a proven other
+        // transaction.
         let is_earlier = |it: &Recorded| self.is_charge_of(order.id, it) && entry.is_after(it);
         let other = unpaired
             .iter()
             .copied()
             .find(|it| !is_earlier(it) && !self.is_second_transaction(order, entry, it));
-        // The first transaction takes the order id as its name, so the others wait for a second
-        // run.
+        // If several rows share an order id, the first is recorded under that id. The other rows
+        // have to wait for a second run.
         let shares_id = |it: &&Entry| {
             let are_apart = links_ids
                 && it.transaction_id().zip(entry.transaction_id()).is_some_and(|(a, b)| a != b);
-            !std::ptr::eq(*it, entry)
-                && it.is_same_charge(entry)
-                && !(are_apart && (is_second || entry.location < it.location))
+            let can_go_first = are_apart && (is_second || entry.location < it.location);
+            !std::ptr::eq(*it, entry) && it.is_same_charge(entry) && !can_go_first
         };
-        let may_be_its = |it: &&Entry| {
+        let may_return_this_payment = |it: &&Entry| {
             it.takes_money()
                 && self.named_by(it, order.ledger).is_none_or(|at| {
                     self.has_same_name(entry, &order.ledger[at])
@@ -403,7 +413,7 @@ impl Scope {
         let checks = [
             (entry.movement == Movement::Unknown, Problem::UnknownType),
             (
-                entry.movement == Movement::Refunding || order.rows.returns.iter().any(may_be_its),
+                entry.movement == Movement::Refunding || order.rows.returns.iter().any(may_return_this_payment),
                 Problem::MoneyReturned,
             ),
             (self.may_have_unplaced_refund(entry), Problem::UnplacedRefund),
@@ -425,10 +435,10 @@ impl Scope {
         recorded: &'a Recorded,
         returns: &[&Entry],
     ) -> Option<Finding<'a>> {
-        // A payment's row may show only that it was returned.
-        let is_its =
+        // The statement may have replaced the payment's row by a row that shows only its return.
+        let is_match =
             |it: &&Entry| self.has_same_transaction(it, recorded) || self.has_same_id(it, recorded);
-        let is_replaced = returns.iter().any(|it| is_its(it) || !it.movement.is_transfer());
+        let is_replaced = returns.iter().any(|it| is_match(it) || !it.movement.is_transfer());
         let is_expected =
             self.is_ours(recorded) && self.period.contains(&recorded.at_ms) && !is_replaced;
         is_expected.then_some(Finding::new(

@@ -60,7 +60,8 @@ pub struct Intake {
 
 impl Intake {
     /// Reads a statement for the period `[from, until]`, in Unix milliseconds. A bound of 0 is
-    /// taken from its payments. `advance` is given the bytes that were read.
+    /// replaced by the time of the statement's first or last payment. `advance` reports progress:
+    /// it is called with the number of newly read bytes.
     pub fn read(
         mut statement: Statement,
         [from, until]: [i64; 2],
@@ -85,22 +86,24 @@ impl Intake {
                 None => {}
             }
             let read = statement.table.bytes_read();
-            advance(read - std::mem::replace(&mut reported, read));
+            advance(read - reported);
+            reported = read;
         }
         advance(statement.table.bytes_read() - reported);
         let span = statement
             .span
             .or((from > 0 && until > 0).then_some(from..until))
             .ok_or(IntakeError::UnknownPeriod)?;
-        let period =
-            if from > 0 { from } else { span.start }..if until > 0 { until } else { span.end };
+        let start = if from > 0 { from } else { span.start };
+        let end = if until > 0 { until } else { span.end };
+        let period = start..end;
         Ok(Self { source, period, spool, unplaced, not_compared })
     }
 
-    /// Adds a payment of the ledger. Add those of every gateway and time, because a row may have
-    /// been recorded by hand, or long after it was paid.
+    /// Adds a payment of the ledger. The caller must add all payments, whatever their gateway and
+    /// time, because a row may have been recorded by hand, or long after it was paid.
     pub fn add(&mut self, payment: &Payment) -> io::Result<()> {
-        let recorded = Recorded::of(payment);
+        let recorded = Recorded::from_payment(payment);
         let transfers = self.unplaced.take(&recorded);
         if OrderId::parse(&payment.order_id).is_ok_and(is_reserved_order_id) {
             return Ok(());
@@ -123,7 +126,8 @@ impl Intake {
     }
 }
 
-/// Refunds that name no known order: at Xendit, the reference of a refund may be its own.
+/// Refunds that name no known order. At Xendit, a refund may have its own reference instead of the
+/// order's.
 #[derive(Debug, Clone, Copy)]
 pub struct UnplacedRefunds {
     pub count: u64,
@@ -139,7 +143,7 @@ impl UnplacedRefunds {
             let has_payment =
                 !ledger.is_empty() || entries.iter().any(|entry| !entry.movement.is_transfer());
             let refunds =
-                if has_payment { Vec::new() } else { Rows::of(&entries, &ledger).returns };
+                if has_payment { Vec::new() } else { Rows::from_entries(&entries, &ledger).returns };
             for refund in refunds.into_iter().filter(|entry| entry.takes_money()) {
                 found.count += 1;
                 found.example = refund.location;
@@ -222,14 +226,16 @@ pub struct Comparison {
     /// For a row that is missing in the ledger, this is a payment that may be the same money.
     pub payment: Option<String>,
     pub ledger_idr: Option<i64>,
-    /// Records a missing payment that cannot count twice.
+    /// The request that records a missing payment. It is set only if the money cannot be counted
+    /// twice.
     pub request: Option<RecordPaymentRequest>,
 }
 
-/// Returns the fee in a payment. A statement shows only what the buyer paid, so a fee is its
-/// distance from the price.
+/// Returns the fee in a payment. A statement shows only what the buyer paid, so the fee is the
+/// amount above the price. Returns 0 if that amount exceeds `fee_max_idr`.
 pub fn fee_idr(paid_idr: i64, price_idr: i64, fee_max_idr: i64) -> i64 {
-    Some(paid_idr - price_idr).filter(|fee| (1..=fee_max_idr).contains(fee)).unwrap_or(0)
+    let excess_idr = paid_idr - price_idr;
+    if (1..=fee_max_idr).contains(&excess_idr) { excess_idr } else { 0 }
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -251,7 +257,7 @@ impl Sum {
 #[derive(Debug, Default)]
 pub struct Totals {
     by_kind: [Sum; FindingKind::ALL.len()],
-    /// The missing payments that have a request.
+    /// The missing payments that can be recorded safely.
     pub recordable: Sum,
 }
 

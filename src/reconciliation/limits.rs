@@ -10,5 +10,6 @@ pub const PAYOUTS_MAX: usize = 1_000_000;
 pub const RECONCILE_PARTITIONS: usize = 128;
 /// Rows that a reconciliation sorts in memory before it spills them: about 50,000 of each side.
 pub(crate) const RECONCILE_SORT_BYTES: usize = 32 * 1024 * 1024;
-/// Difference between a payment's times in a statement and in the ledger, if it has no id to go by.
+/// How far a payment's time in a statement may differ from its time in the ledger, when the two
+/// cannot be matched by id.
 pub const STATEMENT_TIME_TOLERANCE_MS: i64 = 60 * 60 * 1_000;

@@ -19,7 +19,8 @@ pub(super) const METHOD: Column =
 pub(super) const CHANNEL: Column = Column::new("channel", &["paymentchannel", "channelname"]);
 const FEE: Column = Column::new("fee", &["fee", "totalfee"]);
 
-/// Parts of the types whose names may also contain `payment` or `refund`.
+/// Words that identify a row's type as a charge to the seller. They are tested first, because such
+/// a type may also contain `payment` or `refund`.
 const CHARGES_TO_SELLER: [&str; 6] = ["fee", "tax", "loan", "repayment", "remittance", "billing"];
 const OWN_MONEY: [&str; 11] = [
     "topup",
@@ -38,7 +39,7 @@ const OWN_MONEY: [&str; 11] = [
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum Movement {
     // The states of a payment, each later than the one before.
-    /// Money came in, by a type that is not known.
+    /// Money came in, but the row's type is not recognised.
     Unknown,
     /// Paid, but the gateway may still deny it.
     Captured,
@@ -55,9 +56,9 @@ pub(super) enum Movement {
     // The states of a transfer to the buyer that has a row of its own.
     Sending,
     Sent,
-    /// It may or may not have been reported as sent before.
+    /// The transfer failed. An earlier row may have reported it as sent.
     Failed,
-    /// Its money was credited again.
+    /// The transfer's money was credited back to the seller.
     CameBack,
 }
 
@@ -91,7 +92,7 @@ enum Kind {
     /// A refund or a chargeback.
     Return,
     Payout,
-    /// It moves the seller's own money.
+    /// A movement of the seller's own money.
     Other,
     Unknown,
 }
@@ -153,15 +154,16 @@ pub(super) fn read(
     let sign = table.rupiah(AMOUNT).map_or(Sign::Unsigned, |(sign, _)| sign);
     let is_debit = matches!(sign, Sign::Negative | Sign::Debit);
     let movement = match class {
-        _ if table.has(LINE_TYPE) && table.has(DIRECTION) => of_balance_line(table, &class)?,
-        Kind::Return | Kind::Payout => Some(of_transfer(table, &status, &kind, sign)?),
-        // Only the sign shows that the amount is the refund's, and not the payment's.
+        _ if table.has(LINE_TYPE) && table.has(DIRECTION) => balance_line_movement(table, &class)?,
+        Kind::Return | Kind::Payout => Some(transfer_movement(table, &status, &kind, sign)?),
+        // A negative amount is the only sign that this row states the refund rather than the
+        // payment.
         Kind::Payment if is_debit && is_return(&status) && !is_undoing(&status) => {
             Some(Movement::Sent)
         }
-        Kind::Payment => of_payment(source, table, &status)?,
+        Kind::Payment => payment_movement(source, table, &status)?,
         _ if is_debit => None,
-        _ => of_payment(source, table, &status)
+        _ => payment_movement(source, table, &status)
             .ok()
             .flatten()
             .filter(|it| it.is_payment())
@@ -178,7 +180,7 @@ fn unknown_status(table: &Table) -> String {
     table.bad(STATUS, "is not one of the gateway's transaction statuses")
 }
 
-fn of_payment(source: Source, table: &Table, status: &str) -> Result<Option<Movement>, String> {
+fn payment_movement(source: Source, table: &Table, status: &str) -> Result<Option<Movement>, String> {
     Ok(Some(match status {
         "pending" | "authorize" | "challenge" | "expire" | "expired" | "failure" | "failed" => {
             return Ok(None);
@@ -200,8 +202,9 @@ fn of_payment(source: Source, table: &Table, status: &str) -> Result<Option<Move
     }))
 }
 
-/// Midtrans' list of transactions calls a card's capture a success, which can still be cancelled.
-/// Its balance statement, which has the fees, lists only money that has arrived.
+/// Whether the status "success" at Midtrans means that the money has arrived. The list of
+/// transactions also uses it for a card's capture, which can still be cancelled. The balance
+/// statement, which is recognised by its fee column, lists only money that has arrived.
 fn is_success_final(table: &Table) -> bool {
     let has_transaction_status = STATUS.alternatives().take(1).any(|column| table.has(column));
     let is_balance = table.has(TYPE) && table.has(FEE) && !has_transaction_status;
@@ -209,13 +212,14 @@ fn is_success_final(table: &Table) -> bool {
         || method(Source::Midtrans, table).is_some_and(|method| method != PaymentMethod::Card)
 }
 
-fn of_transfer(table: &Table, status: &str, kind: &str, sign: Sign) -> Result<Movement, String> {
+fn transfer_movement(table: &Table, status: &str, kind: &str, sign: Sign) -> Result<Movement, String> {
     let undoes_return = is_undoing(kind) && (kind.contains("refund") || is_chargeback(kind));
     Ok(match status {
         "pending" | "refundpending" | "requested" | "processing" | "accepted" => Movement::Sending,
         "failed" | "failure" | "cancel" | "cancelled" | "canceled" | "deny" | "denied"
         | "rejected" | "expire" | "expired" => Movement::Failed,
-        // The reversal of a payment has that word as its type and as its status.
+        // A status such as "reversed" means that the transfer came back. The exception is the
+        // reversal of a payment, which has such a word as its type too.
         _ if is_undoing(status) && !is_undoing(kind) => Movement::CameBack,
         "settlement" | "settled" | "success" | "successful" | "succeeded" | "completed"
             if undoes_return || sign == Sign::Credit =>
@@ -231,7 +235,7 @@ fn of_transfer(table: &Table, status: &str, kind: &str, sign: Sign) -> Result<Mo
     })
 }
 
-fn of_balance_line(table: &Table, class: &Kind) -> Result<Option<Movement>, String> {
+fn balance_line_movement(table: &Table, class: &Kind) -> Result<Option<Movement>, String> {
     let is_reversal = match table.word(LINE_TYPE)?.as_str() {
         "transaction" => false,
         "transactionreversal" => true,
@@ -265,10 +269,10 @@ pub(super) fn method(source: Source, table: &Table) -> Option<PaymentMethod> {
 }
 
 fn method_in(source: Source, table: &Table, columns: &[Column]) -> Option<PaymentMethod> {
-    let of_word = |word| {
+    let parse_method = |word| {
         if source == Source::Midtrans { midtrans_method(word) } else { xendit_method(&[word]) }
     };
     columns.iter().find_map(|column| {
-        of_word(table.raw(*column)).filter(|method| *method != PaymentMethod::Other)
+        parse_method(table.raw(*column)).filter(|method| *method != PaymentMethod::Other)
     })
 }

@@ -14,12 +14,12 @@ pub(crate) struct Recorded {
     pub(super) at_ms: i64,
     pub(super) aliases: Vec<String>,
     pub(super) transfers: Vec<Transfer>,
-    /// What clerks settled beyond the reversals. They may have refunded it at the gateway.
+    /// The amount that clerks settled and that no reversal covers. A clerk may have paid it through
+    /// the gateway.
     pub(super) by_hand_idr: i64,
     /// What is still due of its refund.
     pub(super) due_idr: i64,
-    /// The number of its latest payout link, if the latest attempt is one, and the link's
-    /// reference.
+    /// The number and reference of the payout link, if the latest attempt is a link.
     pub(super) link: Option<(u32, String)>,
 }
 
@@ -39,13 +39,13 @@ pub(super) enum Kind {
     Chargeback,
     /// A clerk's settlement.
     ByHand,
-    /// The payout of a link. It does not come out of the payment at its gateway.
+    /// The payout of a link. The gateway does not count it as a refund of the payment.
     Link,
     /// A reversal whose money came back.
     Undone,
     /// Any other failed transfer.
     Failed,
-    /// It is still open, and has no amount.
+    /// An open dispute, which has no amount.
     Dispute,
     /// An automatic refund whose result the leader is still to record.
     OpenRefund,
@@ -59,7 +59,7 @@ impl Kind {
 }
 
 impl Recorded {
-    pub(super) fn of(payment: &Payment) -> Self {
+    pub(super) fn from_payment(payment: &Payment) -> Self {
         let name = payment.name.clone().unwrap_or_default();
         let refund = payment.refund.clone().unwrap_or_default();
         let attempt = refund.attempt.unwrap_or_default();
@@ -100,6 +100,8 @@ impl Recorded {
             let kind = if attempt.link > 0 { Kind::OpenLink } else { Kind::OpenRefund };
             add(kind, &attempt.reference, attempt.amount_idr, attempt.started_at_ms);
         }
+        let paid_by_reversals_idr: i64 =
+            payment.reversals.iter().map(|reversal| reversal.refund_part_idr).sum();
         Self {
             gateway: name.gateway,
             payment_id: name.payment_id,
@@ -108,9 +110,7 @@ impl Recorded {
             aliases: payment.aliases.clone(),
             transfers,
             due_idr,
-            by_hand_idr: (paid_idr
-                - payment.reversals.iter().map(|it| it.refund_part_idr).sum::<i64>())
-            .max(0),
+            by_hand_idr: (paid_idr - paid_by_reversals_idr).max(0),
             link: (attempt.link > 0).then_some((attempt.link, attempt.reference)),
         }
     }
@@ -123,7 +123,7 @@ impl Recorded {
         std::iter::once(&self.payment_id).chain(&self.aliases)
     }
 
-    /// Returns the transfer whose reference has this key, as Xendit's reports spell it.
+    /// Returns the transfer for whose reference [`key_of`] gives `key`.
     pub(super) fn transfer(&self, key: &str) -> Option<&Transfer> {
         self.transfers
             .iter()

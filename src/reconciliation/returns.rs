@@ -1,8 +1,9 @@
 //! Comparison of the money that went back: one payment's transfers in the ledger with its refunds,
 //! chargebacks and payout links in a statement.
 //!
-//! A statement covers only some days, so the ledger may know more than it shows. A command is
-//! advised outright only where both sides have the same id. Otherwise the clerk checks first.
+//! A statement covers only some days, so the ledger may have transfers that the statement lacks. A
+//! command is recommended without conditions only if both sides have the same id. Otherwise the
+//! advice tells the clerk to check at the gateway first.
 
 use super::movement::{Movement, Way};
 use super::problem::Problem;
@@ -65,8 +66,8 @@ impl<'a> Returns<'a, '_> {
         })
     }
 
-    /// The least that the gateway has returned. A payment's status and its refunds' rows state the
-    /// same money.
+    /// Returns a lower bound of what the gateway has returned. The payment's status and the rows of
+    /// its refunds describe the same money, so the larger amount counts, not their sum.
     fn returned_idr(&self) -> i64 {
         let by_status = self.debits().map(|row| match row.movement {
             Movement::Reversed | Movement::Denied => row.amount_idr.min(self.payment.amount_idr),
@@ -80,9 +81,9 @@ impl<'a> Returns<'a, '_> {
     /// Reports a failed transfer that the ledger still counts.
     fn failure(&self, row: &'a Entry) -> Option<Difference<'a>> {
         let is_sent_again = |it: &&Entry| {
-            it.movement == Movement::Sent
-                && (it.transfer.is_some() && it.transfer == row.transfer
-                    || row.is_link() && it.way == row.way)
+            let is_same_transfer = it.transfer.is_some() && it.transfer == row.transfer;
+            let is_same_link = row.is_link() && it.way == row.way;
+            it.movement == Movement::Sent && (is_same_transfer || is_same_link)
         };
         if self.rows.iter().any(is_sent_again) {
             return None;
@@ -90,7 +91,7 @@ impl<'a> Returns<'a, '_> {
         let (transfer, next) = match self.named(row) {
             Some(transfer) => (transfer, undo(self.payment, transfer)),
             None => self
-                .likely(row)
+                .likely_transfer(row)
                 .map(|transfer| (transfer, undo_if_confirmed(self.payment, transfer)))?,
         };
         match transfer.kind {
@@ -101,16 +102,16 @@ impl<'a> Returns<'a, '_> {
     }
 
     /// Returns the transfer that a failed row probably means, although their ids differ.
-    fn likely(&self, row: &Entry) -> Option<&'a Transfer> {
+    fn likely_transfer(&self, row: &Entry) -> Option<&'a Transfer> {
         let payment = self.payment;
         if let Way::Link(number) = row.way {
             let (_, reference) = payment.link.as_ref().filter(|(link, _)| *link == number)?;
             return payment.transfers_of(Kind::Link).find(|it| it.reference == *reference);
         }
         let is_alike = |it: &&Transfer| it.amount_idr == row.amount_idr;
-        // A refund that was recorded well after the row is a new attempt. One that failed outright
-        // was recorded when it was made, if at all.
-        let is_its_time = |it: &&Transfer| {
+        // A refund that the ledger recorded well after the row is a new attempt. A refund that was
+        // recorded well before the row can match only if the row says that its money came back.
+        let matches_in_time = |it: &&Transfer| {
             let is_recent = row.movement == Movement::CameBack
                 || it.at_ms >= row.time.start - STATEMENT_TIME_TOLERANCE_MS;
             row.way == Way::Chargeback
@@ -120,13 +121,14 @@ impl<'a> Returns<'a, '_> {
         let kind = if row.way == Way::Chargeback { Kind::Chargeback } else { Kind::Refund };
         let undone = payment.transfers_of(Kind::Undone).find(is_alike);
         let reversal =
-            || payment.transfers_of(kind).filter(is_alike).find(is_its_time).filter(|_| is_spare);
+            || payment.transfers_of(kind).filter(is_alike).find(matches_in_time).filter(|_| is_spare);
         undone
             .or_else(reversal)
             .or_else(|| payment.transfers_of(Kind::Dispute).find(|_| kind == Kind::Chargeback))
     }
 
-    /// The ledger knows of every link up to its latest, and of how each ended.
+    /// Reports a paid link that the ledger does not know. The ledger normally has every link up to
+    /// the latest, with its result.
     fn paid_link(&self, row: &'a Entry) -> Option<Difference<'a>> {
         let is_link = |it: &Transfer| {
             matches!(it.kind, Kind::Link | Kind::OpenLink) && it.amount_idr == row.amount_idr
@@ -146,13 +148,13 @@ impl<'a> Returns<'a, '_> {
         let row = self.debits().max_by_key(|row| (self.named(row).is_none(), row.location))?;
         let is_chargeback = self.debits().any(|row| row.way == Way::Chargeback);
         let sum = |kind| payment.transfers_of(kind).map(|it| it.amount_idr).sum::<i64>();
-        // A statement may be older than a return that the ledger knows, unless it shows that too.
+        // The statement may be too old to show that a reversal was undone. So an undone reversal
+        // still explains a debit, unless a row already accounts for it.
         let shown = self.rows.iter().filter(|it| {
             it.movement.is_failure() || self.named(it).is_some_and(|it| it.kind == Kind::Undone)
         });
-        let undone_idr = sum(Kind::Undone)
-            .saturating_sub(shown.map(|it| it.amount_idr).fold(0, i64::saturating_add))
-            .max(0);
+        let shown_idr = shown.map(|row| row.amount_idr).fold(0, i64::saturating_add);
+        let undone_idr = sum(Kind::Undone).saturating_sub(shown_idr).max(0);
         // A chargeback is never the payout of a refund.
         let refunds_idr =
             if is_chargeback { 0 } else { payment.by_hand_idr + sum(Kind::OpenRefund) };

@@ -19,7 +19,7 @@ impl Entry {
         matches!(self.way, Way::Link(_))
     }
 
-    /// Whether the buyer has, or is about to have, money of the payment back from its gateway.
+    /// Whether the row shows that the gateway has returned, or is returning, money of the payment.
     pub(super) fn takes_money(&self) -> bool {
         !self.movement.is_payment() && !self.movement.is_failure() && !self.is_link()
     }
@@ -28,10 +28,12 @@ impl Entry {
     fn is_same_subject(&self, other: &Self) -> bool {
         let is_alike = self.is_same_charge(other)
             && (self.amount_idr, &self.transaction) == (other.amount_idr, &other.transaction);
-        // Otherwise only a time of day tells a repeat from a second one of the same amount.
+        // If the row has no id of its own, only an exact time distinguishes a repeated row from a
+        // second movement of the same amount.
         let is_identified =
             self.has_own_id || self.time == other.time && self.time.end - self.time.start == 1;
-        // A chargeback that was won can be made again.
+        // Transfers must also have the same time, because a chargeback that the seller won can be
+        // raised again.
         is_alike
             && is_identified
             && (!self.movement.is_transfer()
@@ -40,7 +42,7 @@ impl Entry {
 }
 
 impl<'a> Rows<'a> {
-    pub(super) fn of(entries: &'a [Entry], ledger: &[Recorded]) -> Self {
+    pub(super) fn from_entries(entries: &'a [Entry], ledger: &[Recorded]) -> Self {
         let was_paid = |entry: &Entry| {
             let is_in_ledger = |id| ledger.iter().flat_map(Recorded::ids).any(|it| it == id);
             let has_row = |id| {
@@ -55,7 +57,8 @@ impl<'a> Rows<'a> {
         for entry in
             entries.iter().filter(|entry| entry.movement != Movement::Denied || was_paid(entry))
         {
-            // A credit has a row beside its debit. Any other state replaces an earlier one.
+            // A credit is kept as a separate row from its debit. In all other cases, a later state
+            // replaces an earlier state.
             let group = |it: &Entry| (it.movement.is_transfer(), it.movement == Movement::CameBack);
             let rows = if entry.movement.is_payment() { &mut payments } else { &mut returns };
             match rows
@@ -76,13 +79,14 @@ impl<'a> Rows<'a> {
             let by_id = returns.iter().position(|it| {
                 is_debit(it) && it.transfer.is_some() && it.transfer == credit.transfer
             });
-            // Two refunds with ids differ, and a later transfer is one that was sent again.
-            let may_be_its = |it: &Entry| {
+            // Without a matching id, match by amount. But two refunds with different ids are
+            // different refunds, and a debit after the credit is a transfer that was sent again.
+            let may_match_credit = |it: &Entry| {
                 it.way != Way::Refund || it.transfer.is_none() || credit.transfer.is_none()
             };
             let by_amount = || {
                 returns.iter().position(|it| {
-                    is_debit(it) && may_be_its(it) && it.time.start < credit.time.end
+                    is_debit(it) && may_match_credit(it) && it.time.start < credit.time.end
                 })
             };
             if let Some(debit) = by_id.or_else(by_amount) {

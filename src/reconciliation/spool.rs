@@ -118,7 +118,7 @@ mod tests {
     fn items_keep_their_sequence_across_runs_on_disk() {
         let mut spool = Spool::new().unwrap();
         let mut ids = ["row 2", "row 20", "row 3", "a"];
-        // Together they are larger than the memory of the sort.
+        // Together these items exceed the sorter's memory, so it must spill to disk.
         for (at_ms, id) in (0..48).zip(ids.iter().cycle()) {
             spool.add(id, &payment(at_ms, "x".repeat(RECONCILE_SORT_BYTES / 40))).unwrap();
         }

@@ -1,8 +1,8 @@
 //! Rows of a gateway's statement: Midtrans' transactions and balance statement, and Xendit's
 //! balance, transactions and detailed transactions reports.
 //!
-//! Only a row that may concern one of our orders can fail the file. Any other that cannot be read,
-//! such as a total or a signature, is skipped with a remark.
+//! An unreadable row is an error only if it may concern one of our orders. Any other unreadable
+//! row, such as a total or a signature, is skipped with a remark.
 
 use std::ops::Range;
 use std::path::Path;
@@ -22,7 +22,7 @@ use super::movement::{
 const ORDER_ID: Column = Column::new("order-id", &["orderid"]);
 const REFERENCE: Column = Column::new("reference", &["reference", "referenceid", "externalid"]);
 const CURRENCY: Column = Column::new("currency", &["currency"]);
-/// A row's time is in the first of these that it fills.
+/// A row's time is read from the first of these columns that has a date.
 pub(super) const TIME: Column = Column::new(
     "time",
     &[
@@ -43,11 +43,11 @@ pub(super) const TIME: Column = Column::new(
         "waktu",
     ],
 );
-/// The time of day, beside a date without one.
+/// The time of day, for files that keep it in a separate column from the date.
 const CLOCK: Column =
     Column::new("clock", &["time", "transactiontime", "paymenttime", "jam", "waktu"]);
 const ZONE: Column = Column::new("zone", &["timezone"]);
-/// Version 2 of the transactions report has the first in place of the second.
+/// Version 2 of Xendit's transactions report has "Product ID" in place of "Payment ID".
 const PRODUCT_ID: Column = Column::new("product-id", &["productid", "paymentid"]);
 const TRANSACTION_ID: Column = Column::new("transaction-id", &["transactionid"]);
 const INVOICE_ID: Column = Column::new("invoice-id", &["invoiceid"]);
@@ -80,8 +80,8 @@ pub(crate) struct Entry {
     pub(super) method: Option<String>,
     /// The payment's id in its notification, if the statement shows it for certain.
     pub(super) notified_as: Option<String>,
-    /// Otherwise, ids by which the ledger recognises its notification from feature level 1 on. The
-    /// first is the one to record it under.
+    /// If `notified_as` is `None`, the ids by which the ledger can recognise the payment's
+    /// notification, from feature level 1 on. The payment is recorded under the first id.
     pub(super) linked_ids: Vec<String>,
     /// A digest of the statement's own id of the payment, which is the same in a repeated row.
     pub(super) key: Option<String>,
@@ -89,22 +89,23 @@ pub(crate) struct Entry {
     pub(super) transaction: Option<String>,
     /// A digest of Xendit's id of the transfer.
     pub(super) transfer: Option<String>,
-    /// Its ids tell it from any other payment or transfer of its order.
+    /// Whether the row's ids distinguish it from every other payment or transfer of its order.
     pub(super) has_own_id: bool,
-    /// The payment that the ledger shows to be the transfer's, as `GATEWAY/ID`.
+    /// The payment to which the transfer belongs according to the ledger, as `GATEWAY/ID`.
     pub(super) owner: Option<String>,
 }
 
 /// An entry, and the merchant's id in its row.
 #[derive(Debug, PartialEq)]
 pub(super) struct Line {
-    /// `None` for another system's.
+    /// `None` if the merchant's id names none of our orders.
     pub(super) order: Option<OrderId>,
     pub(super) reference: String,
     pub(super) entry: Entry,
 }
 
-/// Returns the key of an id. Xendit's reports drop its prefix, such as `ewc_` or `py-`.
+/// Returns the digest by which ids are compared. For Xendit it ignores a prefix such as `ewc_` or
+/// `py-`, because Xendit's reports omit the prefix.
 pub(super) fn key_of(source: Source, id: &str) -> String {
     let is_prefix = |prefix: &str| {
         source == Source::Xendit
@@ -127,7 +128,7 @@ pub struct Statement {
     pub(super) source: Source,
     zone: Zone,
     date_order: Option<DateOrder>,
-    /// From its earliest to its latest payment so far.
+    /// The period from the earliest to the latest payment that has been read.
     pub(super) span: Option<Range<i64>>,
 }
 
@@ -180,24 +181,30 @@ impl Statement {
             return Err(why);
         }
         let lacks_id = ["", "#", "#N/A"].contains(&reference.as_str());
-        if table::is_total(&reference) && !reference.contains(|c: char| c.is_ascii_digit())
-            || lacks_id && table.other_cells(&[]).any(|cell| table::is_total(&cell.text))
-        {
+        let id_says_total =
+            table::is_total(&reference) && !reference.contains(|c: char| c.is_ascii_digit());
+        let other_cell_says_total =
+            lacks_id && table.other_cells(&[]).any(|cell| table::is_total(&cell.text));
+        if id_says_total || other_cell_says_total {
             self.table.skip("it is a total");
             return Ok(None);
         }
         let meaning = movement::read(self.source, table, link.map(|(_, link)| link));
-        // At Xendit, the reference of a refund may be its own, so any refund may be ours.
+        // At Xendit, a refund's reference need not name the order, so any refund may be ours.
         let may_be_ours = order.is_some()
             || self.source == Source::Xendit
                 && self.is_rupiah()
                 && matches!(meaning, Ok(Some((it, _))) if it.is_transfer());
         let is_unknown = matches!(meaning, Ok(Some((Movement::Unknown, _))));
-        match meaning
-            .and_then(|meaning| meaning.map(|meaning| self.entry(meaning, may_be_ours)).transpose())
-        {
+        let entry = match meaning {
+            Ok(Some(meaning)) => self.entry(meaning, may_be_ours).map(Some),
+            Ok(None) => Ok(None),
+            Err(why) => Err(why),
+        };
+        match entry {
             Err(why) if may_be_ours && !is_unknown => Err(why),
-            // The flag concerns the whole file, whose period depends on every payment.
+            // An ambiguous date is an error even in another system's row, because the statement's
+            // period depends on the dates of all payments.
             Err(why) if why.ends_with(dates::AMBIGUOUS) => Err(why),
             Err(why) => {
                 let is_transaction = self.table.rupiah(AMOUNT).is_ok() && !lacks_id;
@@ -206,7 +213,7 @@ impl Statement {
                 self.table.skip(if is_transaction { cause } else { "it is not a transaction" });
                 Ok(None)
             }
-            // Nothing shows that this payment is another system's.
+            // A payment without an order id may be ours, so it must not be skipped.
             Ok(Some(entry))
                 if lacks_id
                     && self.source == Source::Midtrans
@@ -249,20 +256,18 @@ impl Statement {
             ),
             Source::Xendit => {
                 let invoice = text(INVOICE_ID)?;
-                // The other id of an invoice's payment is not used, so it may be unusable.
+                // An invoice's payment is identified by the invoice id, so an unreadable product id
+                // is no error.
                 let product = if invoice.is_empty() {
                     text(PRODUCT_ID)?
                 } else {
                     table.text(PRODUCT_ID).unwrap_or_default()
                 };
                 let own_id = if invoice.is_empty() { product } else { invoice };
-                // A spreadsheet may have turned it into a number.
-                (
-                    PaymentId::new(invoice).ok().map(|_| invoice),
-                    own_id,
-                    "",
-                    if movement.is_transfer() { product } else { "" },
-                )
+                // Validate the invoice id, because a spreadsheet may have turned it into a number.
+                let notified_as = PaymentId::new(invoice).ok().map(|_| invoice);
+                let transfer = if movement.is_transfer() { product } else { "" };
+                (notified_as, own_id, "", transfer)
             }
         };
         let key = |id: &str| (!id.is_empty()).then(|| key_of(source, id));
@@ -289,7 +294,7 @@ impl Statement {
     }
 }
 
-/// Returns the time of the current row. `zone` holds unless the file names one.
+/// Returns the time of the current row. `zone` applies unless the file names a time zone.
 pub(super) fn time_of(
     table: &Table,
     zone: Zone,
@@ -309,32 +314,36 @@ pub(super) fn time_of(
     let time = span(text).map_err(|why| table.bad(column, why))?;
     match clock.filter(|_| time.end - time.start > 1) {
         Some(clock) => {
-            // Only the standard form of a date takes a fraction of a second.
-            let of_day = table.text(clock)?;
-            let of_day = if of_day.matches(':').count() == 2 {
-                of_day.split('.').next().unwrap_or(of_day)
+            // Drop any fraction of a second, which the parser accepts only after a date in the
+            // standard form.
+            let time_of_day = table.text(clock)?;
+            let time_of_day = if time_of_day.matches(':').count() == 2 {
+                time_of_day.split('.').next().unwrap_or(time_of_day)
             } else {
-                of_day
+                time_of_day
             };
-            span(&format!("{text} {of_day}"))
+            span(&format!("{text} {time_of_day}"))
                 .map_err(|_| table.bad(clock, "must be a time of day such as 10:14:51"))
         }
         None => Ok(time),
     }
 }
 
-/// Xendit's ids are UUIDs or 24 hexadecimal digits. Anything else was altered by a spreadsheet.
+/// Returns the ids for [`Entry::linked_ids`]. Xendit's ids are UUIDs or 24 hexadecimal digits. An
+/// id of any other form was altered by a spreadsheet, and is not used.
 fn linked_ids(table: &Table, product_id: &str, reference: &str) -> Vec<String> {
     let uuid = product_id
         .get(product_id.len().saturating_sub(36)..)
         .and_then(|tail| OrderId::parse(tail).ok());
     let is_hex = product_id.len() == 24 && product_id.bytes().all(|byte| byte.is_ascii_hexdigit());
-    // Without that column, the row may be an invoice's, whose notification has another id.
+    // Without a column of invoice ids, the row may belong to an invoice, whose notification has a
+    // different id.
     if !table.has(INVOICE_ID) || PaymentId::new(product_id).is_err() || (uuid.is_none() && !is_hex)
     {
         return Vec::new();
     }
-    // The first API of two wallets has no id of its own, so the ledger names its payments so.
+    // Xendit's first API for DANA and LinkAja gives a payment no id, so the ledger names such a
+    // payment `WALLET-REFERENCE`.
     let channel = table::word(table.raw(CHANNEL).as_bytes()).to_ascii_uppercase();
     let wallet = ["DANA", "LINKAJA"]
         .into_iter()

@@ -19,8 +19,11 @@ impl Sums {
         self.payments += 1;
         self.received += payment.amount_idr;
         if let Some(refund) = &payment.refund {
-            *if refund.settled.is_some() { &mut self.refunded } else { &mut self.refund_due } +=
-                refund.amount_idr;
+            if refund.settled.is_some() {
+                self.refunded += refund.amount_idr;
+            } else {
+                self.refund_due += refund.amount_idr;
+            }
             self.refunded += refund.returned_idr;
         }
         self.reversed += withdrawn_idr(payment);

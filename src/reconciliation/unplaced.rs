@@ -14,13 +14,14 @@ use crate::limits::STATEMENT_TRANSFERS_MAX;
 
 #[derive(Default)]
 pub(super) struct Unplaced {
-    /// Each with the key under which it is compared if no payment takes it.
+    /// Each row, with the sort key to use if no payment claims it. A claimed row becomes `None`.
     rows: Vec<Option<(String, Entry)>>,
     /// Indexes of `rows`, by everything that may identify their payment.
     by_clue: HashMap<String, Vec<usize>>,
 }
 
-/// Removes the number of the attempt from a key.
+/// Returns the clue that all refund keys of a payment share: a digest of the key without its
+/// attempt number.
 fn stem(key: &str) -> Option<String> {
     key.rsplit_once('-').map(|(stem, _)| format!("key {}", key_of(Source::Midtrans, stem)))
 }
@@ -38,17 +39,16 @@ impl Unplaced {
                 entry.key.clone().filter(|_| entry.key != entry.transfer),
             ],
         };
-        clues
-            .into_iter()
-            .flatten()
-            .for_each(|clue| self.by_clue.entry(clue).or_default().push(self.rows.len()));
-        let apart = || {
+        for clue in clues.into_iter().flatten() {
+            self.by_clue.entry(clue).or_default().push(self.rows.len());
+        }
+        let own_sort_key = || {
             format!(
                 "transfer {}",
                 entry.transfer.clone().unwrap_or_else(|| entry.location.to_string())
             )
         };
-        self.rows.push(Some((order.map_or_else(apart, |order| order.to_string()), entry)));
+        self.rows.push(Some((order.map_or_else(own_sort_key, |order| order.to_string()), entry)));
         Ok(())
     }
 
@@ -75,7 +75,7 @@ impl Unplaced {
         rows.map(|(_, entry)| Entry { owner: Some(payment.name()), ..entry }).collect()
     }
 
-    /// Returns the rows that no payment took. A link among them has no order to be compared with.
+    /// Returns the rows that no payment claimed. Links are left out, because they name no order.
     pub(super) fn rest(self) -> impl Iterator<Item = (String, Entry)> {
         self.rows.into_iter().flatten().filter(|(_, entry)| !matches!(entry.way, Way::Link(_)))
     }

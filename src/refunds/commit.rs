@@ -1,4 +1,5 @@
-//! The engine's reads of the ledger and its commits, among them the permit to send a request.
+//! Reads and commits of the refund engine, including the commit that permits a request to a
+//! gateway.
 
 use std::time::Duration;
 
@@ -50,7 +51,7 @@ impl<N: LedgerNode> Refunder<N> {
         Ok(records)
     }
 
-    /// Commits a step of this node's own.
+    /// Commits a step that this node has decided on, and so attributes it to no caller.
     pub(crate) async fn commit(
         &self,
         records: &Records,
@@ -67,8 +68,10 @@ impl<N: LedgerNode> Refunder<N> {
         Ok(())
     }
 
-    /// Commits a `Start` or `Resend`. A node that was paused or cut off meanwhile gets no permit,
-    /// because its successor may by now count the request as lost.
+    /// Commits a `Start` or `Resend` step, and returns the permit to send its request.
+    ///
+    /// A node that was paused or cut off during the commit gets no permit, because a new leader may
+    /// already treat the request as lost.
     pub(crate) async fn permit(
         &self,
         records: &Records,
@@ -93,12 +96,12 @@ impl<N: LedgerNode> Refunder<N> {
     }
 
     async fn submit(&self, records: &Records, command: Command) -> Result<Committed, Failure> {
-        let (receipt, outcome) =
+        let (commit_info, outcome) =
             self.handler.execute(command.clone(), CALL_DEADLINE_DEFAULT).await?;
         if let Outcome::Refused(refusal) = outcome {
             return Ok(Committed::Refused(refusal));
         }
-        if receipt.replayed {
+        if commit_info.replayed {
             return Ok(Committed::Replayed);
         }
         if let Command::Refund(command) = command.action()

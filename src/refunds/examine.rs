@@ -114,7 +114,8 @@ impl<N: LedgerNode> Refunder<N> {
         records: &Records,
         progress: &mut Progress,
     ) -> Result<Next, Failure> {
-        // It is the start of the look-up that has to be late enough.
+        // Check this before the look-up. A look-up that starts too early can miss a request,
+        // however late it ends.
         let mut is_overdue = progress.is_overdue(self.settings);
         let mut found = self.look_up(records).await?;
         if RefundBug::SendWithoutLookUp.is_active()
@@ -169,10 +170,11 @@ impl<N: LedgerNode> Refunder<N> {
         for step in machine::responses::after_response(records, statement, request, &response) {
             next = self.record(records, step, progress).await?;
         }
-        Ok(failure_of_gateway(response).map_or(next, Next::AfterFailure))
+        Ok(gateway_wide_failure(response).map_or(next, Next::AfterFailure))
     }
 
-    /// Records the state of an open link. One that is no longer owed is voided, if it still can be.
+    /// Records the state of an open link. If the payment is disputed or the link's amount is no
+    /// longer owed, this first tries to void the link, unless the buyer has claimed it.
     async fn follow_link(
         &self,
         records: &Records,
@@ -223,7 +225,7 @@ impl<N: LedgerNode> Refunder<N> {
         match self.commit(records, step).await? {
             Committed::Done if is_payout || is_link => return Ok(Next::AtOnce),
             Committed::Done | Committed::Replayed if is_failure => progress.see(None),
-            // The gateway has paid what the ledger cannot record.
+            // The gateway has paid the buyer, but the ledger refuses to record the payout.
             Committed::Refused(
                 refusal @ (Refusal::ReversalTooLarge
                 | Refusal::ReversalsFull
@@ -240,8 +242,8 @@ impl<N: LedgerNode> Refunder<N> {
     }
 }
 
-/// Returns the cause of a response that the gateway's other refunds are likely to get too.
-fn failure_of_gateway(response: Sent<Transfer>) -> Option<String> {
+/// Returns the cause of a failure, if the other refunds at this gateway are likely to fail too.
+fn gateway_wide_failure(response: Sent<Transfer>) -> Option<String> {
     match response {
         Sent::Unknown(why) => Some(why),
         // One wallet's closing hours must not hold up the other methods.

@@ -1,8 +1,9 @@
 //! Leader task that finds the refunds which need a gateway, and has them examined.
 //!
-//! Each gateway has its own loop, so one that is down does not delay the other. A loop reads the
-//! end of the list of refunds due for new ones, and passes over the rest again for those that have
-//! changed. While nothing new can start, it makes one pass, for the attempts that are still open.
+//! Each gateway has its own loop, so an outage of one gateway does not delay the other. A loop
+//! finds new refunds at the end of the list of refunds due. It also rereads the whole list
+//! regularly, to find refunds that have changed. While no new attempt can start, the loop reads the
+//! list only once, to find the attempts that are still open.
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ use crate::records::{Records, Rules};
 use crate::schedule::{RefundFingerprint, Pace, Schedule};
 use crate::{Refunder, limits};
 
-/// Conditions under which every refund has to be read again.
+/// The conditions under which the leader works. If one changes, every refund is read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Conditions {
     term: u64,
@@ -35,9 +36,9 @@ struct Work {
     schedule: Schedule,
     pace: Pace,
     examinations: JoinSet<(PaymentName, Progress, Examined)>,
-    /// How far the search for new refunds has come.
+    /// The position of the search for new refunds.
     newest: Cursor,
-    /// How far the repeated pass has come.
+    /// The position of the pass that rereads the list to find changed refunds.
     pass: Cursor,
     pass_resumes_at: Instant,
 }
@@ -50,7 +51,8 @@ struct Cursor {
 }
 
 impl Drop for Work {
-    /// A request that is in flight gets its answer recorded, also after this node has stepped down.
+    /// Lets the running examinations finish, so that the response to a request in flight is
+    /// recorded even after this node has stepped down.
     fn drop(&mut self) {
         self.examinations.detach_all();
     }
@@ -64,8 +66,10 @@ fn is_needed(policy: &RefundPolicy, source: Source) -> bool {
 }
 
 impl<N: LedgerNode> Refunder<N> {
-    /// Never returns. `state` gives this node's ledger, and its term if it leads. Polling that does
-    /// not count as a client's read.
+    /// Pays refunds whenever this node leads, and never returns.
+    ///
+    /// `state` returns a view of this node's ledger, and the term if the node leads. The task polls
+    /// `state` rather than the handler, so that the polls do not count as client reads.
     pub async fn run(self: Arc<Self>, state: impl Fn() -> (N::View, Option<u64>) + Sync) {
         tokio::join!(self.run_for(Source::Midtrans, &state), self.run_for(Source::Xendit, &state));
     }
@@ -84,7 +88,8 @@ impl<N: LedgerNode> Refunder<N> {
                 _ = ticks.tick() => self.survey(source, state(), &mut work).await,
                 Some(examined) = examined => match (examined, &mut work) {
                     (Ok(examined), Some(work)) => work.finish(source, examined),
-                    // A panic was reported where it happened. Its refund is found again.
+                    // An examination panicked, which has already been reported. Restarting the work
+                    // reads the list again, and so finds that examination's refund.
                     _ => work = None,
                 },
             }
@@ -114,7 +119,8 @@ impl<N: LedgerNode> Refunder<N> {
         };
         let is_lacking = is_needed(&totals.payouts.policy, source) && !is_configured;
         self.metrics.unconfigured(source).set(f64::from(is_lacking));
-        // Without the gateway's address every look-up fails, which the refunds then show.
+        // Work even if a needed gateway is not configured. Every look-up then fails, and operators
+        // see that failure as the obstacle of each refund.
         let term = term.filter(|_| is_configured || is_lacking);
         let Some(conditions) = term.and_then(|term| conditions(&totals, source, term)) else {
             *work = None;
@@ -158,7 +164,7 @@ impl<N: LedgerNode> Refunder<N> {
         }
     }
 
-    /// Schedules the refunds of one page, and returns how far it came.
+    /// Schedules the refunds of one page, and returns the position from which to continue.
     async fn read_page(
         &self,
         source: Source,
@@ -170,8 +176,8 @@ impl<N: LedgerNode> Refunder<N> {
         let read = move || {
             let mut page = Vec::new();
             for refund in view.refunds_due(from.last_read, limits::REFUND_SCAN_PAGE)? {
-                let mark = mark_if_for(source, &*view, &refund, rules)?;
-                page.push((refund.due, refund.payment, mark));
+                let fingerprint = fingerprint_if_handled_by(source, &*view, &refund, rules)?;
+                page.push((refund.due, refund.payment, fingerprint));
             }
             Ok(page)
         };
@@ -179,8 +185,8 @@ impl<N: LedgerNode> Refunder<N> {
         let deadline = Instant::now() + CALL_DEADLINE_DEFAULT;
         let Ok(page) = self.handler.look_up_page(deadline, read).await else { return cursor };
         let now = Instant::now();
-        for (due, name, mark) in &page {
-            if mark.is_some_and(|mark| !schedule.offer(name, mark, now)) {
+        for (due, name, fingerprint) in &page {
+            if fingerprint.is_some_and(|fingerprint| !schedule.offer(name, fingerprint, now)) {
                 return cursor;
             }
             cursor.last_read = Some(*due);
@@ -205,8 +211,8 @@ impl<N: LedgerNode> Refunder<N> {
     }
 }
 
-/// Returns the refund's mark if the leader has to ask `source` about it.
-fn mark_if_for<V: LedgerView>(
+/// Returns the refund's fingerprint if the leader has to ask `source` about the refund.
+fn fingerprint_if_handled_by<V: LedgerView>(
     source: Source,
     view: &V,
     refund: &Refund,
@@ -218,7 +224,7 @@ fn mark_if_for<V: LedgerView>(
     }
     let Some(payment) = view.payment(&refund.payment)? else { return Ok(None) };
     let Some(records) = Records::read(view, payment, rules)? else { return Ok(None) };
-    Ok((records.gateway_to_ask() == Some(source)).then(|| RefundFingerprint::of(&records)))
+    Ok((records.gateway_to_ask() == Some(source)).then(|| RefundFingerprint::from_records(&records)))
 }
 
 /// Returns `None` if no refund can need the leader.

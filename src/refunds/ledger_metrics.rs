@@ -13,7 +13,8 @@ use crate::survey::RefundSurvey;
 
 const MS_PER_SECOND: f64 = 1e3;
 
-/// Ages use `clock`, because the ledger's own stalls while nothing is written.
+/// Publishes the metrics of payouts, the policy and the survey. Ages are measured against `clock`,
+/// because ledger time does not advance while nothing is written.
 pub fn publish(totals: &Totals, survey: &RefundSurvey, clock: LedgerTime) {
     let now = clock.max(totals.ledger_time);
     let waits = &totals.payouts.waits;
@@ -160,7 +161,7 @@ pub fn publish_due(totals: &Totals, refunds_due: &RefundsDue, oldest_due_at: Opt
     );
 }
 
-/// Publishes the one value here that differs between nodes.
+/// Publishes when the last survey ended. Unlike the other metrics here, it differs between nodes.
 pub fn publish_survey_time(survey: &RefundSurvey) {
     publish::gauge(
         "stampede_refund_survey_timestamp_seconds",

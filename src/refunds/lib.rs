@@ -78,7 +78,7 @@ pub struct Apis {
     pub xendit: Option<(Endpoint, Arc<ArcSwapOption<Secret>>)>,
 }
 
-/// A node's means to pay the refunds of the real ledger.
+/// The refund engine of one node. It pays only the refunds of the real ledger.
 pub struct Refunder<N> {
     handler: Handler<N>,
     midtrans: Option<Midtrans>,

@@ -18,7 +18,7 @@ use crate::statement::{LookUp, Statement};
 use crate::xendit::Link;
 use crate::{Refunder, midtrans, unavailable, xendit};
 
-/// The way in which a payment was found, which its refund must take too.
+/// The API and id under which the gateway found a payment. The refund must be sent the same way.
 pub(crate) enum Route {
     Midtrans(midtrans::Route),
     Xendit(xendit::Route),
@@ -66,8 +66,9 @@ impl<N: LedgerNode> Refunder<N> {
         Ok(found)
     }
 
-    /// Whether the gateway's payment is this one and no other. Otherwise a false entry that names a
-    /// real transaction would be refunded with another buyer's money.
+    /// Whether `statement` describes `payment`, and no other payment in the ledger. Without this
+    /// check, a false ledger entry that names a real transaction would be refunded with another
+    /// buyer's money.
     async fn is_money_of(
         &self,
         payment: &Payment,
@@ -94,7 +95,8 @@ impl<N: LedgerNode> Refunder<N> {
             for id in ids {
                 owners.extend(payment_ids::find(view, &name.with_id(id))?);
             }
-            // A payment that has only the merchant's id may be any transaction of that charge.
+            // If the ledger knows a payment only by the merchant's id of the charge, any
+            // transaction of that charge may belong to that payment.
             if let Some(charge) = charge {
                 owners.extend(view.payment(&charge)?.filter(|other| other.aliases.is_empty()));
             }
@@ -116,8 +118,8 @@ impl<N: LedgerNode> Refunder<N> {
         Ok(found.filter(|link| link.payment == records.payment.name))
     }
 
-    /// Looks up the refund's link with this number, under the id by which the ledger knows it. If
-    /// there is none, it tries the id in a notification, and then the link's key.
+    /// Looks up the refund's link with this number. It tries the ids that the ledger has, then the
+    /// id from a notification, and finally the link's key.
     pub(crate) async fn link_by_number(
         &self,
         records: &Records,
@@ -141,8 +143,9 @@ impl<N: LedgerNode> Refunder<N> {
         found.await.map_err(|why| unavailable(Source::Xendit, &why))
     }
 
-    /// Returns `action`, unless it sends money and an earlier link has not ended as the ledger
-    /// says. It then returns what has to be done about that link.
+    /// Checks the refund's earlier links before `action` sends money. If Xendit and the ledger
+    /// disagree about one of them, returns the action that deals with that link. Otherwise returns
+    /// `action`.
     pub(crate) async fn unless_an_earlier_link_pays(
         &self,
         records: &Records,
@@ -185,7 +188,7 @@ impl<N: LedgerNode> Refunder<N> {
 fn possible_link_ids(records: &Records, number: u32) -> Vec<SettlementReference> {
     let payment = &records.payment;
     let mut ids = payment.paid_links.clone();
-    // A clerk may have recorded it from Xendit's report.
+    // A clerk may have recorded the link's payout from Xendit's report.
     let payouts = records.refund.payouts_by_hand(payment);
     ids.extend(payouts.into_iter().map(|part| part.settlement.reference));
     ids.extend(payment.gateway_reversals().map(|reversal| reversal.reference.clone()));

@@ -12,7 +12,7 @@ type RequestId = (u32, u32);
 pub(crate) struct Progress {
     /// The latest request of the open attempt, and when this node first saw it.
     seen: Option<(RequestId, Instant)>,
-    /// Look-ups of that request.
+    /// How often the gateway was polled about the request in `seen`.
     polls: u32,
     /// Examinations that ended with no attempt open and nothing paid.
     retries: u32,
@@ -31,13 +31,16 @@ impl Progress {
         }
     }
 
-    /// Whether a look-up that begins now shows every request of the open attempt that arrived.
+    /// Whether enough time has passed for a look-up to show every request of the open attempt that
+    /// reached the gateway.
     pub(crate) fn is_overdue(&self, settings: Settings) -> bool {
         self.overdue_at(settings).is_some_and(|at| at <= Instant::now())
     }
 
-    /// The sender proposed the request before this node saw it, and gives it one timeout to arrive.
-    /// The gateway gets a second one for its work, and then the time by which its status may lag.
+    /// Returns the time by which the gateway's status must show the latest request, if it arrived.
+    ///
+    /// The request was proposed before this node saw it, and has one timeout to reach the gateway.
+    /// The gateway gets a second timeout to process it. After that, the status may still lag.
     fn overdue_at(&self, settings: Settings) -> Option<Instant> {
         let (_, seen_at) = self.seen?;
         Some(seen_at + 2 * settings.request_timeout + settings.status_lag)

@@ -40,7 +40,8 @@ pub(crate) struct Records {
     pub(crate) context: RefundContext,
     /// When the latest recovery was finished, or 0.
     pub(crate) recovered_at: LedgerTime,
-    /// Another payment issued the order and has gone back whole, although stamps were used.
+    /// Whether another payment issued the order's stamps and was then reversed in full, although
+    /// some of the stamps were used.
     pub(crate) has_unpaid_stamps: bool,
     pub(crate) rules: Rules,
 }
@@ -100,7 +101,8 @@ impl Records {
         match self.phase() {
             Phase::Link(_) => Some(Source::Xendit),
             Phase::Sent(_) | Phase::Accepted => self.source(),
-            // A lost history may have paid it, also under another policy.
+            // A history that the restore lost may have paid the refund, even if today's policy
+            // would not.
             Phase::Due if self.context.is_recovery_open => self.source(),
             Phase::Due if self.waits_for_leader() => self.source(),
             Phase::Due | Phase::Paid => None,

@@ -12,7 +12,8 @@ use crate::limits;
 use crate::progress::Progress;
 use crate::records::Records;
 
-/// The parts of a refund's records whose change ends its wait, such as a clerk's retry.
+/// The parts of a refund's records that the schedule watches. If one changes, for example after a
+/// clerk's retry, the refund is examined at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct RefundFingerprint {
     attempts: u32,
@@ -22,7 +23,7 @@ pub(super) struct RefundFingerprint {
 }
 
 impl RefundFingerprint {
-    pub(super) fn of(records: &Records) -> Self {
+    pub(super) fn from_records(records: &Records) -> Self {
         let payout = &records.refund.payout;
         let is_disputed = records.payment.is_disputed();
         Self {
@@ -36,10 +37,10 @@ impl RefundFingerprint {
 
 #[derive(Debug, Default)]
 struct Entry {
-    /// Its key in the queue, or `None` while it is being examined.
+    /// The refund's key in the queue, or `None` while the refund is being examined.
     queued: Option<(Instant, u64)>,
-    /// As first read after its last examination.
-    mark: Option<RefundFingerprint>,
+    /// The first fingerprint that was read after the refund's last examination.
+    fingerprint: Option<RefundFingerprint>,
     progress: Progress,
 }
 
@@ -47,7 +48,7 @@ struct Entry {
 pub(super) struct Schedule {
     capacity: usize,
     entries: HashMap<PaymentName, Entry>,
-    /// By time, and then in order of arrival.
+    /// Sorted by the time of the next examination, and then in order of arrival.
     queue: BTreeSet<((Instant, u64), PaymentName)>,
     arrivals: u64,
 }
@@ -57,12 +58,17 @@ impl Schedule {
         Self { capacity, entries: HashMap::new(), queue: BTreeSet::new(), arrivals: 0 }
     }
 
-    /// Schedules a refund that needs the leader. A full schedule forgets the refund that waits
-    /// longest, which a later pass finds again. Returns false if none is waiting.
-    pub(super) fn offer(&mut self, name: &PaymentName, mark: RefundFingerprint, now: Instant) -> bool {
+    /// Schedules a refund that needs the leader.
+    ///
+    /// A full schedule drops the refund whose examination is furthest away, and a later pass finds
+    /// that refund again. Returns false if the schedule is full and no examination lies in the
+    /// future.
+    pub(super) fn offer(&mut self, name: &PaymentName, fingerprint: RefundFingerprint, now: Instant) -> bool {
         if let Some(entry) = self.entries.get_mut(name) {
             let waiting = entry.queued.filter(|(at, _)| *at > now);
-            if let Some(key) = waiting.filter(|_| *entry.mark.get_or_insert(mark) != mark) {
+            let Some(key) = waiting else { return true };
+            let first_seen = *entry.fingerprint.get_or_insert(fingerprint);
+            if first_seen != fingerprint {
                 let progress = entry.progress;
                 self.queue.remove(&(key, name.clone()));
                 self.put(name.clone(), progress, now);
@@ -74,13 +80,15 @@ impl Schedule {
                 return false;
             };
             self.queue.remove(&latest);
-            self.entries.remove(&latest.1);
+            let (_, dropped) = latest;
+            self.entries.remove(&dropped);
         }
         self.put(name.clone(), Progress::default(), now);
         true
     }
 
-    /// Takes the next refund whose time has come. It has to be [`Self::put`] or [`Self::forget`].
+    /// Takes the next refund that is ready to be examined. The caller must then pass it to
+    /// [`Self::put`] or [`Self::forget`].
     pub(super) fn next(&mut self, now: Instant) -> Option<(PaymentName, Progress)> {
         self.queue.first().filter(|((at, _), _)| *at <= now)?;
         let (_, name) = self.queue.pop_first()?;
@@ -93,18 +101,18 @@ impl Schedule {
         self.arrivals += 1;
         self.entries.insert(
             name.clone(),
-            Entry { queued: Some((at, self.arrivals)), mark: None, progress },
+            Entry { queued: Some((at, self.arrivals)), fingerprint: None, progress },
         );
         self.queue.insert(((at, self.arrivals), name));
     }
 
-    /// Ends every wait.
+    /// Makes every waiting refund ready to be examined now.
     pub(super) fn hasten(&mut self, now: Instant) {
         while let Some(latest) = self.queue.last().filter(|((at, _), _)| *at > now).cloned() {
             self.queue.remove(&latest);
-            let progress =
-                self.entries.get(&latest.1).map(|entry| entry.progress).unwrap_or_default();
-            self.put(latest.1, progress, now);
+            let (_, name) = latest;
+            let progress = self.entries.get(&name).map(|entry| entry.progress).unwrap_or_default();
+            self.put(name, progress, now);
         }
     }
 
@@ -146,7 +154,8 @@ impl Pace {
         self.next <= now
     }
 
-    /// A burst is at most what accrues between two reads of the refunds due.
+    /// Takes the token for one examination. Unused tokens accumulate for at most one scan interval,
+    /// which limits bursts.
     pub(super) fn spend(&mut self, now: Instant) {
         let earliest = now.checked_sub(limits::REFUND_SCAN_INTERVAL).unwrap_or(now);
         self.next = if self.is_paused() {
@@ -156,12 +165,13 @@ impl Pace {
         };
     }
 
-    /// Takes back an examination that did not call the gateway.
+    /// Returns the token of an examination that did not call the gateway.
     pub(super) fn give_back(&mut self) {
         self.next = self.next.checked_sub(self.interval).unwrap_or(self.next);
     }
 
-    /// Lets another refund test a paused gateway, after an examination that says nothing about it.
+    /// Lets another refund test a paused gateway, because the last examination did not show whether
+    /// the gateway works.
     pub(super) fn discount(&mut self, now: Instant) {
         self.next = self.next.min(now + self.interval);
     }
@@ -183,7 +193,7 @@ mod tests {
 
     use super::*;
 
-    const MARK: RefundFingerprint = RefundFingerprint { attempts: 0, is_open: false, is_disputed: false, obstacle: None };
+    const FINGERPRINT: RefundFingerprint = RefundFingerprint { attempts: 0, is_open: false, is_disputed: false, obstacle: None };
     const MINUTE: Duration = Duration::from_secs(60);
 
     fn name(id: &str) -> PaymentName {
@@ -202,18 +212,18 @@ mod tests {
         let mut schedule = Schedule::new(10);
         let now = Instant::now();
         for id in ["b", "a", "b"] {
-            assert!(schedule.offer(&name(id), MARK, now));
+            assert!(schedule.offer(&name(id), FINGERPRINT, now));
         }
         assert_eq!([(); 2].map(|()| next(&mut schedule, now).unwrap()), ["b", "a"]);
-        schedule.offer(&name("a"), RefundFingerprint { attempts: 1, ..MARK }, now);
+        schedule.offer(&name("a"), RefundFingerprint { attempts: 1, ..FINGERPRINT }, now);
         assert_eq!(next(&mut schedule, now), None);
 
         schedule.put(name("a"), Progress::default(), now + MINUTE);
         for _ in 0..2 {
-            schedule.offer(&name("a"), RefundFingerprint { obstacle: Some(Obstacle::LowBalance), ..MARK }, now);
+            schedule.offer(&name("a"), RefundFingerprint { obstacle: Some(Obstacle::LowBalance), ..FINGERPRINT }, now);
             assert_eq!(next(&mut schedule, now), None);
         }
-        schedule.offer(&name("a"), MARK, now);
+        schedule.offer(&name("a"), FINGERPRINT, now);
         assert_eq!(
             (next(&mut schedule, now).unwrap().as_str(), next(&mut schedule, now + MINUTE)),
             ("a", None)
@@ -225,12 +235,12 @@ mod tests {
         let mut schedule = Schedule::new(2);
         let now = Instant::now();
         assert_eq!(
-            ["a", "b", "c"].map(|id| schedule.offer(&name(id), MARK, now)),
+            ["a", "b", "c"].map(|id| schedule.offer(&name(id), FINGERPRINT, now)),
             [true, true, false]
         );
         let (first, progress) = schedule.next(now).unwrap();
         schedule.put(first, progress, now + MINUTE);
-        assert!(schedule.offer(&name("c"), MARK, now));
+        assert!(schedule.offer(&name("c"), FINGERPRINT, now));
         assert_eq!(
             [(); 3].map(|()| next(&mut schedule, now + MINUTE)),
             [Some("b".into()), Some("c".into()), None]

@@ -19,23 +19,26 @@ use crate::limits::{REFUND_SURVEY_PAGE_PAUSE, REFUND_SURVEY_PAGE_SIZE};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RefundSurvey {
-    /// When it ended, in Unix milliseconds; 0 before the first has.
+    /// When the survey ended, in Unix milliseconds. It is 0 until the first survey ends.
     pub at_ms: u64,
     pub by_status: BTreeMap<(RefundState, Payer), DueTotal>,
     pub by_obstacle: BTreeMap<Obstacle, DueTotal>,
-    /// A refund that fell due again is last in the ledger's list, but keeps its age.
+    /// The earliest `due_at` of all refunds. This need not be the first refund in the ledger's
+    /// list, because a refund that falls due again moves to the end but keeps its age.
     pub oldest_due_at: Option<LedgerTime>,
     /// The earliest `due_at` of the refunds that no gateway has accepted.
     pub waiting_since: BTreeMap<Payer, LedgerTime>,
     /// The earliest start of an open attempt, by whether the gateway has accepted it.
     pub open_since: BTreeMap<bool, LedgerTime>,
-    /// The next end of a refund window that a refund still needs.
+    /// For each payment method, the earliest end of a refund window that an unpaid refund can still
+    /// use.
     pub window_ends: BTreeMap<PaymentMethod, LedgerTime>,
 }
 
 impl RefundSurvey {
-    /// Surveys the refunds that are due by `last_index`. Later ones could keep it from ending.
-    /// Returns `None` if a page's task was cancelled or has panicked.
+    /// Surveys the refunds that fell due up to the log index `last_index`. Without that bound, a
+    /// stream of new refunds could keep the survey from ending. Returns `None` if the task that
+    /// reads a page was cancelled or has panicked.
     pub async fn take<V>(view: impl Fn() -> V, last_index: u64) -> Option<Result<Self, V::Error>>
     where
         V: LedgerView + Send + 'static,
@@ -61,7 +64,8 @@ impl RefundSurvey {
         }
     }
 
-    /// Returns the position of the page's last refund, unless it is the last page.
+    /// Adds one page to the survey. Returns the position of its last refund, or `None` after the
+    /// last page.
     fn add_page<V: LedgerView>(
         &mut self,
         view: &V,
@@ -73,7 +77,7 @@ impl RefundSurvey {
         let context = totals.refund_context(now.max(totals.ledger_time));
         let page = view.refunds_due(after, REFUND_SURVEY_PAGE_SIZE)?;
         for refund in &page {
-            // A refund without its payment is a finding of `check invariants`.
+            // Skip a refund whose payment is missing. `check invariants` reports that case.
             if let Some(payment) = view.payment(&refund.payment)? {
                 self.add(&context, refund, &payment);
             }
@@ -244,7 +248,7 @@ mod tests {
             window_ends: [(PaymentMethod::Qris, day(2 + 7))].into(),
         };
         assert_eq!(books.survey(day(7)), expected);
-        // A window that has closed gives way to the next that a refund can still use.
+        // Once a window has closed, the survey shows the next window that a refund can still use.
         assert_eq!(books.survey(day(9)).window_ends, [(PaymentMethod::Qris, day(4 + 7))].into());
         assert_eq!(books.survey(day(12)).window_ends, BTreeMap::new());
     }

@@ -42,8 +42,9 @@ impl StatusClient {
         Ok(Self { endpoint: Endpoint::over_https(url, ca_pem)? })
     }
 
-    /// Asks by the merchant's id, and then by the transaction's: Midtrans finds DANA and BI-SNAP
-    /// charges only by that, and by the merchant's id may find another attempt instead.
+    /// Returns the current status of a charge. It asks by the merchant's id first, and by the
+    /// transaction's id if that finds nothing or finds another attempt. Midtrans finds DANA and
+    /// BI-SNAP charges only by the transaction's id.
     ///
     /// # Errors
     /// The status is unknown: retry later.
@@ -154,7 +155,7 @@ impl StatusClient {
     }
 }
 
-/// An id of dots would change the path of the URL.
+/// Whether the id is safe in a URL. An id such as `..` would change the path.
 fn is_path_segment(id: &PaymentId) -> bool {
     !id.as_str().starts_with('.')
 }

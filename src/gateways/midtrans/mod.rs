@@ -4,7 +4,7 @@
 //! verbatim `gross_amount` and the merchant's server key, concatenated. It covers neither
 //! `transaction_status` nor `transaction_id`. Therefore:
 //! - A charge is paid only if `status_code` is 200 *and* its status is settlement, or a capture
-//!   with no fraud verdict against it. A signed notification of a pending (201) or denied (202)
+//!   with no fraud decision against it. A signed notification of a pending (201) or denied (202)
 //!   payment then cannot be turned into a paid one. For cards this is not enough: Midtrans signs
 //!   `authorize` and `cancel` with 200, so an attacker who has such a notification can change its
 //!   status to settlement. Only GET Status ([`StatusClient`]) detects that. Without it, allow only
@@ -62,8 +62,8 @@ const TEST_PREFIX: &str = "payment_notif_test_";
 /// The status codes that Midtrans signs in a notification.
 const STATUS_CODES: [&str; 4] = ["200", "201", "202", "407"];
 
-/// No charge has a longer amount. A suffix that is a date, and so starts with 202, gives a longer
-/// one.
+/// Digits of the largest real amount. An `order_id` may end in a date, whose `202` looks like a
+/// status code. The digits after it exceed this limit, so such an id does not count as ambiguous.
 const AMOUNT_DIGITS_MAX: usize = 12;
 
 /// The signed fields. They are parsed first, to authenticate the body before any of it is trusted.
@@ -118,7 +118,7 @@ impl Status {
             && !self.may_be_card()
     }
 
-    /// Unlike an expiry or a failure, these can also end a transaction that was paid.
+    /// Unlike an expiry or a failure, a cancellation or a denial can also end a paid transaction.
     fn is_cancelled_or_denied(&self) -> bool {
         ["cancel", "deny"].contains(&self.transaction_status.as_str())
     }
@@ -268,14 +268,15 @@ pub struct Charge {
     pub order_id: String,
     /// The signed amount, if it is in whole rupiah.
     pub amount: Option<Rupiah>,
-    /// Only SNAP signs it. Otherwise it counts only as far as Midtrans' own response bears it out.
+    /// The transaction's id. Only a SNAP notification signs it. Otherwise it is trusted only if GET
+    /// Status confirms it.
     pub(super) transaction: Option<PaymentId>,
     /// `transaction` is a virtual account's `paymentRequestId`. The classic API may know the same
     /// payment by another id.
     pub(super) is_transaction_presumed: bool,
-    /// The notification reports an end that may follow a payment.
+    /// The notification reports a cancellation or a denial, which can happen after a payment.
     pub(super) is_cancelled_or_denied: bool,
-    /// What a classic notification states, which is not signed either.
+    /// The returned money that a classic notification states. The signature does not cover it.
     pub returned: Option<Returned>,
     /// The keys of the refunds that a SNAP notification lists as failed. One may be empty.
     pub(super) failed_refunds: Vec<String>,
@@ -287,7 +288,7 @@ pub struct Charge {
 #[derive(Clone)]
 pub(super) enum ChargeSource {
     Classic,
-    /// With the status that it signs.
+    /// A SNAP notification, with the status that its signature proves.
     Snap(Box<ChargeStatus>),
     Poll,
 }
@@ -304,8 +305,8 @@ impl Charge {
         is_safe.then_some(id)
     }
 
-    /// Reclassifies an error in its notification. The message names a transaction whose id does not
-    /// fit into `about`.
+    /// Reclassifies an error in this charge's authenticated notification. If `about` cannot hold
+    /// the transaction's id, which need not be a UUID, the message names the id instead.
     fn unusable(&self, mut why: Rejected, about: &NotificationIds) -> Rejected {
         if let Rejected::Malformed(failure) = &mut why
             && about.transaction.is_none()
@@ -317,7 +318,7 @@ impl Charge {
     }
 
     /// The first charge of an order, about which no notification has arrived.
-    pub(super) fn of_order(order: OrderId) -> Self {
+    pub(super) fn for_order(order: OrderId) -> Self {
         let order_id = order.to_string();
         Self {
             order_id,

@@ -9,9 +9,13 @@
 //! | `midtrans.KEY` | another listed refund |
 //! | `refund-5000`, `chargeback-all` | one without a key, named by the running total |
 //!
-//! A failed reference is refused permanently, but a total can be reached again. So when Midtrans
-//! no longer shows one of the last kind, `REFERENCE.gone` fails with it, which permits
-//! `REFERENCE.2`. After a clerk's undo Midtrans may still show the old one, so that is a conflict.
+//! The ledger permanently refuses a reference that has failed, but a running total can be reached a
+//! second time. So when Midtrans no longer shows a reversal that is named by its total, the node
+//! records both `REFERENCE` and `REFERENCE.gone` as failed. The second entry allows a later
+//! reversal to be named `REFERENCE.2`.
+//!
+//! A clerk's undo writes no such entry. If Midtrans still shows the reversal afterwards, the
+//! notification is a conflict.
 
 use serde_json::Value;
 use stampede_domain::refund::command::RefundStep;
@@ -54,7 +58,8 @@ fn gone_marker(failed: &SettlementReference) -> SettlementReference {
     reference(&format!("{failed}.gone"))
 }
 
-/// Whether its reference is a [`total_reference`], with a total that it can have reached.
+/// Whether the reversal's reference is a [`total_reference`] whose total is plausible for this
+/// payment.
 fn is_named_by_total(reversal: &Reversal, payment: &Payment) -> bool {
     let text = reversal.reference.as_str();
     let name = text
@@ -71,7 +76,7 @@ fn is_named_by_total(reversal: &Reversal, payment: &Payment) -> bool {
 /// One entry of `refunds`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Listed {
-    /// Empty if it has none.
+    /// The `refund_key`, which is empty if the refund has none.
     pub(super) key: String,
     pub(super) amount: Rupiah,
     /// The bank or the wallet has confirmed it.
@@ -91,16 +96,18 @@ impl Listed {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Returned {
     pub(super) kind: ReversalKind,
-    /// All that went back so far, unless that is the whole payment.
+    /// The total that has gone back so far. `None` means the whole payment.
     pub(super) total: Option<Rupiah>,
-    /// Oldest first. Empty for a chargeback, whose entry looks like a refund's.
+    /// The listed refunds, oldest first. The list is left empty for a chargeback, because its entry
+    /// cannot be told from a refund.
     pub(super) listed: Vec<Listed>,
 }
 
 /// The ledger's side of a transaction.
 pub struct Books<'a> {
     pub name: &'a PaymentName,
-    /// The name for commands, which no other transaction can take meanwhile.
+    /// The name that commands use for the payment. Unlike `name`, it cannot be taken by another
+    /// transaction before the commands commit.
     pub address: &'a PaymentName,
     pub payment: Option<&'a Payment>,
     pub gross: Rupiah,
@@ -120,16 +127,18 @@ impl Books<'_> {
 /// The reversals that the ledger has and Midtrans does not show.
 #[derive(Debug, Default)]
 pub(crate) struct Gone<'a> {
-    /// Those that came from Midtrans.
+    /// The missing reversals that were recorded from Midtrans' reports, and so can be undone
+    /// automatically.
     pub(crate) reversals: Vec<&'a Reversal>,
-    /// The steps that undo them, and that end the holds of refunds which were never confirmed.
+    /// The steps that undo `reversals`, and that end the holds of refunds which were never
+    /// confirmed.
     pub(crate) steps: Vec<RefundStep>,
-    /// The sum of the others.
+    /// The sum of the other missing reversals, which an operator has to review.
     pub(crate) unexplained: Rupiah,
 }
 
 impl<'a> Gone<'a> {
-    pub(crate) fn of(payment: &'a Payment, returned: Option<&Returned>, gross: Rupiah) -> Self {
+    pub(crate) fn find(payment: &'a Payment, returned: Option<&Returned>, gross: Rupiah) -> Self {
         let listed =
             returned.map_or(Some(Vec::new()), |returned| returned.entries(&payment.name, gross));
         let is_unlisted = |reference: &SettlementReference| {
@@ -149,9 +158,9 @@ impl<'a> Gone<'a> {
             reversals.iter().map(|reversal| &reversal.reference).chain(holds).cloned().collect();
 
         let shown = returned.map_or(Rupiah::ZERO, |returned| returned.sum(gross));
-        let mut unexplained = reversals
-            .iter()
-            .fold(payment.reversed_at_gateway().minus(shown), |left, it| left.minus(it.amount));
+        let missing = payment.reversed_at_gateway().minus(shown);
+        let mut unexplained =
+            reversals.iter().fold(missing, |left, reversal| left.minus(reversal.amount));
         for reversal in
             payment.reversals.iter().rev().filter(|reversal| is_named_by_total(reversal, payment))
         {
@@ -180,7 +189,7 @@ impl Returned {
         self.kind == ReversalKind::Chargeback
     }
 
-    /// Whether this, which a status shows, has all that a notification states.
+    /// Whether `self`, which comes from a status, includes everything that `notified` states.
     pub(crate) fn covers(&self, notified: &Self, gross: Rupiah) -> bool {
         if notified.is_chargeback() && !self.is_chargeback() {
             // Only a later refund can have replaced the chargeback as the status.
@@ -194,7 +203,8 @@ impl Returned {
         has_each && self.sum(gross) >= notified.sum(gross)
     }
 
-    /// Returns the references of its parts that `payment` has neither as reversed nor as failed.
+    /// Returns the references of the refunds or the chargeback that the ledger has recorded neither
+    /// as reversed nor as failed.
     pub(crate) fn unrecorded(&self, payment: &Payment, gross: Rupiah) -> Vec<SettlementReference> {
         let has_kind = payment.gateway_reversals().any(|reversal| reversal.kind == self.kind);
         let has_total = has_kind && payment.reversed_at_gateway() >= self.sum(gross);
@@ -210,7 +220,7 @@ impl Returned {
         }
     }
 
-    /// States it as one reversal, which its running total identifies.
+    /// Returns the returned money as one reversal, which is named by the running total.
     pub fn as_reversal(&self, payment: Option<PaymentName>) -> ReportedReversal {
         let amount = self.total.map_or(ReversedAmount::Whole, ReversedAmount::Total);
         let reference = total_reference(self.kind, self.total);
@@ -222,7 +232,8 @@ impl Returned {
         }
     }
 
-    /// Returns the listed refunds with their references, if all have one and they add up.
+    /// Returns the listed refunds with their references. Returns `None` if a refund has no key, or
+    /// if the refunds do not add up to the total.
     fn entries(
         &self,
         payment: &PaymentName,
@@ -236,7 +247,8 @@ impl Returned {
         entries.collect::<Option<_>>().filter(|_| total == self.sum(gross))
     }
 
-    /// Returns the reference for a total that was reached before, if Midtrans showed it as gone.
+    /// Returns a numbered reference, such as `refund-5000.2`, if this total was reached before and
+    /// then disappeared from Midtrans' status.
     pub(crate) fn renewed_reference(&self, books: &Books<'_>) -> Option<SettlementReference> {
         let first = total_reference(self.kind, self.total);
         let later = (2..=u8::MAX).map(|nth| reference(&format!("{first}.{nth}")));
@@ -246,8 +258,11 @@ impl Returned {
             .filter(|reference| *reference != first)
     }
 
-    /// Returns the commands that record it. A refund that is not confirmed yet voids stamps at
-    /// once, but it only holds a refund that is due. Returns `None` if it has no key to be held by.
+    /// Returns the commands that record the returned money.
+    ///
+    /// A refund that the bank has not confirmed is normally recorded at once, which voids stamps.
+    /// But if the payment has a refund due, the unconfirmed refund only puts that on hold. A hold
+    /// needs the refund's key, so the result is `None` if the list has no usable keys.
     pub fn commands(
         &self,
         books: &Books<'_>,
@@ -275,7 +290,8 @@ impl Returned {
         {
             if !waits(listed) {
                 total = total.plus(listed.amount);
-                // It may be one that was recorded without its key, and that a clerk has undone.
+                // This refund may have been recorded without its key, and then undone by a clerk.
+                // Use the old reference in that case, so that the ledger reports a conflict.
                 let unkeyed =
                     total_reference(self.kind, Some(total).filter(|total| *total != books.gross));
                 if books.has_failed(&unkeyed) && !books.has_failed(&gone_marker(&unkeyed)) {
@@ -285,7 +301,8 @@ impl Returned {
                 continue;
             }
             is_waiting = true;
-            // The leader's own refund is held by its attempt.
+            // A refund that the leader requested needs no hold, because its open attempt already
+            // blocks other payouts.
             if reference.as_str().starts_with(LISTED_PREFIX) {
                 commands.push(RefundStep::OpenDispute { reference }.into_command(books.address.clone()));
             }

@@ -2,9 +2,9 @@
 //! "Payment Notification API").
 //!
 //! `X-SIGNATURE` is an RSA signature of the method, the path, the digest of the minified body and
-//! `X-TIMESTAMP`. It covers the status and the transaction's id, so a notification needs no status
-//! check. It may be old, so it undoes only a refund that it lists as failed. Its age is not
-//! checked: a repeat has no effect.
+//! `X-TIMESTAMP`. The signature covers the status and the transaction's id, so a notification needs
+//! no status check. A notification may be old, so it undoes a refund only if it lists that refund
+//! as failed. The timestamp's age is not checked, because a repeat has no effect.
 //!
 //! | service | order | transaction | amount | status |
 //! |---|---|---|---|---|
@@ -12,8 +12,8 @@
 //! | virtual account | `trxId` | `paymentRequestId` | `paidAmount` | `additionalInfo.paymentFlagStatus` |
 //!
 //! `paymentRequestId` is unique to a payment, and has the form of a `transaction_id` in Midtrans'
-//! example of a status. No document says that it is one, so it proves a second payment of a `trxId`
-//! only if GET Status finds it.
+//! example of a status. But no document says that the two are the same. So a new `paymentRequestId`
+//! proves a second payment of a `trxId` only if GET Status finds that id.
 
 use std::sync::Arc;
 
@@ -53,7 +53,8 @@ impl SnapKey {
     /// Reads one key, or two during a rotation.
     ///
     /// # Errors
-    /// What the text must contain instead. It is never quoted, because it may be a private key.
+    /// The error says what the text must contain. It never quotes the text, which may be a private
+    /// key.
     pub fn from_pem(text: &str) -> Result<Vec<Self>, String> {
         let blocks: Vec<Pem> = Pem::iter_from_buffer(text.as_bytes())
             .collect::<Result<_, _>>()
@@ -96,7 +97,7 @@ fn minify(body: &[u8]) -> Vec<u8> {
     body.iter().copied().filter(is_kept).collect()
 }
 
-/// Returns the body in the form in which it is signed.
+/// Verifies the signature, and returns the minified body that it covers.
 pub(crate) fn authenticate(
     path: &str,
     headers: &HeaderMap,
@@ -135,7 +136,7 @@ struct Form<'a> {
 }
 
 impl<'a> Form<'a> {
-    fn of(service: SnapService, body: &'a Value) -> Self {
+    fn read(service: SnapService, body: &'a Value) -> Self {
         let field = |name, pointer| Field { name, text: text(body, pointer).unwrap_or_default() };
         let charge = |method| Self {
             order: field("originalPartnerReferenceNo", "/originalPartnerReferenceNo"),
@@ -178,7 +179,8 @@ fn refund_key(refund: &Value) -> &str {
         .unwrap_or_default()
 }
 
-/// Returns the keys of the refunds that failed and were not tried again, and whether all did.
+/// Returns the keys of the refunds that failed and were not tried again, and whether every listed
+/// refund failed.
 fn failed_refunds(body: &Value) -> (Vec<String>, bool) {
     let (failed, others): (Vec<_>, Vec<_>) =
         history(body).into_iter().flatten().partition(|it| text(it, "/refundStatus") == Some("06"));
@@ -229,7 +231,7 @@ pub(crate) fn read(
     foreign: &ForeignIds,
 ) -> Result<Notification, Rejected> {
     let body: Value = parse(body).map_err(|why| why.authenticated(NotificationIds::default()))?;
-    let form = Form::of(service, &body);
+    let form = Form::read(service, &body);
     let about = NotificationIds {
         payment: charge_of(Source::Midtrans, foreign, EVERY_METHOD, form.order).ok(),
         order: order_of(Source::Midtrans, foreign, form.order).ok(),

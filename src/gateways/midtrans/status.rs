@@ -13,10 +13,12 @@ use crate::fields::{check_currency, read_json};
 pub enum ChargeStatus {
     /// It was paid. Some or all of the money may have gone back since.
     Paid(Confirmed),
-    /// It has ended, but not by a refund or chargeback. The text is Midtrans' status. The id is
-    /// that of a transaction that was cancelled or denied, which can also happen to a paid one.
+    /// The charge has ended, but not by a refund or chargeback. The text is Midtrans' status. The
+    /// transaction's id is set after a cancellation or a denial, because these can also end a paid
+    /// transaction.
     Ended(String, Option<PaymentId>),
-    /// It has ended, with an id as above, and another transaction of its `order_id` is paid.
+    /// The notified transaction has ended, and another transaction with its `order_id` is paid. The
+    /// id is set as for `Ended`.
     Superseded(Option<PaymentId>),
     /// Not paid, or not with this amount. The text is Midtrans' status.
     NotPaid(String),
@@ -179,7 +181,7 @@ mod tests {
         let amount = Some(Rupiah::from_idr(20_000));
         let transaction = PaymentId::new("T1").ok();
         let charge =
-            Charge { amount, transaction, ..Charge::of_order(OrderId::parse(ORDER).unwrap()) };
+            Charge { amount, transaction, ..Charge::for_order(OrderId::parse(ORDER).unwrap()) };
         let transaction = if *asked == AskedBy::Order { "T2" } else { "T1" };
         let body = json!({
             "order_id": order_id, "status_code": status_code, "gross_amount": gross_amount, "transaction_status": status,

@@ -17,7 +17,7 @@ use super::{Fields, VOID_REFERENCE};
 use crate::fields::{Field, check_currency, payment_of, whole_rupiah};
 use crate::{ForeignIds, ReportedReversal, Source};
 
-/// Returns the names that the present ones of `ids` have in the ledger.
+/// Converts each id that is present in `ids` into the ledger's name for it.
 pub(super) fn names(
     ids: &[Option<&String>],
     order: Field<'_>,
@@ -41,7 +41,7 @@ fn items(list: Option<&Value>) -> &[Value] {
 
 /// Sums an invoice's `fees`, or else a session's items of the types FEE and DISCOUNT.
 fn fee(fields: &Fields) -> Option<i64> {
-    let of_item = |item: &Value| {
+    let item_fee = |item: &Value| {
         let sign = match item.get("type").and_then(Value::as_str) {
             Some("FEE") => 1,
             Some("DISCOUNT") => -1,
@@ -53,7 +53,7 @@ fn fee(fields: &Fields) -> Option<i64> {
     match items(fields.fees.as_ref()) {
         [] => items(fields.items.as_ref())
             .iter()
-            .try_fold(0i64, |sum, item| sum.checked_add(of_item(item)?)),
+            .try_fold(0i64, |sum, item| sum.checked_add(item_fee(item)?)),
         fees => fees
             .iter()
             .try_fold(0i64, |sum, item| sum.checked_add(signed_rupiah(item.get("value")?)?)),
@@ -112,7 +112,7 @@ pub(super) fn shared_request(
     names(&[request], order, foreign).pop()
 }
 
-pub(super) fn of_payment(
+pub(super) fn payment_details(
     fields: &Fields,
     name: &PaymentName,
     amount: Rupiah,
@@ -174,7 +174,8 @@ pub(super) fn reversal(
         &data.payment_request_id,
     ]
     .map(Option::as_ref);
-    // Its `reference_id` is the refund's own, which none of the payment's ids is made of.
+    // A refund's `reference_id` is not the order's id, so do not search for it in the payment's
+    // ids.
     let names = names(&ids, Field { text: "", ..order }, foreign);
     Some(ReportedReversal { names, reference, kind, amount })
 }

@@ -165,7 +165,7 @@ pub(crate) fn receive(
     {
         return Err(Rejected::Forged("x-callback-token does not match any token of this account"));
     }
-    // The parse of a payment names the fault of a body that is not JSON.
+    // Ignore a syntax error here. `read_payment` parses the body again, and reports the error.
     let json: Value = serde_json::from_slice(body).unwrap_or_default();
     // The example of a refund in Xendit's reference has one event inside another.
     let inner = json
@@ -203,7 +203,7 @@ fn read_payment(body: &[u8], json: &Value, foreign: &ForeignIds) -> Result<Recei
     {
         let method =
             details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
-        PaymentDetails { method, ..details::of_payment(fields, payment, *amount, order, foreign) }
+        PaymentDetails { method, ..details::payment_details(fields, payment, *amount, order, foreign) }
     } else {
         PaymentDetails::default()
     };
@@ -337,7 +337,8 @@ fn wallet_of(callback: &Fields) -> Option<&'static str> {
 
 fn parse_event<'a>(event: &'a str, data: &'a Fields) -> Parsed<'a> {
     let is_session = event == SESSION_COMPLETED;
-    // Such a session only saves a method or authorises payments, whose captures are notified.
+    // Some sessions only save a payment method or authorise payments. Their money arrives later, in
+    // captures that have their own notifications.
     let session_type = data.session_type.as_deref().unwrap_or("missing");
     let has_no_money = ["SAVE", "AUTHORIZATION", "SUBSCRIPTION"].contains(&session_type)
         || data.capture_method.as_deref() == Some("MANUAL");
@@ -361,7 +362,8 @@ fn parse_event<'a>(event: &'a str, data: &'a Fields) -> Parsed<'a> {
             .or(data.payment_request_id.as_ref()),
         _ => None,
     };
-    // A session's own id would make a second payment of its capture.
+    // Never use a session's own id. The session and its capture would then be recorded as two
+    // payments.
     let id = data.payment_id.as_ref().or(refunded).or(data.id.as_ref().filter(|_| !is_session));
     Parsed {
         payment: Payment::Id(Field::new(
@@ -512,13 +514,13 @@ mod tests {
 
     #[test]
     fn paid_and_settled_invoice_is_one_payment() {
-        let of_invoice = ("xendit/579c8d61f23fa4ca35e52da4".to_owned(), ORDER.to_owned(), 20_000);
+        let invoice_payment = ("xendit/579c8d61f23fa4ca35e52da4".to_owned(), ORDER.to_owned(), 20_000);
         for status in ["PAID", "SETTLED"] {
             let invoice =
                 with(with(invoice(status), "paid_amount", json!(20_000)), "currency", json!("IDR"));
             assert_eq!(
                 paid(&with(invoice, "ewallet_type", json!("OVO"))),
-                of_invoice,
+                invoice_payment,
                 "whatever it was paid with"
             );
         }

@@ -8,8 +8,8 @@
 //! | disbursement | `disbursement.*`, or no `event` and a field of its own | `id` | `external_id`, as `gateway/id` |
 //! | payout link | a link's key as `external_id` or `reference_id` | the link's id, or its disbursement's | in the key |
 //!
-//! A payout that names no payment is other business. One that succeeded settles nothing, because
-//! the token does not prove the body.
+//! A payout that names no payment has nothing to do with stamps, and is ignored. The notification
+//! of a successful payout settles no refund, because the token does not authenticate the body.
 
 use serde_json::Value;
 use stampede_domain::refund::key::link_of_key;
@@ -50,10 +50,10 @@ pub(crate) enum TransferKind {
 #[derive(Debug, Clone)]
 pub(crate) struct Transfer {
     pub(crate) kind: TransferKind,
-    /// The ids by which it may name its payment, the most specific first.
+    /// The ids that may name the transfer's payment, the most specific first.
     pub(crate) names: Vec<PaymentName>,
     pub(crate) reference: SettlementReference,
-    /// The merchant's own id of it, which may be personal data.
+    /// The merchant's id for the transfer, which may be personal data.
     pub(crate) merchant_id: String,
     /// The event, its status and its failure code.
     pub(crate) words: String,
@@ -67,7 +67,7 @@ impl Transfer {
         )
     }
 
-    /// Returns the payout link whose key it has.
+    /// Returns the notified payout link, if the merchant's id is the key of one of our links.
     pub(crate) fn link(&self) -> Option<NotifiedLink> {
         let TransferKind::PayoutLink { has_failed } = self.kind else { return None };
         let (payment, number) = link_of_key(&self.merchant_id)?;
@@ -82,20 +82,20 @@ fn text<'a>(object: &'a Value, name: &str) -> Option<&'a str> {
 
 /// The parts that all these formats have.
 struct Notice<'a> {
-    /// Empty if it has none.
+    /// Empty if the notification names no event.
     event: &'a str,
     status: &'a str,
     data: &'a Value,
 }
 
 impl<'a> Notice<'a> {
-    fn of(body: &'a Value) -> Self {
+    fn read(body: &'a Value) -> Self {
         let event = text(body, "event").unwrap_or_default();
         let data = body.get("data").filter(|data| data.is_object()).unwrap_or(body);
         Self { event, status: text(data, "status").unwrap_or("missing"), data }
     }
 
-    /// Returns the values of those of `fields` that it has.
+    /// Returns the value of each field in `fields` that is present.
     fn values(&self, fields: &[&str]) -> Vec<&'a str> {
         fields.iter().filter_map(|field| text(self.data, field)).collect()
     }
@@ -104,7 +104,8 @@ impl<'a> Notice<'a> {
         self.values(fields).first().copied()
     }
 
-    /// A link's key counts in either field.
+    /// Returns `reference_id` or `external_id`. If either is the key of a payout link, that field
+    /// is preferred.
     fn merchant_id(&self) -> &'a str {
         let ids = self.values(&["reference_id", "external_id"]);
         let key = ids.iter().find(|id| link_of_key(id).is_some());
@@ -151,7 +152,7 @@ impl<'a> Notice<'a> {
 
 /// Returns `None` if the body has none of these formats.
 pub(super) fn read(body: &Value, foreign: &ForeignIds) -> Option<Received> {
-    let notice = Notice::of(body);
+    let notice = Notice::read(body);
     let merchant_id = notice.merchant_id();
     let (kind, names) = if let Some((payment, _)) = link_of_key(merchant_id) {
         let has_failed = notice.has_failed() || notice.status.starts_with("VOID");

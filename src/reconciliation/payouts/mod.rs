@@ -48,7 +48,7 @@ const REFERENCE: Column = Column::new(
         "externalid",
     ],
 );
-/// Xendit's id of a payout, whose reference is then the key of its link.
+/// Xendit's id of a payout. In such a row, the reference column holds the key of the payout link.
 const PAYOUT_ID: Column = Column::new("payout-id", &["payoutid", "productid", "id"]);
 const CURRENCY: Column = Column::new("currency", &["currency", "matauang"]);
 const LAYOUT: Layout = Layout {
@@ -56,7 +56,7 @@ const LAYOUT: Layout = Layout {
     optional: &[STATUS, GATEWAY, CURRENCY, TIME],
 };
 
-/// Follows the locations of two rows.
+/// The end of an error message that starts with the locations of two rows.
 pub const UNCLEAR: &str =
     "refund the same payment: find out whether it was paid twice, or came back";
 
@@ -66,43 +66,48 @@ pub struct Payout {
     pub gateway: String,
     /// Any id of the payment.
     pub payment_id: String,
-    /// A row that was not paid need not have one.
+    /// May be `None` for a row that was not paid.
     pub amount_idr: Option<i64>,
-    /// In the ledger's form. A row that was not paid need not have one.
+    /// The transfer's reference, in the ledger's form. It may be empty for a row that was not paid.
     pub reference: String,
     pub status: Status,
     /// The number of the payout link that the row names.
     link: Option<u32>,
-    /// It is unbounded if the file has times and this one cannot be read.
+    /// `None` if the file has no time column. If the row's time cannot be read, the range covers
+    /// all times.
     time: Option<Range<i64>>,
     /// The row with the opposite result of the same transfer.
     pub counterpart: Option<Location>,
-    /// Another transfer for its payment succeeded.
+    /// Whether this transfer did not arrive, but another transfer for the same payment did.
     is_replaced: bool,
-    /// The number of transfers of this amount that succeeded for its payment, with this one.
+    /// How many transfers of this amount succeeded for the same payment, including this transfer.
     alike: usize,
-    /// Rows are recorded in ascending rounds: failures, and then each payment's transfers in turn.
+    /// The round in which the row is recorded. Round 0 has the transfers that did not arrive, and
+    /// round N has each payment's Nth successful transfer.
     pub round: u32,
 }
 
 impl Payout {
-    /// Whether it succeeded, and no row says that it came back.
+    /// Whether the transfer succeeded, and no row says that it came back.
     const fn has_arrived(&self) -> bool {
         matches!(self.status, Status::Paid) && self.counterpart.is_none()
     }
 
-    /// Their times decide. Rows without times are taken to be oldest first, so then it depends on
-    /// whether this row `is_above` the other. `None` if they have times that do not tell.
+    /// Whether this transfer happened before `other`, or `None` if their times overlap. A file
+    /// without times is assumed to list the oldest row first, so the result is then `is_above`.
     fn is_before(&self, other: &Self, is_above: bool) -> Option<bool> {
-        let Some((own, its)) = self.time.as_ref().zip(other.time.as_ref()) else {
+        let Some((own, other)) = self.time.as_ref().zip(other.time.as_ref()) else {
             return Some(is_above);
         };
-        (own.end <= its.start || its.end <= own.start).then_some(own.start < its.start)
+        let are_disjoint = own.end <= other.start || other.end <= own.start;
+        are_disjoint.then_some(own.start < other.start)
     }
 }
 
-/// Reads a whole file, so that nothing is settled from one that has a doubtful row. Two equal
-/// transfers for one payment are doubtful unless the file `is_history`, which lists all there were.
+/// Reads and checks a whole file, so that nothing is settled from a file that has a doubtful row.
+///
+/// Two transfers of the same amount for one payment are doubtful, unless `is_history` says that the
+/// file lists every transfer that was made.
 pub fn read(
     file: &Path,
     mappings: &[Mapping],
@@ -135,20 +140,27 @@ pub fn read(
     if reader.assumes_paid {
         notify("the file has no status column, so every row counts as paid out");
     }
-    let unclear = relate(&mut payouts).err().or_else(|| {
-        by_payment(&payouts).into_iter().find_map(|rows| {
-            let mut pairs = rows
-                .iter()
-                .flat_map(|a| rows.iter().filter(move |b| a < *b).map(move |b| [*a, *b]));
-            pairs.find(|[a, b]| are_unclear(&payouts[*a], &payouts[*b], is_history))
-        })
-    });
+    let unclear = relate(&mut payouts).err().or_else(|| first_unclear_pair(&payouts, is_history));
     if let Some([first, second]) = unclear.map(|rows| rows.map(|at| payouts[at].location)) {
         return Err(format!("{first} and {second} {UNCLEAR}"));
     }
     Ok(payouts)
 }
 
+fn first_unclear_pair(payouts: &[Payout], is_history: bool) -> Option<[usize; 2]> {
+    for rows in by_payment(payouts) {
+        for (position, &first) in rows.iter().enumerate() {
+            for &second in &rows[position + 1..] {
+                if are_unclear(&payouts[first], &payouts[second], is_history) {
+                    return Some([first, second]);
+                }
+            }
+        }
+    }
+    None
+}
+
+/// Returns the ascending row indexes of each payment that has more than one row.
 fn by_payment(payouts: &[Payout]) -> Vec<Vec<usize>> {
     let mut groups = HashMap::<_, Vec<usize>>::new();
     for (index, payout) in payouts.iter().enumerate() {
@@ -159,11 +171,12 @@ fn by_payment(payouts: &[Payout]) -> Vec<Vec<usize>> {
     groups
 }
 
-/// Nets each success against the failure of the same transfer. The rows may be of several files.
+/// Pairs each success with the failure of the same transfer, and assigns the rows to rounds. The
+/// rows may come from several files.
 ///
 /// # Errors
-/// The indexes of a failure and of a later success, which the bank may have sent again under its
-/// old reference.
+/// Returns the indexes of a failure and of a success that may have come later. The bank may have
+/// sent the transfer again under its old reference, so the result is unclear.
 pub fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
     for rows in by_payment(payouts) {
         let mut results = HashMap::new();
@@ -181,7 +194,8 @@ pub fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
                 .get(&(reference, !is_failure))
                 .copied()
                 .filter(|_| has_result(&payouts[at]));
-            // A return follows a success, whereas a failure may also have preceded one.
+            // If the times overlap, a return below its success is taken to follow it. A plain
+            // failure may have come first, wherever its row is.
             let may_be_earlier = |paid: usize| {
                 payouts[at]
                     .is_before(&payouts[paid], at < paid)
@@ -208,17 +222,15 @@ pub fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
     Ok(())
 }
 
-/// Whether two rows of one payment leave open if the buyer has the money exactly once.
+/// Whether two rows of one payment make it unclear that the buyer was paid exactly once.
 fn are_unclear(a: &Payout, b: &Payout, is_history: bool) -> bool {
     let (paid, other) = if a.status == Status::Paid { (a, b) } else { (b, a) };
     let is_same = paid.reference == other.reference;
     match (paid.status, other.status) {
         (Status::Paid, Status::Paid) => {
-            is_same
-                || !is_history
-                    && paid.has_arrived()
-                    && other.has_arrived()
-                    && paid.amount_idr == other.amount_idr
+            let have_both_arrived = paid.has_arrived() && other.has_arrived();
+            let may_be_paid_twice = have_both_arrived && paid.amount_idr == other.amount_idr;
+            is_same || (!is_history && may_be_paid_twice)
         }
         // A bank may give the return a reference of its own, or none.
         (Status::Paid, status)
@@ -270,7 +282,7 @@ impl Reader {
         let amount_idr = if status == Status::Paid {
             Some(self.paid_idr(table)?)
         } else {
-            table.rupiah(AMOUNT).ok().map(|it| it.1)
+            table.rupiah(AMOUNT).ok().map(|(_, idr)| idr)
         };
         let time = table
             .has(TIME)
@@ -302,7 +314,8 @@ impl Reader {
         if !["", "idr", "rp"].contains(&table.word(CURRENCY)?.as_str()) {
             return Err(table.bad(CURRENCY, "must be IDR"));
         }
-        // A bank shows all payouts with a minus, and a clerk only those that came back.
+        // A bank writes a minus on every payout, but a clerk writes it only on payouts that came
+        // back. So the paid rows must all have the same sign.
         let is_negative = sign == Sign::Negative;
         let (first, was_negative) = *self.first_sign.get_or_insert((table.location(), is_negative));
         let next = "give a transfer that came back the status returned";
@@ -329,7 +342,8 @@ fn payment_name(payment: &str, gateway: &str) -> Option<(String, String)> {
         .then_some((gateway, payment_id))
 }
 
-/// Tells totals, signatures and remarks from a payout whose payment is mistyped.
+/// Returns why the row is not a payout, if it is a total, a signature or a remark. A payout with a
+/// mistyped payment gives `None`, so that it is reported rather than skipped.
 fn why_no_payout(table: &Table) -> Option<&'static str> {
     if !table.has(PAYMENT) {
         return Some("it is not a payout link of a refund, and there is no column for payment");
@@ -354,7 +368,7 @@ fn why_no_payout(table: &Table) -> Option<&'static str> {
 
 fn reference(table: &Table, column: Column, status: Status) -> Result<String, String> {
     let read = || typed::reference(table.id(column)?).map_err(|why| table.bad(column, why));
-    // Such as "-" or "n/a".
+    // A placeholder such as "-" or "n/a" counts as blank.
     let is_blank = ["", "na", "none", "null"]
         .contains(&table.raw(column).replace(['-', '/', '.'], "").to_ascii_lowercase().as_str());
     match status {
@@ -366,7 +380,8 @@ fn reference(table: &Table, column: Column, status: Status) -> Result<String, St
         _ if is_blank => Ok(String::new()),
         Status::Pending => Ok(read().unwrap_or_default()),
         Status::Paid => read(),
-        // A remark in its place cannot have settled anything, but a damaged number may have.
+        // Unreadable text without digits is a remark, and can be ignored. Text with digits may be
+        // the damaged reference of a settlement, so it must be readable.
         _ if !table.id(column)?.contains(|c: char| c.is_ascii_digit()) => {
             Ok(read().unwrap_or_default())
         }

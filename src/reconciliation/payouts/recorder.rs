@@ -63,14 +63,16 @@ pub enum RowOutcome {
         loss_idr: i64,
     },
     AlreadyRecorded,
-    /// Its transfer was recorded as paid until now. It has the amount that fell due.
+    /// The ledger had the transfer as paid, and now has it as failed. The value is the amount that
+    /// fell due again.
     Bounced(i64),
     AlreadyBounced,
-    /// It is a success that the ledger knows to have come back.
+    /// The row reports a success, but the ledger knows that the transfer came back.
     CameBack,
     NotPaidOut,
     Pending,
-    /// It is a bounce, or follows one, and the ledger takes no bounce while it holds traffic.
+    /// The row must wait, because the ledger records no bounce while it holds traffic. The row is
+    /// either a bounce, or a payout that follows a bounce.
     Deferred,
     WouldRecord,
     Approved,
@@ -112,9 +114,10 @@ pub struct Recorder<L> {
     is_held: bool,
     /// The payments whose bounce has to wait for the end of the hold.
     deferred: RefCell<HashSet<(String, String)>>,
-    /// Why the client port did not answer. It is not tried again for each row.
+    /// Why the client port did not answer. Once this is set, later rows do not try the port again.
     unreadable: RefCell<Option<String>>,
-    /// Each payment's first entry that was approved or foreseen, which the ledger does not show.
+    /// For each payment, the first entry that this run approved or, in a dry run, would have
+    /// recorded. The ledger does not show these entries yet.
     proposed: RefCell<HashMap<String, Entry>>,
 }
 
@@ -137,36 +140,36 @@ impl<L: Ledger> Recorder<L> {
         Self { is_held: true, ..self }
     }
 
-    /// Returns the verdicts by the indexes of their rows. It stops if the cluster does not answer,
-    /// and then also returns that row's index and the cause.
+    /// Records the rows, and returns their outcomes by row index. If the cluster does not answer
+    /// for a row, it stops and also returns that row's index and the failure.
     pub async fn run(
         &self,
         payouts: &[Payout],
         is_at_gateway: impl Fn(usize) -> bool,
     ) -> (BTreeMap<usize, RowOutcome>, Option<(usize, Failure)>) {
-        let mut verdicts = BTreeMap::new();
+        let mut outcomes = BTreeMap::new();
         let mut rounds = BTreeMap::<u32, Vec<usize>>::new();
-        payouts
-            .iter()
-            .enumerate()
-            .for_each(|(index, payout)| rounds.entry(payout.round).or_default().push(index));
+        for (index, payout) in payouts.iter().enumerate() {
+            rounds.entry(payout.round).or_default().push(index);
+        }
         for round in rounds.into_values() {
             let attempt = async |index: usize| {
-                (index, self.verdict_in_turn(&payouts[index], is_at_gateway(index)).await)
+                (index, self.record_or_defer(&payouts[index], is_at_gateway(index)).await)
             };
             let mut results = stream::iter(round).map(&attempt).buffered(L::ROWS_IN_FLIGHT);
             while let Some((index, result)) = results.next().await {
                 match result {
-                    Ok(verdict) => verdicts.insert(index, verdict),
-                    Err(failure) => return (verdicts, Some((index, failure))),
+                    Ok(outcome) => outcomes.insert(index, outcome),
+                    Err(failure) => return (outcomes, Some((index, failure))),
                 };
             }
         }
-        (verdicts, None)
+        (outcomes, None)
     }
 
-    /// Defers a payout behind its payment's bounce. Ahead of that, it would count as a second one.
-    async fn verdict_in_turn(
+    /// Records a row, unless it is a payout whose payment has a deferred bounce. If the payout were
+    /// recorded before the bounce, the ledger would count it as a second payout.
+    async fn record_or_defer(
         &self,
         payout: &Payout,
         is_at_gateway: bool,
@@ -175,15 +178,15 @@ impl<L: Ledger> Recorder<L> {
         if payout.has_arrived() && self.deferred.borrow().contains(&payment) {
             return Ok(RowOutcome::Deferred);
         }
-        let verdict = self.verdict(payout, is_at_gateway).await?;
-        let is_unrecorded = matches!(verdict, RowOutcome::Deferred | RowOutcome::Refused(_));
+        let outcome = self.record_or_refuse(payout, is_at_gateway).await?;
+        let is_unrecorded = matches!(outcome, RowOutcome::Deferred | RowOutcome::Refused(_));
         if self.is_held && payout.status.is_failure() && is_unrecorded {
             self.deferred.borrow_mut().insert(payment);
         }
-        Ok(verdict)
+        Ok(outcome)
     }
 
-    async fn verdict(&self, payout: &Payout, is_at_gateway: bool) -> Result<RowOutcome, Failure> {
+    async fn record_or_refuse(&self, payout: &Payout, is_at_gateway: bool) -> Result<RowOutcome, Failure> {
         match self.record(payout, is_at_gateway).await {
             Err(failure)
                 if has_reason(&failure, "PAYMENT_UNKNOWN") && payout.status == Status::Failed =>
@@ -209,7 +212,8 @@ impl<L: Ledger> Recorder<L> {
             _ => {}
         }
         if payout.is_plain() && !is_at_gateway && self.mode == Mode::Record {
-            // A settlement needs the payment's own name, and the row may have another of its ids.
+            // A settlement needs the payment's name, but the row may give an alias. The refund is
+            // then unknown, and the code below looks the payment up.
             match self.pay(&request(payout, &payout.payment_id, &payout.reference)).await {
                 Err(failure) if has_reason(&failure, "REFUND_UNKNOWN") => {}
                 result => return result,
@@ -219,8 +223,9 @@ impl<L: Ledger> Recorder<L> {
             if payout.reference.is_empty() {
                 return Ok(RowOutcome::NotPaidOut);
             }
-            if self.mode == Mode::Record && self.has_failures().await? {
-                // The reference may be the key of an automatic attempt.
+            if self.mode == Mode::Record && self.can_record_failures().await? {
+                // The ledger refuses this if the reference is the key of an open automatic attempt.
+                // The code below handles that case.
                 match self.fail(payout, payout.reference.clone()).await {
                     Err(failure) if has_reason(&failure, "ATTEMPT_OPEN") => {}
                     result => return result,
@@ -238,11 +243,11 @@ impl<L: Ledger> Recorder<L> {
                 self.pay(&request(payout, own_id, &reference)).await?
             }
             (Step::Pay(reference), _) => {
-                self.foresee(&payment, &request(payout, own_id, &reference)).await?
+                self.preview(&payment, &request(payout, own_id, &reference)).await?
             }
             (Step::Undo(_), _) if self.is_held => RowOutcome::Deferred,
             (Step::Undo(reference), _) => self.undo(payout, &payment, reference).await?,
-            (Step::Remember(reference), Mode::Record) if self.has_failures().await? => {
+            (Step::Remember(reference), Mode::Record) if self.can_record_failures().await? => {
                 self.fail(payout, reference).await?
             }
             (Step::Remember(_) | Step::Nothing, _) => RowOutcome::NotPaidOut,
@@ -276,12 +281,12 @@ impl<L: Ledger> Recorder<L> {
     }
 
     /// Whether the ledger can record that a transfer failed.
-    async fn has_failures(&self) -> Result<bool, Failure> {
+    async fn can_record_failures(&self) -> Result<bool, Failure> {
         Ok(!self.is_held && self.ledger.feature_level().await? >= FeatureLevel::TWO)
     }
 
     async fn pay(&self, message: &SettleRefundRequest) -> Result<RowOutcome, Failure> {
-        let (receipt, effect, loss_idr) = if self.are_lost {
+        let (commit_info, effect, loss_idr) = if self.are_lost {
             let SettleRefundRequest { gateway, payment_id, amount_idr, reference } =
                 message.clone();
             let message = RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference };
@@ -290,7 +295,7 @@ impl<L: Ledger> Recorder<L> {
         } else {
             (self.ledger.settle_refund(message).await?.receipt, PayoutEffect::Settled, 0)
         };
-        Ok(if receipt.is_some_and(|receipt| receipt.replayed) {
+        Ok(if commit_info.is_some_and(|info| info.replayed) {
             RowOutcome::AlreadyRecorded
         } else {
             RowOutcome::Recorded { effect, loss_idr }
@@ -298,7 +303,7 @@ impl<L: Ledger> Recorder<L> {
     }
 
     /// Says what [`Self::pay`] would do, and approves that if this is the second clerk.
-    async fn foresee(
+    async fn preview(
         &self,
         payment: &Payment,
         message: &SettleRefundRequest,
@@ -352,7 +357,7 @@ impl<L: Ledger> Recorder<L> {
         payment: &Payment,
         reference: String,
     ) -> Result<RowOutcome, Failure> {
-        if !self.has_failures().await? {
+        if !self.can_record_failures().await? {
             return Ok(RowOutcome::Refused(
                 "it came back, but the ledger has it as paid, and needs feature level 2 to record \
                  that: finish the upgrade, or undo a settlement with `stampede payment correct \
@@ -375,7 +380,8 @@ impl<L: Ledger> Recorder<L> {
             TransferRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), reference };
         let response = self.ledger.fail_transfer(&message).await?;
         let transfer = response.failed.and_then(|failed| failed.transfer).unwrap_or_default();
-        Ok(match response.receipt.is_some_and(|receipt| receipt.replayed) {
+        let is_replayed = response.receipt.is_some_and(|info| info.replayed);
+        Ok(match is_replayed {
             _ if transfer.amount_idr == 0 => RowOutcome::NotPaidOut,
             true => RowOutcome::AlreadyBounced,
             false => RowOutcome::Bounced(transfer.made_due_idr),

@@ -7,7 +7,7 @@ use stampede_input::table::{Cell, Column, Table, word};
 
 pub(super) const STATUS: Column =
     Column::new("status", &["status", "transactionstatus", "result", "hasil"]);
-/// Only `refund list` and `refund claim` write it.
+/// A column that only the output of `refund list` and `refund claim` has.
 const DUE_AT: Column = Column::new("due-at", &["dueat", "dueatms"]);
 
 const PAID: [&str; 10] = [
@@ -49,8 +49,8 @@ const FAILED: [&str; 23] = [
 ];
 const RETURNED: [&str; 8] =
     ["return", "bounce", "reversed", "reversal", "returned", "bounced", "retur", "diretur"];
-/// Midtrans calls a payout processed once the bank has it, and Xendit a link claimed once the buyer
-/// has given an account. Neither has arrived.
+/// Statuses of money that has not reached the buyer. At Midtrans, "processed" only means that the
+/// bank has the payout. At Xendit, "claimed" only means that the buyer has given an account.
 const PENDING: [&str; 22] = [
     "queued",
     "approved",
@@ -82,11 +82,11 @@ const DOUBTS: [&str; 4] = ["not", "tidak", "dikembalikan", "timeout"];
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
     Paid,
-    /// It is not paid yet, but may still be.
+    /// The transfer is not paid yet, but may be paid later.
     Pending,
-    /// It may have been reported as paid before.
+    /// The transfer failed, possibly after it was reported as paid.
     Failed,
-    /// It was paid, and came back.
+    /// The transfer was paid, and the money came back.
     Returned,
 }
 
@@ -115,7 +115,8 @@ impl Status {
     }
 }
 
-/// A gateway's settlement status says only whether its own balance has moved.
+/// Whether a heading names the transfer's status. A "settlement status" does not: it says only
+/// whether the balance at the gateway has changed.
 pub(super) fn is_status_heading(heading: &str) -> bool {
     heading.contains("status") && !heading.contains("settlement")
 }
@@ -137,7 +138,8 @@ pub(super) fn read(table: &Table) -> Result<Status, String> {
     }
 }
 
-/// Whether `refund list` wrote it. It is then about the refund, and not about this transfer.
+/// Whether the cell comes from the output of `refund list`. Such a cell describes the refund, and
+/// says nothing about this transfer.
 fn is_from_refund_list(Cell { heading, text, .. }: &Cell<'_>) -> bool {
     match *heading {
         "reason" => RefundReason::ALL.iter().any(|reason| reason.name() == text),
@@ -147,7 +149,8 @@ fn is_from_refund_list(Cell { heading, text, .. }: &Cell<'_>) -> bool {
     }
 }
 
-/// Whether a cell beside the status, or in a file without one, says that the row was not paid.
+/// Whether a cell outside the status column says that the row was not paid. The test is stricter if
+/// the file has no status column.
 fn denies_success(cell: &Cell<'_>, has_status: bool) -> bool {
     let whole = Status::named(&cell.text);
     if has_status {
@@ -169,7 +172,8 @@ fn denies_success(cell: &Cell<'_>, has_status: bool) -> bool {
 /// Searches the columns that are not read for signs that a paid row was not paid.
 #[derive(Default)]
 pub(super) struct Doubts {
-    /// The column in which the previous row of a file without a status said that it was paid.
+    /// For a file without a status column: the column, if any, in which the previous row said that
+    /// it was paid. The outer `None` means that there is no previous row.
     previous: Option<Option<usize>>,
 }
 
@@ -194,12 +198,11 @@ impl Doubts {
         let success = cells()
             .find(|cell| !has_status && Status::named(&cell.text) == Some(Status::Paid))
             .map(|cell| cell.index);
-        match self
-            .previous
-            .replace(success)
-            .filter(|previous| *previous != success)
-            .and_then(|previous| previous.or(success))
-        {
+        let inconsistent_column = match self.previous.replace(success) {
+            Some(previous) if previous != success => previous.or(success),
+            _ => None,
+        };
+        match inconsistent_column {
             Some(index) => Err(format!(
                 "column {} says of only some rows that they were paid, as {at} shows: {next}",
                 index + 1

@@ -13,14 +13,14 @@ use crate::statement::key_of;
 pub(super) enum Step {
     /// Records a payout, or repeats one.
     Pay(String),
-    /// The ledger has it as a reversal, or as the payout of a link.
+    /// The ledger already has the transfer, as a reversal or as the payout of a link.
     Recorded,
     /// The ledger knows that this success came back.
     CameBack,
     /// Undoes the settlement or the reversal that has this reference.
     Undo(String),
     AlreadyUndone,
-    /// Records a failure, so that a late report of its success settles nothing.
+    /// Records a failed transfer, so that a late report of the transfer's success settles nothing.
     Remember(String),
     Nothing,
     /// A clerk has to find out which transfer the row means.
@@ -28,13 +28,13 @@ pub(super) enum Step {
 }
 
 impl Payout {
-    /// Whether the row can be sent as it is, without reading its payment.
+    /// Whether the row is a success that can be recorded without reading its payment.
     pub(super) const fn is_plain(&self) -> bool {
         self.has_arrived() && self.link.is_none()
     }
 
-    /// The same for a failure. A return may have a reference of its own, which only the payment
-    /// shows.
+    /// Whether the row is a failure that can be recorded without reading its payment. A return
+    /// needs a matching success in the file, because a bank may give the return a new reference.
     pub(super) const fn is_plain_failure(&self) -> bool {
         self.link.is_none()
             && matches!(
@@ -43,9 +43,10 @@ impl Payout {
             )
     }
 
-    /// With `is_at_gateway`, the row is a refund whose notification may have had another reference.
+    /// Decides what the row asks of the ledger. `is_at_gateway` means that the row is a gateway's
+    /// refund, which a notification may have recorded under another reference.
     pub(super) fn step(&self, payment: &Payment, is_at_gateway: bool) -> Step {
-        let recorded = Recorded::of(payment);
+        let recorded = Recorded::from_payment(payment);
         let attempt = payment.refund.as_ref().and_then(|refund| refund.attempt.as_ref());
         let accepted = attempt
             .filter(|it| it.key == self.reference && !it.reference.is_empty())
@@ -70,8 +71,8 @@ impl Payout {
                     Step::Undo(known.reference.clone())
                 }
                 Kind::Undone | Kind::Failed if known.amount_idr > 0 => Step::AlreadyUndone,
-                // The leader records how its own attempt ends, and a notification how a dispute
-                // does.
+                // A payout file ends neither an open attempt nor a dispute. The leader ends the
+                // attempt, and the gateway's notification ends the dispute.
                 Kind::Undone | Kind::Failed | Kind::Dispute | Kind::OpenRefund | Kind::OpenLink => {
                     Step::Nothing
                 }
@@ -114,7 +115,7 @@ impl Payout {
         let count = |kind| {
             recorded.transfers_of(kind).filter(|it| is_at_gateway && self.is_alike(it)).count()
         };
-        // Each refund in the ledger accounts for one row.
+        // Each refund in the ledger explains only one row, so a further row may be a second refund.
         let may_be_second = recorded.due_idr > 0 || count(Kind::Refund) < self.alike;
         let next = "check it at the gateway, then remove the row or record it with `stampede \
                     payment reverse`";
@@ -130,13 +131,14 @@ impl Payout {
         }
     }
 
-    /// A failure with an unknown reference may still be that of the transfer which the ledger has.
+    /// Handles a failure whose reference the ledger does not know. The row may still mean a
+    /// transfer that the ledger has under another reference.
     fn new_failure(&self, recorded: &Recorded, is_at_gateway: bool, is_attempt: bool) -> Step {
-        let may_be_it = |it: &&Transfer| match (self.link, it.kind) {
+        let may_be_this_transfer = |it: &&Transfer| match (self.link, it.kind) {
             (Some(own), Kind::Link) => recorded
                 .link
                 .as_ref()
-                .is_some_and(|(latest, its)| own == *latest && *its == it.reference),
+                .is_some_and(|(latest, reference)| own == *latest && *reference == it.reference),
             (None, Kind::ByHand) => self.status == Status::Returned,
             (None, Kind::Refund) => {
                 is_at_gateway && (self.is_alike(it) || self.amount_idr.is_none())
@@ -145,7 +147,7 @@ impl Payout {
         };
         let is_accounted_for =
             self.counterpart.is_some() && !is_at_gateway && self.link.is_none() || self.is_replaced;
-        match recorded.transfers.iter().rfind(may_be_it).filter(|_| !is_accounted_for) {
+        match recorded.transfers.iter().rfind(may_be_this_transfer).filter(|_| !is_accounted_for) {
             Some(paid) => Step::Doubt(format!(
                 "the ledger has the refund as paid by transfer {}, which this row does not name. \
                  If that one came back: {}",

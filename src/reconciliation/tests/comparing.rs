@@ -147,7 +147,7 @@ fn second_transaction_of_an_order_id_is_new_money() {
     check(MIDTRANS, &[second], &[by_first().at(5)], &["record T2"]);
     check(MIDTRANS, &[first, second], &[], &["record @ T1", "DuplicateId"]);
     check(MIDTRANS, &[first, second], &[ours()], &["matches", "DuplicateId"]);
-    // Only the ids say that these differ.
+    // Only the transaction ids suggest two different payments, which is not enough.
     check(MIDTRANS, &[second], &[by_first()], &["PossibleDuplicate", "NotInStatement"]);
     // Without a status check, the ledger does not know which transaction paid.
     let unconfirmed = ours().reversed(ReversalKind::Refund, "bank-1", 20_000, PAID_AT_MS + DAY_MS);

@@ -60,7 +60,7 @@ fn read(source: Source, bytes: &[u8]) -> Result<Vec<(Option<OrderId>, Entry)>, S
 
 type Entries = Vec<(Option<OrderId>, Entry)>;
 
-/// Also returns the period.
+/// Reads a statement with column mappings, and also returns its period.
 fn read_mapped(
     source: Source,
     bytes: &[u8],

@@ -1,9 +1,12 @@
 //! Payout links: `stampede.v1.PayoutLinkService`, and Xendit's notifications about links.
 //!
-//! The buyer's address is passed to Xendit and never logged, and the ledger keeps only a keyed
-//! digest of it. Xendit refuses an `external_id` that it has seen, so repeating a request cannot
-//! make a second link. It finds only a claimed link by that id, though. If the response was lost,
-//! the attempt stays open until the buyer claims the link or a clerk abandons it.
+//! The buyer's email address is passed to Xendit and never logged. The ledger keeps only a keyed
+//! digest of the address.
+//!
+//! Xendit refuses an `external_id` that it has seen, so repeating a request cannot make a second
+//! link. However, Xendit finds a link by its `external_id` only after the buyer has claimed it. So
+//! if the response was lost, the attempt stays open until the buyer claims the link or a clerk
+//! abandons the attempt.
 
 mod notice;
 mod request;
@@ -61,7 +64,8 @@ impl<N: LedgerNode> PayoutLinkService for PayoutLinks<N> {
     }
 }
 
-/// The error does not repeat the address.
+/// Checks the form of an email address. The error does not quote the address, which is personal
+/// data.
 fn check_email(email: &str) -> Result<(), Failure> {
     let is_word = |word: &str, more: &str| {
         !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || more.contains(c))

@@ -40,8 +40,10 @@ impl<N: LedgerNode> LinkChecker for Refunder<N> {
 }
 
 impl<N: LedgerNode> Refunder<N> {
+    /// Looks the notified link up at Xendit, and records its state.
+    ///
     /// # Errors
-    /// Xendit has to send the notification again.
+    /// An error means that Xendit has to send the notification again.
     async fn check_notified_link(&self, notified: &NotifiedLink) -> Result<LinkNotice, Failure> {
         self.xendit()?;
         let name = &notified.payment;
@@ -59,13 +61,15 @@ impl<N: LedgerNode> Refunder<N> {
             }
             return Ok(needs_review("Xendit has no payout link of ours with this id"));
         };
-        // Nobody polls a link that has paid, so only this notification can report its bounce.
+        // The leader does not poll a link that has paid, so only this notification can report a
+        // bounce. Return an error, so that Xendit repeats it until the status agrees.
         if notified.has_failed && link.state != TransferState::Failed {
             return Err(status_lags());
         }
 
         let notice = self.record_link(&records, &link).await?;
-        // If no open attempt had the link's id, that step has recorded only the id.
+        // If no open attempt had the link's id, the step above recorded only that id. A second step
+        // records the link's state.
         if notice == LinkNotice::Recorded
             && open.is_none_or(|attempt| attempt.reference.is_none())
             && let Some(records) = self.records(name, Consistency::Linearizable).await?

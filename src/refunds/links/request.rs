@@ -90,7 +90,8 @@ impl<N: LedgerNode> Refunder<N> {
         due.ok_or_else(|| refused(Refusal::RefundUnknown))
     }
 
-    /// Whether the open link went to this address. `None` if neither the ledger nor Xendit tells.
+    /// Whether the open link was sent to `email`. Returns `None` if neither the ledger nor Xendit
+    /// knows the recipient.
     fn was_sent_to(&self, records: &Records, link: &Link, email: &str) -> Option<bool> {
         match records.refund.payout.notes.recipient {
             Some(digest) => Some(digest == self.recipient_digest(&link.payment, email)),
@@ -98,8 +99,9 @@ impl<N: LedgerNode> Refunder<N> {
         }
     }
 
-    /// The digest is keyed and covers the payment, so a reader of the log can neither test a guess
-    /// nor tell that two refunds have one buyer. It is never 0.
+    /// Returns a digest of the buyer's address, which is never 0. The digest is keyed, so a reader
+    /// of the log cannot test a guessed address. It also covers the payment's name, so that reader
+    /// cannot tell that two refunds have the same buyer.
     fn recipient_digest(&self, payment: &PaymentName, email: &str) -> u64 {
         let key = self.handler.presumed_original_key().derive("stampede payout link recipients v1");
         let text = format!("{payment} {}", email.to_ascii_lowercase());
@@ -188,7 +190,8 @@ impl<N: LedgerNode> Refunder<N> {
                 ))
             }
             Sent::Rejected(refusal, code) => {
-                // The attempt of a repeat stays open: an earlier request may have made the link.
+                // If the rejected request was a repeat, the attempt stays open, because an earlier
+                // request may have made the link.
                 if !request.is_repeat() {
                     let is_temporary = refusal.remedy() == Remedy::Retry;
                     let cause = if is_temporary { refusal } else { Obstacle::NotReceived };
@@ -211,7 +214,8 @@ impl<N: LedgerNode> Refunder<N> {
         link: &Link,
         email: &str,
     ) -> Result<Records, Failure> {
-        // The recipient goes first. A repeat that saw the link without one would void it.
+        // Record the recipient first. If a repeated call found the link without a recipient, that
+        // call would void the link.
         let recipient = AttemptNote::Recipient(self.recipient_digest(&link.payment, email));
         let mut steps = Vec::from_iter(request.note(records, recipient));
         steps.push(request.accept(link.reference.clone()));
@@ -224,7 +228,8 @@ impl<N: LedgerNode> Refunder<N> {
             }
             sleep(limits::LINK_RECORD_PAUSE).await;
         }
-        // The link exists and its attempt is in the ledger, so "not done" would be false.
+        // The link exists and its attempt is in the ledger, so the error must not say that the call
+        // had no effect.
         let message = format!("the link is made, but may not be recorded, so ask again: {why}");
         Err(Failure::new(Reason::OutcomeUnknown, message))
     }

@@ -28,7 +28,8 @@ pub(super) fn rule_out_doubts<'a>(
     }
     let statement = confirmed?;
 
-    // Less is a doubt too, because a running total would then not show the next refund.
+    // The gateway must not show less than the ledger either. Otherwise the running total after the
+    // next refund could look like money that the ledger has already recorded.
     let books_differ = statement.returned != listed_reversals(records);
     if books_differ && has_recent_transfer(records) {
         return Err(Obstacle::StatusLagging);
@@ -36,7 +37,8 @@ pub(super) fn rule_out_doubts<'a>(
     if books_differ {
         return Err(Obstacle::BooksDiffer);
     }
-    // A transfer that failed as a duplicate points to another that paid, until a clerk has checked.
+    // If a transfer failed as a duplicate, another transfer has probably paid the buyer. Send
+    // nothing until a clerk has checked and released the refund.
     if count_failures(statement, Obstacle::is_doubt) > 0 && !records.refund.payout.is_released {
         return Err(Obstacle::BooksDiffer);
     }
@@ -50,8 +52,9 @@ pub(super) fn rule_out_doubts<'a>(
 }
 
 /// Whether a payment that issued no stamps may have issued them in a history that a restore lost.
-/// The order's other payment then went back whole, so this one must cover the seller's share of a
-/// void, or the stamps that were used.
+///
+/// In that history, the order's other payment was refunded in full. So the seller must keep a part
+/// of this payment: either the seller's share of a void, or the price of the used stamps.
 fn may_have_paid_for_a_lost_sale(records: &Records) -> bool {
     let issued_stamps = matches!(
         records.refund.reason,
@@ -69,19 +72,22 @@ fn has_recent_transfer(records: &Records) -> bool {
     reversals.chain(failures).any(|at| records.is_within_lag(at))
 }
 
-/// Whether a lost history or an abandoned attempt may have sent a request that does not show yet.
+/// Whether the gateway may have a request that its status does not show yet. Such a request comes
+/// from an abandoned attempt, or from a history that a restore lost.
 fn may_have_unseen_request(records: &Records) -> bool {
     let abandoned = records.latest_attempt().filter(|it| it.state == AttemptState::Abandoned);
     let is_newly_abandoned = abandoned.is_some_and(|it| records.is_within_lag(it.sent_at));
     is_newly_abandoned || records.is_within_lag(records.recovered_at)
 }
 
-/// Whether the latest attempt may have ended because of a refund that does not show yet.
+/// Whether the latest attempt may have been rejected because of another refund, which the gateway's
+/// status does not show yet.
 fn may_have_unseen_cause(records: &Records) -> bool {
     let Some(attempt) = rejected_attempt(records) else { return false };
     let is_unexplained = match records.refund.payout.obstacle {
         Some(Obstacle::StatusLagging) => true,
-        // Below this level, the first rejection is stored at once.
+        // Until the feature level has `StatusLagging`, even a first rejection is stored as
+        // `GatewayRejected`.
         Some(Obstacle::GatewayRejected) => records.rules.level < Obstacle::StatusLagging.level(),
         // A leader of release 0.3.0 gives a request up without waiting for the lag.
         Some(Obstacle::NotReceived) => attempt.sends > 1,
@@ -96,7 +102,8 @@ pub(super) fn rejected_attempt(records: &Records) -> Option<&Attempt> {
     (latest.state == AttemptState::Failed && latest.reference.is_none()).then_some(latest)
 }
 
-/// The sum of the ledger's reversals that a statement includes. Xendit keeps chargebacks elsewhere.
+/// Returns the sum of the ledger's reversals that the gateway's statement should list. Xendit's
+/// statement does not list chargebacks.
 pub(super) fn listed_reversals(records: &Records) -> Rupiah {
     let lists_chargebacks = records.source() == Some(Source::Midtrans);
     records
@@ -106,9 +113,11 @@ pub(super) fn listed_reversals(records: &Records) -> Rupiah {
         .fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
 }
 
-/// Whether the payment arrived ahead of its lost order, and a part of it has gone back. That was
-/// the refund of a void. Recording it now would keep the payment from its order, and leave the rest
-/// due.
+/// Whether a recovery has put the payment back before its order, and the gateway has already
+/// returned a part of the payment.
+///
+/// That part was the refund of a void. If it were recorded now, the payment could no longer be
+/// applied to its order, and the rest of the payment would stay due.
 pub(super) fn awaits_its_order(records: &Records, statement: &Statement) -> bool {
     let is_early =
         records.context.is_recovery_open && records.refund.reason == RefundReason::OrderUnknown;
@@ -121,7 +130,8 @@ pub(super) fn why_api_cannot_pay(records: &Records, statement: &Statement) -> Op
     if statement.obstacle.is_some() {
         return statement.obstacle;
     }
-    // The gateway's count holds too, because a lost history may have gone on to a link.
+    // Count the failures at the gateway too. A history that a restore lost may have reached the
+    // limit, and then paid the refund by a link.
     let failures = count_failures(statement, |cause| !is_temporary(cause));
     if failures >= REFUND_FAILURES_MAX && !records.refund.payout.is_released {
         return Some(Obstacle::TooManyFailures);
@@ -134,8 +144,8 @@ pub(super) fn why_api_cannot_pay(records: &Records, statement: &Statement) -> Op
     }
 }
 
-/// Whether the pause after a transfer that failed for a temporary cause still lasts. The gateway
-/// and the ledger keep every failed transfer, so the pause doubles with each.
+/// Whether the refund is still pausing after a transfer that failed for a temporary cause. The
+/// pause doubles with each failure, because the gateway and the ledger store every failed transfer.
 pub(super) fn is_backing_off(records: &Records, statement: &Statement) -> bool {
     let Some(latest) = records.latest_attempt() else { return false };
     // A clerk's retry clears the obstacle, and so ends the pause.
@@ -147,8 +157,10 @@ pub(super) fn is_backing_off(records: &Records, statement: &Statement) -> bool {
     records.time_since(latest.sent_at) < records.rules.settings.retry_interval * factor
 }
 
-/// Returns `WindowClosed` in place of a refusal that came after the method's window. A window is
-/// only the earliest of several, so it never keeps a request from being sent.
+/// Returns `WindowClosed` in place of a refusal that came after the payment method's refund window.
+///
+/// The known window is only the shortest of several that may apply. So it can explain a refusal,
+/// but it never prevents a request.
 pub(super) fn cause_of_refusal(
     records: &Records,
     statement: &Statement,

@@ -1,7 +1,7 @@
 //! Transitions of a refund that goes by payout link.
 //!
-//! A claimed link has two ids, its own and its disbursement's. The ledger knows it by the one that
-//! an `Accept` committed first, so that it is never recorded under both.
+//! A claimed link has two ids: its own, and the id of its disbursement. The ledger keeps the id
+//! that an `Accept` step committed first, so one payout is never recorded under both.
 
 use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::obstacle::Obstacle;
@@ -14,7 +14,8 @@ use crate::records::Records;
 use crate::statement::TransferState;
 use crate::xendit::Link;
 
-/// A portal asks for a link, and the payment was looked up. An open attempt is an unanswered link.
+/// Chooses the action when a portal asks for a link, after the payment was looked up. If an attempt
+/// is open, its request for a link got no answer, and is repeated.
 pub(crate) fn when_requested(records: &Records, shown: Shown<'_>) -> Action {
     if let Ok(statement) = shown
         && let Some(step) = transfers::first_unrecorded(records, statement)
@@ -32,8 +33,8 @@ pub(crate) fn when_requested(records: &Records, shown: Shown<'_>) -> Action {
     })
 }
 
-/// Xendit does not show the open link. That proves nothing: without its id, a link is found only
-/// once it is claimed.
+/// Chooses the action when Xendit does not show the open link. The link may still exist, because
+/// Xendit finds an unclaimed link only by its id, which the ledger may lack.
 pub(crate) fn when_not_shown(records: &Records, attempt: &Attempt) -> Action {
     let settings = records.rules.settings;
     let shows_within = match attempt.reference {
@@ -46,7 +47,8 @@ pub(crate) fn when_not_shown(records: &Records, attempt: &Attempt) -> Action {
     stay_in_doubt(records)
 }
 
-/// Xendit shows one of the refund's links. The result is `Wait` if the ledger agrees with it.
+/// Chooses the action when Xendit shows one of the refund's links. Returns `Wait` if the ledger
+/// already agrees with Xendit.
 pub(crate) fn when_shown(records: &Records, link: &Link) -> Action {
     let channel = Channel::Link(link.number);
     let latest = records.latest_attempt().filter(|attempt| attempt.channel == channel);
@@ -81,7 +83,8 @@ fn follow_attempt(records: &Records, attempt: &Attempt, link: &Link) -> Action {
     if is_paid { payout(link, attempt.number) } else { clear_obstacle(records) }
 }
 
-/// Records the state of a link whose attempt has ended, or was started only by a lost history.
+/// Records the state of a link that has no open attempt. Either the attempt has ended, or a restore
+/// lost it.
 fn adopt(records: &Records, link: &Link, attempt_number: u32) -> Action {
     let reference = link.reference.clone();
     let failure = records.payment.failure(&reference);
@@ -93,9 +96,10 @@ fn adopt(records: &Records, link: &Link, attempt_number: u32) -> Action {
         (_, Some(failure)) if records.is_within_lag(failure.at) => {
             Action::Explain(Obstacle::StatusLagging)
         }
-        // A clerk has undone it, but Xendit does not say that its money came back.
+        // A clerk has undone the payout, but Xendit does not say that the money came back.
         _ if failure.is_some() || was_paid => Action::Explain(Obstacle::BooksDiffer),
-        // An attempt ties the link's number to this id, by which a payout file's row is matched.
+        // Prefer to open an attempt, because it stores the link's number with this id. Matching a
+        // row of a payout file needs both.
         (state, _) => {
             let channel = Channel::Link(link.number);
             match steps::reopen(records, attempt_number, channel, link.amount, reference) {

@@ -41,7 +41,8 @@ pub(crate) enum Action {
 /// The result of a look-up: the payment's statement, or the reason why the gateway has none.
 pub(crate) type Shown<'a> = Result<&'a Statement, Obstacle>;
 
-/// `is_overdue` means that the look-up began late enough to show every request of the open attempt.
+/// Chooses the action after a look-up of the payment. `is_overdue` means that the look-up began
+/// late enough to show every request of the open attempt.
 pub(crate) fn after_look_up(records: &Records, shown: Shown<'_>, is_overdue: bool) -> Action {
     if let Ok(statement) = shown {
         if checks::awaits_its_order(records, statement) {
@@ -62,7 +63,7 @@ pub(crate) fn after_look_up(records: &Records, shown: Shown<'_>, is_overdue: boo
     }
 }
 
-/// Several look-ups in a row have failed.
+/// Chooses the action after several look-ups in a row have failed.
 pub(crate) fn after_failed_look_ups(records: &Records) -> Action {
     let payout = &records.refund.payout;
     let has_graver_cause = match records.open_attempt() {
@@ -89,15 +90,17 @@ fn when_due(records: &Records, shown: Shown<'_>) -> Action {
     Action::Send(Request::first(records, statement, Channel::Refund))
 }
 
-/// The attempt keeps its key for as long as its request can be repeated.
+/// Chooses the action for an attempt whose outcome is unknown. The attempt stays open for as long
+/// as its request can be repeated, so that every repeat has the same idempotency key.
 fn when_sent(records: &Records, attempt: &Attempt, shown: Shown<'_>, is_overdue: bool) -> Action {
     let Ok(statement) = shown else { return stay_in_doubt(records) };
-    if !is_overdue || transfers::of_open_attempt(records, statement).is_some() {
+    if !is_overdue || transfers::started_by_open_attempt(records, statement).is_some() {
         return stay_in_doubt(records);
     }
     let end = |obstacle| Action::Record(steps::fail(records, attempt, obstacle, None));
 
-    // A lost history went on to a later attempt, which is recorded once this one has ended.
+    // The gateway has a later attempt, which a restore lost. End the open attempt, so that the
+    // later attempt can be recorded.
     if statement.transfers.iter().any(|transfer| transfer.number > attempt.number) {
         return end(Obstacle::NotReceived);
     }
@@ -106,7 +109,7 @@ fn when_sent(records: &Records, attempt: &Attempt, shown: Shown<'_>, is_overdue:
         Err(Obstacle::StatusLagging) => return stay_in_doubt(records),
         Err(doubt) => return end(doubt),
     }
-    // A key stands for one amount.
+    // An idempotency key is tied to one amount, so a different amount needs a new attempt.
     if records.refund.owed() != attempt.amount {
         return end(Obstacle::NotReceived);
     }
@@ -116,9 +119,9 @@ fn when_sent(records: &Records, attempt: &Attempt, shown: Shown<'_>, is_overdue:
     Action::Send(Request::repeat(attempt))
 }
 
-/// An accepted attempt ends only when the gateway shows how, or when a clerk abandons it.
+/// An accepted attempt ends only when the gateway shows its result, or when a clerk abandons it.
 fn when_accepted(records: &Records, shown: Shown<'_>, is_overdue: bool) -> Action {
-    let is_listed = shown.is_ok_and(|it| transfers::of_open_attempt(records, it).is_some());
+    let is_listed = shown.is_ok_and(|it| transfers::started_by_open_attempt(records, it).is_some());
     let has_obstacle = records.refund.payout.notes.obstacle.is_some();
     if is_listed {
         clear_obstacle(records)
@@ -129,7 +132,8 @@ fn when_accepted(records: &Records, shown: Shown<'_>, is_overdue: bool) -> Actio
     }
 }
 
-/// Leaves the attempt open. A cause that the gateway gave says more, so it stays.
+/// Leaves the attempt open, and notes that its outcome is unknown. An obstacle that came from the
+/// gateway is more informative, so it is not replaced.
 fn stay_in_doubt(records: &Records) -> Action {
     match records.refund.payout.notes.obstacle {
         None | Some(Obstacle::LookUpFailing) => Action::Explain(Obstacle::OutcomeUnknown),
@@ -137,7 +141,7 @@ fn stay_in_doubt(records: &Records) -> Action {
     }
 }
 
-/// The gateway shows that it is paying the open attempt.
+/// Clears the obstacle of the open attempt, once the gateway shows that it is paying.
 fn clear_obstacle(records: &Records) -> Action {
     steps::note_obstacle(records, None).map_or(Action::Wait, Action::Record)
 }

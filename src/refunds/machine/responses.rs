@@ -21,14 +21,16 @@ pub(crate) fn after_response(
     let keep_open = |cause| request.note(records, AttemptNote::Obstacle(Some(cause)));
     let mut steps = Vec::new();
     match response {
-        // The first request may be the cause, so the gateway's list has to decide.
+        // The repeat may have failed because the first request succeeded. Only the gateway's list
+        // of refunds can tell.
         Sent::Accepted(Transfer { state: TransferState::Failed, .. }) if request.is_repeat() => {
             steps.extend(keep_open(Obstacle::OutcomeUnknown));
         }
         Sent::Accepted(transfer) => steps.push(accepted(records, statement, request, transfer)),
         Sent::Unknown(_) => steps.extend(keep_open(Obstacle::OutcomeUnknown)),
-        // The gateway has an earlier request with this key. Once the attempt is accepted, the
-        // ledger permits no further request, and no end without that request's transfer.
+        // The gateway has an earlier request with this key, so record the attempt as accepted. The
+        // ledger then permits no further request, and the attempt stays open until the earlier
+        // request's transfer is found.
         Sent::Duplicate(_) => {
             steps.push(request.accept(refund_key(&records.payment.name, request.number)));
             steps.extend(keep_open(Obstacle::DuplicateRequest));
@@ -40,7 +42,8 @@ pub(crate) fn after_response(
             let cause = checks::cause_of_refusal(records, statement, *refusal);
             steps.push(request.fail(records, cause, None));
         }
-        // The refusal of a repeat says nothing of the first request, which may even be its cause.
+        // A refused repeat does not show that the first request failed. The first request may even
+        // have caused the refusal.
         Sent::Rejected(refusal, _) if refusal.remedy() == Remedy::Retry => {
             steps.extend(keep_open(*refusal));
         }

@@ -13,14 +13,15 @@ use crate::statement::Statement;
 pub(crate) struct Request {
     /// The number of its attempt.
     pub(crate) number: u32,
-    /// The requests of that attempt, including this one.
+    /// How many requests the attempt has made, including this one.
     pub(crate) sends: u32,
     pub(crate) channel: Channel,
     pub(crate) amount: Rupiah,
 }
 
 impl Request {
-    /// The request of a new attempt, whose number is above that of every key at the gateway.
+    /// Returns the first request of a new attempt. The attempt's number is higher than any that the
+    /// ledger or the gateway knows, so its key is unused.
     pub(super) fn first(records: &Records, statement: &Statement, channel: Channel) -> Self {
         let at_gateway = statement.transfers.iter().map(|transfer| transfer.number);
         let highest = at_gateway.fold(records.refund.payout.attempts(), u32::max);
@@ -59,7 +60,8 @@ impl Request {
     ) -> RefundStep {
         let level = records.rules.level;
         let obstacle = match reference {
-            // Level 2 counts every failed transfer alike, so it keeps no temporary cause of one.
+            // Feature level 2 treats all failed transfers alike, so it cannot store that the cause
+            // was temporary.
             Some(_) if obstacle.remedy() == Remedy::Retry && level < FeatureLevel::THREE => {
                 Obstacle::TransferFailed
             }
@@ -89,7 +91,8 @@ pub(super) fn fail(
     obstacle: Obstacle,
     transfer: Option<SettlementReference>,
 ) -> RefundStep {
-    // The ledger expects the reference that it has, which is our own key after a duplicate.
+    // The step must name the reference that the ledger stored. After the answer "duplicate", that
+    // reference is our own key rather than the gateway's id.
     let reference = attempt.reference.clone().or(transfer);
     Request::latest(attempt).fail(records, obstacle, reference)
 }
@@ -99,8 +102,8 @@ pub(super) fn accept(attempt: &Attempt, reference: SettlementReference) -> Optio
     attempt.reference.is_none().then(|| Request::latest(attempt).accept(reference))
 }
 
-/// Opens an attempt for a transfer that the gateway is paying, although the ledger has none open.
-/// Either a clerk gave it up, or only a lost history started it.
+/// Opens an attempt for a transfer that the gateway is paying while the ledger has no open attempt.
+/// Either a clerk abandoned the original attempt, or a restore lost it.
 pub(super) fn reopen(
     records: &Records,
     number: u32,

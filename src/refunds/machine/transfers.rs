@@ -10,12 +10,12 @@ use super::{checks, steps};
 use crate::records::Records;
 use crate::statement::{Statement, Transfer, TransferState};
 
-/// The number of no attempt. A payout with it leaves the open attempt open.
+/// An attempt number that no attempt has. A payout with this number does not end the open attempt.
 pub(super) const NO_ATTEMPT: u32 = 0;
 
 /// Returns a step for the first of our transfers whose state the ledger lacks.
 pub(super) fn first_unrecorded(records: &Records, statement: &Statement) -> Option<RefundStep> {
-    let in_flight = of_open_attempt(records, statement);
+    let in_flight = started_by_open_attempt(records, statement);
     statement.transfers.iter().find_map(|transfer| {
         let has_bounced = transfer.state == TransferState::Failed
             && records.payment.has_reversal(&transfer.reference);
@@ -31,8 +31,9 @@ pub(super) fn first_unrecorded(records: &Records, statement: &Statement) -> Opti
     })
 }
 
-/// Returns the transfer that the open attempt started. One that has not failed takes precedence.
-pub(super) fn of_open_attempt<'a>(
+/// Returns the transfer that the open attempt started. If there are several, it prefers a transfer
+/// that has not failed.
+pub(super) fn started_by_open_attempt<'a>(
     records: &Records,
     statement: &'a Statement,
 ) -> Option<&'a Transfer> {
@@ -64,13 +65,13 @@ fn follow_attempt(
         }
         (TransferState::Pending, None) => steps::accept(attempt, reference.clone()),
         (TransferState::Paid, None) => Some(payout(records, statement, transfer, attempt.number)),
-        // A notification said that it failed, and the status has yet to agree.
+        // A notification said that the transfer failed, and the status may not show that yet.
         (_, Some(failure)) if records.is_within_lag(failure.at) => None,
         (_, Some(_)) => Some(end(Obstacle::BooksDiffer)),
     }
 }
 
-/// Records a transfer of an attempt that was given up, or that only a lost history started.
+/// Records a transfer whose attempt was abandoned, or was lost in a restore.
 fn adopt(records: &Records, statement: &Statement, transfer: &Transfer) -> Option<RefundStep> {
     let has_failed = records.payment.failure(&transfer.reference).is_some();
     if has_failed || recorded_amount(records, statement, transfer).is_some() {
@@ -79,7 +80,8 @@ fn adopt(records: &Records, statement: &Statement, transfer: &Transfer) -> Optio
     let &Transfer { number, amount, .. } = transfer;
     let key = refund_key(&records.payment.name, number);
     match transfer.state {
-        // It failed under our key, but a late notification of success would have the gateway's id.
+        // The ledger has the failure only under our key. Record it under the gateway's id too,
+        // because a late notification of success would use that id.
         TransferState::Failed if records.payment.failure(&key).is_some() => {
             Some(RefundStep::FailTransfer { reference: transfer.reference.clone() })
         }
@@ -94,7 +96,8 @@ fn adopt(records: &Records, statement: &Statement, transfer: &Transfer) -> Optio
     }
 }
 
-/// States the amount as the gateway's notification does, so that the later of the two is a replay.
+/// Returns the step that records a paid transfer. The step states the amount in the same form as
+/// the gateway's notification, so the ledger treats whichever comes second as a replay.
 fn payout(
     records: &Records,
     statement: &Statement,
@@ -110,7 +113,8 @@ fn payout(
     RefundStep::RecordPayout { number, paid: PaidOut::Refund(amount), reference }
 }
 
-/// If the ledger has this transfer as a reversal, returns an amount with which it is a replay.
+/// If the ledger already has this transfer as a reversal, returns the amount to state so that the
+/// ledger does not count the transfer again.
 fn recorded_amount(
     records: &Records,
     statement: &Statement,
@@ -120,7 +124,7 @@ fn recorded_amount(
     if let Some(known) = reversals.find(|reversal| reversal.reference == transfer.reference) {
         return Some(ReversedAmount::Part(known.amount));
     }
-    // The ledger may have it under another reference, such as one from a statement file.
+    // The ledger may have the transfer under another reference, for example from a statement file.
     let total = match transfer.total {
         Some(total) => total,
         None if records.refund.settled.is_some() => statement.returned,

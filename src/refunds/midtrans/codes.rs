@@ -15,7 +15,7 @@ fn class_of(status_code: &str, says_denied: bool) -> ErrorClass {
     match status_code {
         // Midtrans refuses the key, the headers or the rate of requests.
         "401" | "403" | "429" => Temporary(NotReceived),
-        // The code also stands for an amount that is too large, which the next look-up shows.
+        // This code can also mean that the amount is too large. The next look-up reveals that case.
         "414" => Temporary(LowBalance),
         // The wallet takes no refunds at this time.
         "418" => Temporary(TemporarilyRefused),
@@ -37,7 +37,8 @@ fn class_of(status_code: &str, says_denied: bool) -> ErrorClass {
     }
 }
 
-/// Reads the response to a refund. Returns `transfer` in it if Midtrans has approved that.
+/// Classifies the response to a refund. Returns `Accepted(transfer)` if Midtrans approved the
+/// refund.
 pub(super) fn classify<T>(http: StatusCode, body: &Value, transfer: T) -> Sent<T> {
     if http.is_server_error() || http == StatusCode::ACCEPTED {
         return Sent::Unknown(format!("HTTP {http}"));

@@ -23,8 +23,11 @@ enum ReadError {
 }
 
 impl Midtrans {
+    /// Looks up the payment and its refunds, trying each server key.
+    ///
     /// # Errors
-    /// It is unknown whether Midtrans has the payment, or which refunds it has.
+    /// An error leaves it unknown whether Midtrans has the payment, or which refunds the payment
+    /// has.
     pub(crate) async fn inspect(
         &self,
         payment: &Payment,
@@ -49,7 +52,8 @@ impl Midtrans {
         Ok(if is_traceable(payment) { LookUp::NotFound } else { LookUp::NotTraceable })
     }
 
-    /// The first transaction of the payment confirms it. Any other adds its refunds.
+    /// Returns the statement of the first transaction that belongs to the payment. The refunds of
+    /// any further transactions are added to that statement.
     async fn find_payment(
         &self,
         payment: &Payment,
@@ -65,7 +69,8 @@ impl Midtrans {
             let statement = status::parse(payment, &body).map_err(ReadError::Other)?;
             let is_new = found.iter().all(|(known, _)| known.id != statement.id);
             // The alias of a BI-SNAP virtual account is only presumed to be its transaction's id.
-            // Aliases are tried first, so Midtrans knows none of them if nothing is found yet.
+            // Aliases are tried first. So if nothing was found before, Midtrans knows none of the
+            // earlier ids, and this transaction is accepted even if it matches no alias.
             let has_presumed_alias =
                 found.is_empty() && payment.method == Some(PaymentMethod::VirtualAccount);
             if is_new && (has_presumed_alias || is_transaction_of(payment, &statement.id)) {
@@ -144,7 +149,8 @@ fn is_transaction_of(payment: &Payment, transaction: &PaymentId) -> bool {
         || payment.name.payment_id == *transaction
 }
 
-/// Whether Midtrans would find the payment if it had it. It finds DANA only by the transaction.
+/// Whether the ledger has an id by which Midtrans can find the payment. Midtrans finds a DANA
+/// payment only by the id of its transaction.
 fn is_traceable(payment: &Payment) -> bool {
     let is_named_by_order =
         parse_own_order(payment.name.payment_id.as_str()) == Some(payment.order);

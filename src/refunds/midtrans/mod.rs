@@ -24,7 +24,7 @@ use stampede_input::gateway::Source;
 use crate::metrics::{RefundMetrics, RequestResult};
 use crate::statement::{RefundRequest, Sent, Transfer, TransferState, call};
 
-/// A wallet shows it to the buyer.
+/// The reason for the refund, which a wallet shows to the buyer.
 const REASON: &str = "Pengembalian dana e-Meterai";
 
 pub(crate) struct Midtrans {
@@ -37,7 +37,7 @@ pub(crate) struct Midtrans {
 #[derive(Debug, Clone)]
 pub(crate) struct Route {
     id: PaymentId,
-    /// Two keys may belong to different merchants.
+    /// The server key that found the transaction. Another key may belong to a different merchant.
     key: Secret,
     /// Calls about DANA and about Bank Indonesia's SNAP API need a header.
     is_snap: bool,

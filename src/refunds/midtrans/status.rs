@@ -10,8 +10,8 @@ use stampede_input::gateway::midtrans_method;
 
 use crate::statement::{Statement, Transfer, TransferState, id, is_in_rupiah, rupiah, text};
 
-/// Whether the status is that of a DANA or BI-SNAP transaction. Midtrans finds those without their
-/// header too, but then shows the transaction's id as `order_id`.
+/// Whether the status belongs to a DANA or BI-SNAP transaction. Midtrans finds such a transaction
+/// even without the SNAP header, but then shows the transaction's id as `order_id`.
 pub(super) fn is_snap(body: &Value) -> bool {
     body["order_id"] == body["transaction_id"] || method(body) == Some(PaymentMethod::Dana)
 }
@@ -35,12 +35,14 @@ pub(super) fn parse(payment: &Payment, body: &Value) -> Result<Statement, String
     let (listed, transfers) = parse_refunds(payment, body)?;
     let stated = rupiah(&body["refund_amount"]).unwrap_or_default();
     let mut returned = listed.max(stated);
-    // A part without an amount may be of any size.
+    // If a partial refund has no stated amount, assume that the whole payment went back.
     if is_all_returned || (is_part_returned && returned == Rupiah::ZERO) {
         returned = returned.max(gross.unwrap_or_default());
     }
 
-    // A payment that is named by this id has nothing else that ties it to its order.
+    // Midtrans may show the transaction's id as `order_id`, and the check of the order is then
+    // skipped. But it is never skipped for a payment that is named by the transaction's id, because
+    // nothing else ties that payment to its order.
     let hides_order = order_id == transaction.as_str() && payment.name.payment_id != transaction;
     Ok(Statement {
         id: transaction,
@@ -65,7 +67,7 @@ fn parse_refunds(payment: &Payment, body: &Value) -> Result<(Rupiah, Vec<Transfe
         let key = text(&refund["refund_key"]).unwrap_or_default();
         let is_confirmed = text(&refund["bank_confirmed_at"]).is_some();
         listed = listed.plus(amount);
-        // The ledger's total has no refund that came back.
+        // Leave out a refund that came back, because the ledger's total excludes it too.
         if is_confirmed && !has_come_back(payment, key) {
             confirmed = confirmed.plus(amount);
         }

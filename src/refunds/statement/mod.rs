@@ -16,7 +16,7 @@ use crate::metrics::RequestResult;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum LookUp<R> {
     Found(Statement, R),
-    /// The gateway would know one of the payment's ids if it had the payment.
+    /// The gateway can find payments by ids of this kind, and does not have this payment.
     NotFound,
     /// No API of the gateway confirms this kind of payment by the ids that the ledger has.
     NotTraceable,
@@ -25,33 +25,34 @@ pub(crate) enum LookUp<R> {
 /// One payment and its refunds, as the gateway has them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Statement {
-    /// The id by which the gateway confirms it.
+    /// The id under which the gateway confirms the payment.
     pub(crate) id: PaymentId,
     /// Another id of the same money.
     pub(crate) other_id: Option<PaymentId>,
     /// The merchant's id of the charge, unless the gateway hides it. It may be personal data.
     pub(crate) merchant_id: Option<String>,
-    /// `None` unless the gateway has received rupiah for it.
+    /// The amount that the gateway received. `None` if the payment is unpaid, or not in rupiah.
     pub(crate) received: Option<Rupiah>,
     pub(crate) method: Option<PaymentMethod>,
     /// Why the refund API cannot be used, apart from the method.
     pub(crate) obstacle: Option<Obstacle>,
     /// All that the gateway has returned or is returning, at anyone's request.
     pub(crate) returned: Rupiah,
-    /// The refunds that have one of this payment's keys.
+    /// The refunds that stampede requested, which are recognised by their idempotency keys.
     pub(crate) transfers: Vec<Transfer>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Transfer {
-    /// The attempt whose key it has.
+    /// The number of the attempt that requested this transfer.
     pub(crate) number: u32,
     pub(crate) reference: SettlementReference,
     pub(crate) amount: Rupiah,
-    /// The sum of it and the paid refunds before it, if the gateway's notifications state totals.
+    /// The sum of this transfer and the earlier paid refunds. It is set only if the gateway's
+    /// notifications state running totals.
     pub(crate) total: Option<Rupiah>,
     pub(crate) state: TransferState,
-    /// The reason for its failure. It has no meaning in any other state.
+    /// Why the transfer failed. It is meaningful only if `state` is `Failed`.
     pub(crate) cause: Obstacle,
 }
 

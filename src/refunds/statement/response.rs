@@ -9,7 +9,8 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::limits;
 
-/// Makes one call. A response that is not JSON comes from a proxy, and so says nothing.
+/// Makes one call. A response that is not JSON is an error, because it comes from a proxy and does
+/// not show what the gateway did.
 pub(crate) async fn call(
     request: RequestBuilder,
     deadline: Instant,
@@ -38,20 +39,22 @@ pub(crate) fn is_in_rupiah(object: &Value) -> bool {
     object["currency"].is_null() || object["currency"] == "IDR"
 }
 
-/// Reads an id that can be part of a URL's path, which an id of dots would change.
+/// Reads an id for use in a URL's path. It must not start with a dot, because `..` changes the
+/// path.
 pub(crate) fn id(value: &Value) -> Option<PaymentId> {
     let id = value.as_str().filter(|id| !id.starts_with('.'))?;
     PaymentId::new(id).ok()
 }
 
-/// Whether a gateway can be asked for an id of the ledger. It does not know the ledger's digests,
-/// and an id of dots would change the URL's path.
+/// Whether an id from the ledger can be looked up at a gateway. A gateway does not know the digests
+/// that the ledger stores in place of some ids, and an id such as `..` would change the URL's path.
 pub(crate) fn is_usable_id(id: &str) -> bool {
     const UNUSABLE_PREFIXES: [&str; 3] = ["foreign-", "sha256-", "."];
     !id.is_empty() && !UNUSABLE_PREFIXES.into_iter().any(|prefix| id.starts_with(prefix))
 }
 
-/// Reads an error code. Anything else is dropped, because it may repeat the buyer's address.
+/// Reads an error code. Text that does not look like a code is dropped, because it may contain the
+/// buyer's address.
 pub(crate) fn code(value: &Value) -> Option<&str> {
     let code = text(value)?;
     let is_short = code.len() <= limits::GATEWAY_ERROR_CODE_CHARS_MAX;

@@ -18,8 +18,9 @@ use super::{LookUp, RefundRequest, Sent, Statement};
 pub(crate) const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 pub(crate) const AMOUNT: Rupiah = Rupiah::from_idr(20_000);
 
-/// A call is named by its method and target, followed by ` SNAP_API` if it has that header. One
-/// without a response gets both gateways' answer for an unknown id.
+/// A gateway with fixed responses. A call is named by its method and target, followed by `
+/// SNAP_API` if it has that header. A call without a set response gets the answer for an unknown
+/// id.
 #[derive(Clone, Default)]
 pub(crate) struct Stub {
     responses: Arc<Mutex<BTreeMap<String, (u16, Value)>>>,

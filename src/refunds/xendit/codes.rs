@@ -19,7 +19,8 @@ const REFUND_ERRORS: &[(&str, ErrorClass)] = &[
     ("INVALID_MERCHANT_SETTINGS", Temporary(TemporarilyRefused)),
     ("REFUND_NOT_SUPPORTED", Final(MethodNotRefundable)),
     ("PARTIAL_REFUND_NOT_SUPPORTED", Final(PartialNotSupported)),
-    // The look-up showed room for this refund, so it has missed another.
+    // The look-up showed enough money left for this refund, so the look-up must have missed another
+    // refund.
     ("REFUND_AMOUNT_EXCEEDED", Final(BooksDiffer)),
     ("MAXIMUM_REFUND_AMOUNT_REACHED", Final(BooksDiffer)),
     ("MAXIMUM_REFUND_TRANSACTION_REACHED", Final(GatewayRejected)),
@@ -60,7 +61,8 @@ fn find<T: Copy>(table: &[(&str, T)], code: &str) -> Option<T> {
     table.iter().find(|(listed, _)| *listed == code).map(|(_, meaning)| *meaning)
 }
 
-/// A code that is not documented may say that the buyer is already refunded.
+/// Classifies an error code of the refund APIs. An undocumented code is `Unknown`, because it may
+/// mean that the buyer is already refunded.
 pub(super) fn refund_error(code: &str) -> ErrorClass {
     find(REFUND_ERRORS, code).unwrap_or(Unknown)
 }
@@ -76,7 +78,8 @@ pub(super) fn link_error(code: &str) -> ErrorClass {
     }
 }
 
-/// Channels have their own failure codes, which may repeat the error codes.
+/// Returns the obstacle for a failed refund's `failure_code`. Payment channels have their own
+/// failure codes, and some of these are the same as the API's error codes.
 pub(super) fn failure_cause(code: &str) -> Obstacle {
     if let Some(cause) = find(REFUND_FAILURES, code) {
         return cause;
@@ -128,7 +131,7 @@ pub(super) fn classify_read(http: StatusCode, body: Value) -> Result<Read, Strin
     }
     let code = code(&body["error_code"]).unwrap_or("missing");
     match (http.as_u16(), code) {
-        // A bare NOT_FOUND is about the path.
+        // A bare NOT_FOUND means that the URL's path is unknown, and says nothing about the object.
         (404, _) if code.contains("_NOT_FOUND") => Ok(Read::NotFound),
         (400, "API_VALIDATION_ERROR") => Ok(Read::Invalid),
         (400 | 403, "REFUND_NOT_SUPPORTED") => Ok(Read::NotRefundable),

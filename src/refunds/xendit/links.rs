@@ -24,7 +24,7 @@ pub(crate) struct Link {
     pub(crate) reference: SettlementReference,
     pub(crate) amount: Rupiah,
     pub(crate) state: TransferState,
-    /// The buyer has not entered an account yet, so it can be voided.
+    /// The buyer has not entered an account yet, so the link can still be voided.
     pub(crate) is_unclaimed: bool,
     /// Empty if Xendit does not state it.
     pub(crate) url: String,
@@ -79,7 +79,8 @@ impl Xendit {
         }
     }
 
-    /// Reads a link from its disbursements. `None` proves nothing: an unclaimed link has none.
+    /// Finds a link through its disbursements. `None` does not prove that there is no link, because
+    /// an unclaimed link has no disbursement.
     pub(crate) async fn link_by_key(
         &self,
         payment: &PaymentName,

@@ -18,17 +18,19 @@ use crate::statement::{LookUp, Statement};
 /// The refunds of all of a payment's records.
 #[derive(Default)]
 struct Refunds {
-    /// The lists of `/refunds` and `/v3/refunds`, in which a refund has one id.
-    of_refund_api: RefundSet,
+    /// The refunds from `/refunds` and `/v3/refunds`. A refund has the same id in both lists.
+    from_refund_api: RefundSet,
     /// A wallet charge's list, which shows the same refunds under ids of its own.
-    of_wallet: RefundSet,
+    from_wallet: RefundSet,
     /// The resources that have no list.
     unlisted: Vec<Resource>,
 }
 
 impl Xendit {
+    /// Looks up the payment and its refunds in every product that may have it.
+    ///
     /// # Errors
-    /// It is unknown whether Xendit has the payment, or which refunds it has.
+    /// An error leaves it unknown whether Xendit has the payment, or which refunds the payment has.
     pub(crate) async fn inspect(
         &self,
         payment: &Payment,
@@ -100,23 +102,24 @@ impl Xendit {
         for charge in charges {
             let is_wallet = charge.product() == Product::WalletCharge;
             match self.list_refunds(&charge.resource, deadline).await? {
-                List::Refunds(list) if is_wallet => refunds.of_wallet.add_all(list),
-                List::Refunds(list) => refunds.of_refund_api.add_all(list),
+                List::Refunds(list) if is_wallet => refunds.from_wallet.add_all(list),
+                List::Refunds(list) => refunds.from_refund_api.add_all(list),
                 List::NotRefundable => refunds.unlisted.push(charge.resource.clone()),
                 List::NotFound => return Err("the list of refunds was not found".to_owned()),
             }
         }
-        // A v3 payment can be refunded by its request too, although that record is not read.
+        // A v3 payment can also be refunded through its payment request. So list the request's
+        // refunds, even though the request itself was not read.
         let unread = request.filter(|request| charges.iter().all(|it| it.resource != *request));
         let Some(request) = unread else { return Ok(refunds) };
         if let List::Refunds(list) = self.list_refunds(&request, deadline).await? {
-            refunds.of_refund_api.add_all(list);
+            refunds.from_refund_api.add_all(list);
         }
         Ok(refunds)
     }
 }
 
-/// Whether `resource` can show nothing that `known` does not.
+/// Whether reading `resource` would add nothing to the record `known`.
 fn makes_redundant(known: &Charge, resource: &Resource) -> bool {
     match (known.product(), resource.product) {
         // The request of a v3 payment belongs to the v3 API, and only repeats the payment.
@@ -128,7 +131,8 @@ fn makes_redundant(known: &Charge, resource: &Resource) -> bool {
     }
 }
 
-/// `primary` is the one of `charges` that confirms the payment.
+/// Merges a payment's records into one statement. `primary` is the record in `charges` that
+/// confirms the payment.
 fn merge(
     payment: &Payment,
     primary: &Charge,
@@ -136,7 +140,7 @@ fn merge(
     refunds: &Refunds,
 ) -> LookUp<Route> {
     // Every record and list describes the same money, so their totals are never added up.
-    let listed = refunds.of_refund_api.total().max(refunds.of_wallet.total());
+    let listed = refunds.from_refund_api.total().max(refunds.from_wallet.total());
     let returned_by_charge = charges.iter().map(|charge| charge.returned(payment.amount, listed));
     let returned = returned_by_charge.fold(listed, Rupiah::max);
     let is_paid = charges.iter().all(Charge::was_paid);
@@ -144,18 +148,19 @@ fn merge(
     let inner = charges.iter().find(|charge| is_refunded_for(primary, charge, payment.order));
     let refunded = &inner.unwrap_or(primary).resource;
     let route =
-        if refunds.unlisted.contains(refunded) { Route::NoApi } else { Route::of(refunded) };
+        if refunds.unlisted.contains(refunded) { Route::NoApi } else { Route::for_resource(refunded) };
 
     let statement = Statement {
         id: primary.resource.id.clone(),
-        // The engine checks that no other payment has these two ids, and the route's is among them.
+        // The engine checks that no other payment has `id` or `other_id`. So the id to which the
+        // refund is sent must be one of the two.
         other_id: inner.map(|charge| charge.resource.id.clone()).or(primary.other_id()),
         merchant_id: Some(primary.merchant_id(payment.order).to_owned()),
         received: primary.received().filter(|_| is_paid),
         method: primary.method(),
         obstacle: (route == Route::NoApi).then_some(Obstacle::MethodNotRefundable),
         returned,
-        transfers: refunds.of_refund_api.transfers(&payment.name),
+        transfers: refunds.from_refund_api.transfers(&payment.name),
     };
     LookUp::Found(statement, route)
 }

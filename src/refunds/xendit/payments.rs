@@ -55,7 +55,8 @@ impl Charge {
         self.body["payment_method"]["reusability"] == "ONE_TIME_USE"
     }
 
-    /// Whether it shows a single payment and its amount. A request shows only what was asked for.
+    /// Whether the record shows a single payment and its amount. A payment request may not, because
+    /// it shows only the amount that was asked for.
     pub(super) fn shows_one_payment(&self) -> bool {
         if self.product() != Product::PaymentRequest {
             return true;
@@ -104,18 +105,19 @@ impl Charge {
         // A charge stays SUCCEEDED while its void is pending.
         let has_void = text(&self.body["void_status"]).is_some_and(|void| void != "FAILED");
         let is_voided = has_void || self.body["status"] == "VOIDED";
-        // A refund without an amount may be of any size.
+        // If a refund has no stated amount, assume that the whole payment went back.
         let lacks_amount = self.body["status"] == "REFUNDED" && refunded == Rupiah::ZERO;
         if is_voided || lacks_amount { refunded.max(whole) } else { refunded }
     }
 
-    /// Returns the merchant's id. A request and its one-time method each have one, and the payment
-    /// may carry either, so the method's is taken if it names `order`.
+    /// Returns the merchant's id of the charge. A payment request and its one-time payment method
+    /// each have such an id, and the payment may carry either. The method's id is preferred if it
+    /// names `order`.
     pub(super) fn merchant_id(&self, order: OrderId) -> &str {
-        let of_method = text(&self.body["payment_method"]["reference_id"]).unwrap_or_default();
-        let order_of_method = parse_own_order(of_method).or(parse_extended_order(of_method));
+        let method_reference = text(&self.body["payment_method"]["reference_id"]).unwrap_or_default();
+        let order_of_method = parse_own_order(method_reference).or(parse_extended_order(method_reference));
         if self.has_one_time_method() && order_of_method == Some(order) {
-            return of_method;
+            return method_reference;
         }
         text(&self.body["external_id"]).or(text(&self.body["reference_id"])).unwrap_or_default()
     }

@@ -22,7 +22,7 @@ const DIRECT_DEBIT_PREFIX: &str = "ddpy-";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Product {
     Invoice,
-    /// A payment of the v3 API, also one of a session.
+    /// A payment of the v3 API, including a payment that was made through a session.
     Payment,
     /// A request of the API that Xendit's SDKs call.
     PaymentRequest,
@@ -69,7 +69,7 @@ impl Resource {
 pub(super) fn ids_of(payment: &Payment) -> Vec<PaymentId> {
     let mut ids = vec![payment.name.payment_id.clone()];
     ids.extend_from_slice(&payment.aliases);
-    // Such an alias only spells another id without its prefix.
+    // Skip the implied aliases, which only repeat another id without its prefix.
     let implied: Vec<_> = ids.iter().filter_map(|id| implied_alias(&payment.name, id)).collect();
     ids.retain(|id| !implied.contains(id));
     if request_among(&ids).is_some() {
@@ -105,7 +105,7 @@ pub(super) fn resources_of(id: &PaymentId) -> Vec<Resource> {
     }
 }
 
-/// Whether one of the APIs would find the payment if Xendit had it.
+/// Whether the ledger has an id by which one of Xendit's APIs can find the payment.
 pub(super) fn is_traceable(payment: &Payment) -> bool {
     if payment.aliases.iter().any(|id| product_of_prefix(id.as_str()).is_some()) {
         return true;
@@ -122,11 +122,11 @@ enum Form {
     DirectDebit,
     /// The form of an invoice's id.
     Hexadecimal,
-    /// Reports leave the prefix out, so it may belong to any product.
+    /// A bare UUID. Xendit's reports omit an id's prefix, so the id may belong to any product.
     Uuid,
     /// The id of a payment into a fixed virtual account has no documented form.
     Free,
-    /// No API takes it.
+    /// An id that no API accepts.
     Unusable,
 }
 

@@ -1,7 +1,8 @@
 //! Refunds at Xendit: the lists of a payment's refunds, and the request for a new one.
 //!
-//! The v3 API documents no idempotency, so the list is the only sure guard against paying twice.
-//! A refund is therefore sent only where a list will show its key, which a wallet's list does not.
+//! The v3 API documents no idempotency, so the list of refunds is the only sure guard against
+//! paying twice. A refund is therefore sent only to an API whose list shows our key. The list of a
+//! wallet charge does not show it.
 
 use serde_json::{Value, json};
 use stampede_domain::refund::key::{attempt_of_key, refund_key};
@@ -26,7 +27,7 @@ pub(crate) enum Route {
 }
 
 impl Route {
-    pub(super) fn of(resource: &Resource) -> Self {
+    pub(super) fn for_resource(resource: &Resource) -> Self {
         let id = resource.id.clone();
         match resource.product {
             Product::Invoice => Self::Api { path: "/refunds", field: "invoice_id", id },
@@ -43,7 +44,7 @@ impl Route {
 #[derive(Debug)]
 pub(super) struct Refund {
     id: SettlementReference,
-    /// The merchant's reference, or nothing.
+    /// The merchant's reference. It is empty if the refund has none.
     key: String,
     amount: Rupiah,
     state: TransferState,
@@ -89,7 +90,8 @@ impl RefundSet {
         for refund in list {
             match self.0.iter_mut().find(|known| known.id == refund.id) {
                 None => self.0.push(refund),
-                // One list is behind, so the refund has ended only when both say so.
+                // The lists disagree, so one of them lags. Treat the refund as pending until they
+                // agree.
                 Some(known) if known.state != refund.state => known.state = TransferState::Pending,
                 Some(_) => {}
             }
@@ -191,6 +193,6 @@ fn add_page(refunds: &mut Vec<Refund>, resource: &Resource, page: &Value) -> Res
 
 /// Whether the API has ignored the filter in the query.
 fn is_of_another_payment(entry: &Value, resource: &Resource) -> bool {
-    let Route::Api { field, id, .. } = Route::of(resource) else { return false };
+    let Route::Api { field, id, .. } = Route::for_resource(resource) else { return false };
     text(&entry[field]).is_some_and(|named| named != id.as_str())
 }

@@ -306,8 +306,8 @@ async fn every_page_is_read_and_every_refund_that_has_not_failed_counts() {
     assert_eq!(statement.transfers[0].cause, Obstacle::LowBalance);
     assert_eq!(statement.returned.as_idr(), 5_000);
 
-    let of_another = with(by_hand, json!({"payment_request_id": "pr-2"}));
-    for wrong in [failed, of_another] {
+    let for_another_payment = with(by_hand, json!({"payment_request_id": "pr-2"}));
+    for wrong in [failed, for_another_payment] {
         case.stub.answer(&second_page, json!({"data": [wrong]}));
         assert!(case.inspect().await.is_err(), "{wrong}");
     }
