@@ -15,7 +15,7 @@ fn as_read(text: &str) -> String {
 /// Takes the input as a code, and then as a series, a number and a typing error.
 fn check(input: &[u8]) {
     let text = String::from_utf8_lossy(input);
-    // The right check character leads to the later checks.
+    // Try every check character, so that one code passes that check and reaches the later checks.
     let completed = ('0'..='9').chain('A'..='Z').map(|check| format!("{text}{check}"));
     for code in completed.chain([text.to_string()]) {
         if let Ok((series, number)) = verify(&KEY, &code) {

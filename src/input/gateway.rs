@@ -42,8 +42,10 @@ pub fn parse_own_order(id: &str) -> Option<OrderId> {
 }
 
 /// Returns the order id with which a merchant id begins, if something else was appended to it. Only
-/// the ledger knows whether that order is ours. The payment keeps the name of a foreign one,
-/// because the rest may be personal data, and because earlier releases recorded it under that name.
+/// the ledger knows whether that order is ours.
+///
+/// The payment is still named like another system's payment, by a digest. The appended text may be
+/// personal data, and earlier releases recorded such payments under that name.
 pub fn parse_extended_order(id: &str) -> Option<OrderId> {
     OrderId::parse(id.get(..UUID_CHARS)?).ok().filter(|_| parse_own_order(id).is_none())
 }
@@ -64,7 +66,8 @@ pub fn xendit_method(words: &[&str]) -> Option<PaymentMethod> {
     method_of(words)
 }
 
-/// The first known word decides. The two gateways give no word different meanings.
+/// Returns the method that the first recognised word names. One table serves both gateways, because
+/// no word has a different meaning at each.
 fn method_of(words: &[&str]) -> Option<PaymentMethod> {
     let known = |word: &&str| {
         let word = word.to_ascii_lowercase().replace(' ', "_");
@@ -103,7 +106,8 @@ pub enum SnapService {
 
 impl SnapService {
     pub const SIGNATURE_HEADER: &str = "x-signature";
-    /// Virtual accounts have the standard's path, and the one in the examples for Midtrans' SDKs.
+    /// The URL path of each service. Virtual accounts have two: the path in the standard, and the
+    /// path in the examples for Midtrans' SDKs.
     pub const PATHS: [(&str, Self); 4] = [
         ("/v1.0/debit/notify", Self::Debit),
         ("/v1.0/qr/qr-mpm-notify", Self::Qris),

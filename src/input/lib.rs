@@ -26,8 +26,8 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 /// Web pages and chat programs put it into copied text.
 const ZERO_WIDTH_SPACE: char = '\u{200b}';
 
-/// Reads a text file without its byte order mark. Besides UTF-8 it accepts UTF-16 with a mark,
-/// which is what `>` writes in Windows PowerShell.
+/// Reads a text file, and removes its byte order mark. Besides UTF-8 it accepts UTF-16 with a byte
+/// order mark, which is what `>` writes in Windows PowerShell.
 pub fn read_file(path: &Path) -> io::Result<String> {
     decode(std::fs::read(path)?)
 }
@@ -55,7 +55,8 @@ fn decode(bytes: Vec<u8>) -> io::Result<String> {
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
         _ => String::from_utf8(bytes).ok(),
     };
-    // UTF-16 without a mark is valid UTF-8, with a zero after each letter.
+    // Refuse zero bytes. UTF-16 without a byte order mark would otherwise pass as UTF-8, with a
+    // zero after each letter.
     let text = text.filter(|text| !text.contains('\0'));
     let text = text.ok_or_else(|| {
         io::Error::new(io::ErrorKind::InvalidData, "it is not UTF-8 text: save it as UTF-8")
@@ -68,7 +69,8 @@ pub fn trim(text: &str) -> &str {
     text.trim_matches(|c: char| c.is_whitespace() || c == BYTE_ORDER_MARK || c == ZERO_WIDTH_SPACE)
 }
 
-/// Also removes enclosing quotes, which `docker run --env-file` passes on as part of the value.
+/// Like [`trim`], but also removes enclosing quotes, which `docker run --env-file` passes on as
+/// part of the value.
 pub fn unquote(text: &str) -> &str {
     let text = trim(text);
     ['"', '\'']
@@ -85,7 +87,7 @@ pub fn content_lines(text: &str) -> impl Iterator<Item = &str> {
 /// Parses a duration with a unit, in any letter case.
 pub fn duration(text: &str) -> Result<Duration, String> {
     let text = unquote(text);
-    // As typed first, because `M` means months and `m` minutes.
+    // Try the text as typed before lower-casing it, because `M` means months and `m` means minutes.
     humantime::parse_duration(text)
         .or_else(|_| humantime::parse_duration(&text.to_lowercase()))
         .map_err(|_| "expected a duration with a unit, such as 250ms, 1.5s, 10m or 2h".to_owned())

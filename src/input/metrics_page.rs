@@ -40,7 +40,9 @@ impl MetricsPage {
         let selected = self
             .series
             .iter()
-            .filter(|(of, has, _)| of == name && labels.iter().all(|label| has.contains(label)));
+            .filter(|(metric, series_labels, _)| {
+                metric == name && labels.iter().all(|label| series_labels.contains(label))
+            });
         selected.map(|(_, _, value)| *value).reduce(|sum, value| sum + value)
     }
 
@@ -49,11 +51,11 @@ impl MetricsPage {
     pub fn buckets(&self, name: &str, labels: &[&str]) -> Vec<(f64, f64)> {
         let name = format!("{name}_bucket");
         let mut buckets: Vec<(f64, f64)> = Vec::new();
-        for (_, of, count) in self.series.iter().filter(|(of, _, _)| *of == name) {
-            let bound = of
+        for (_, series_labels, count) in self.series.iter().filter(|(metric, _, _)| *metric == name) {
+            let bound = series_labels
                 .rsplit_once("le=\"")
                 .and_then(|(_, rest)| rest.trim_end_matches('"').parse().ok());
-            let Some(bound) = bound.filter(|_| labels.iter().all(|label| of.contains(label)))
+            let Some(bound) = bound.filter(|_| labels.iter().all(|label| series_labels.contains(label)))
             else {
                 continue;
             };

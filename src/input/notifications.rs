@@ -81,7 +81,7 @@ fn notification(line: usize, saved: Value) -> Result<Notification, &'static str>
         Some(Value::Object(_)) if snap_path.is_some() => {
             return Err("its body is signed, so it must be the original string");
         }
-        // Only SNAP signs the body's bytes, so otherwise a parsed one is as good.
+        // Only SNAP signs the exact bytes of the body. Any other body can be serialized again.
         Some(parsed @ Value::Object(_)) => parsed.to_string(),
         _ => return Err("its body is missing, or is neither a string nor an object"),
     };

@@ -43,7 +43,8 @@ pub fn labels(tidy: &str) -> impl Iterator<Item = &str> {
 /// Tidies a file of certificates.
 ///
 /// # Errors
-/// A parser would skip one of them. The text continues a sentence about the file.
+/// A parser would silently skip one of the certificates. The message is meant to follow the file's
+/// name.
 pub fn tidy_certificates(text: &str) -> Result<String, String> {
     let text = tidy(text);
     let conversion = |label| match label {
@@ -55,7 +56,7 @@ pub fn tidy_certificates(text: &str) -> Result<String, String> {
         return Err(format!("contains a {label} block: convert that with `openssl {command}`"));
     }
     let blocks = labels(&text).filter(|label| *label == CERTIFICATE).count();
-    // These also count a boundary whose dashes are damaged.
+    // Count the boundaries by their words, so that a boundary with damaged dashes is counted too.
     let mentions = |word: &str| {
         let boundary = format!("{word} {CERTIFICATE}");
         text.lines()

@@ -21,8 +21,8 @@ pub fn has_personal_length(text: &str) -> bool {
     !text.bytes().any(|byte| byte.is_ascii_alphabetic()) && PERSONAL_DIGITS.contains(&digits(text))
 }
 
-/// Whether `text` is also written like such a number. Invoice numbers have that length too, but
-/// they have slashes, or begin with a year or a month.
+/// Whether `text` has both the length and the form of a personal number. Invoice numbers can have
+/// the same length, but they contain slashes, or begin with a year or a month.
 pub fn has_personal_form(text: &str) -> bool {
     if !has_personal_length(text) || text.contains(['/', ':']) {
         return false;
@@ -35,8 +35,8 @@ pub fn has_personal_form(text: &str) -> bool {
     let national = ["0062", "620", "62", "0"].iter().find_map(|prefix| plain.strip_prefix(prefix));
     let is_mobile = national.is_some_and(|number| number.starts_with('8') && number.len() <= 12)
         && !is_in_august;
-    // Counters begin with 10, and dates with 20. No province does, which is how an identity number
-    // (NIK) begins.
+    // An identity number (NIK) begins with a province's code, which is never 10 or 20. Counters
+    // often begin with 10, and dates begin with 20.
     let is_serial = ["10", "20"].iter().any(|start| plain.starts_with(start));
     let is_identity = plain.len() == 16 && !plain.starts_with('0') && !is_serial;
     let is_tax = (plain.len() == 15 && groups.len() == 1 && !is_serial)
@@ -44,12 +44,14 @@ pub fn has_personal_form(text: &str) -> bool {
     is_mobile || is_identity || is_tax
 }
 
-/// Whether `id` ends in such a number: after the portal's `own` prefix, or after any dot. Only the
-/// form counts, because a portal's customer ids may have any length. A word and a hyphen before it
-/// are allowed: the releases advised that for ids that only look personal.
+/// Whether `id` ends in a personal number that follows the portal's `own` prefix or any dot.
+///
+/// The length alone is not enough here, because a portal's customer ids may have any length. A
+/// number after a word and a hyphen is allowed, because earlier releases recommended that form for
+/// ids that only look personal.
 pub fn follows_prefix(id: &str, own: Option<&str>) -> bool {
     let after_dots = id.match_indices('.').map(|(at, _)| &id[at + 1..]);
-    // The last groups of a random UUID may be digits that have such a form.
+    // The last groups of a random UUID may happen to look like a personal number.
     let ends_in_uuid = || {
         id.get(id.len().saturating_sub(UUID_CHARS)..)
             .is_some_and(|end| uuid::Uuid::try_parse(end).is_ok())

@@ -1,7 +1,8 @@
 //! File of recovery receipts, as a database client or a spreadsheet exports it.
 //!
-//! Without a header, a line is a receipt and optionally its account. With one, the columns may be
-//! in any order, among others. Only a node can tell whether a receipt is genuine.
+//! Without a header, each line has a receipt and optionally its account. With a header, these
+//! columns may be in any order, and other columns are ignored. Only a node can tell whether a
+//! receipt is genuine.
 
 const RECEIPT: [&str; 2] = ["recoveryreceipt", "receipt"];
 const ACCOUNT: [&str; 2] = ["accountid", "account"];

@@ -1,8 +1,9 @@
 //! The standard security handler (ISO 32000-2, 7.6.4), for files that open without a password.
 //!
-//! Such a file has only an owner password, so its key follows from the file and is no secret. lopdf
-//! derives the key and decrypts. An update must be encrypted too, and lopdf would draw random
-//! initialization vectors for AES. They are derived here, so that a repeat gives the same bytes.
+//! Such a file has only an owner password, so its key can be computed from the file and is no
+//! secret. lopdf derives the key and decrypts. An update must be encrypted too, but lopdf would
+//! draw random initialization vectors for AES. This module derives the vectors from the key and the
+//! data instead, so that a repeated request gives the same bytes.
 
 use aes::cipher::block_padding::Pkcs7;
 use aes::cipher::{BlockModeEncrypt, KeyIvInit};
@@ -44,7 +45,8 @@ impl Cipher {
             Err(_) => return Err(unsupported()),
         }
         let state = EncryptionState::decode(&document, "").map_err(|_| unsupported())?;
-        // A new field needs both. The permission to fill in forms covers only existing fields.
+        // Adding a field needs both permissions. The permission to fill in forms covers only
+        // existing fields.
         if !state.permissions().contains(Permissions::MODIFIABLE | Permissions::ANNOTABLE) {
             return Err(forbidden());
         }
@@ -88,7 +90,8 @@ impl Cipher {
     }
 
     /// Decrypts the strings in a parsed value of object `id`, for the checks of the form. A string
-    /// that is no valid ciphertext stays, since a signature's value is never encrypted.
+    /// that is not valid ciphertext is left unchanged, because a signature's value is never
+    /// encrypted.
     pub(super) fn decrypt_strings(&self, id: ObjectId, value: &mut Object) {
         match value {
             Object::String(text, _) => {

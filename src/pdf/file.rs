@@ -23,10 +23,12 @@ use crate::limits::{
     RELISTED_OBJECTS_MAX,
 };
 
-/// The type under which an object stream passes lopdf, which has no limit for all of them together.
+/// The type to which object streams are renamed so that lopdf does not open them. lopdf cannot
+/// limit their total decompressed size, so this module opens them itself.
 pub(super) const UNOPENED: &str = "UnopenedObjStm";
-/// The key under which `Encrypt` passes lopdf. Its loader for encrypted files would open every
-/// object stream, and does not find a dictionary that the trailer holds directly.
+/// The key to which `Encrypt` is renamed so that lopdf does not see it. lopdf's loader for
+/// encrypted files would open every object stream, and it does not find an encryption dictionary
+/// that is written directly in the trailer.
 const HIDDEN_ENCRYPT: &str = "encrypt";
 /// Readers look for `%PDF-` in this many bytes.
 const HEADER_WINDOW_BYTES: usize = 1024;
@@ -86,7 +88,7 @@ impl<'a> File<'a> {
 
     fn read(source: Source<'a>, header: usize) -> Result<Self, Rejection> {
         let options = LoadOptions {
-            filter: Some(lighten),
+            filter: Some(strip_stream),
             max_decompressed_size: Some(PDF_STREAM_BYTES_MAX),
             ..LoadOptions::default()
         };
@@ -118,7 +120,8 @@ impl<'a> File<'a> {
         Ok(file)
     }
 
-    /// Decrypts the strings and the object streams, whose members are not encrypted again.
+    /// Decrypts the strings and the object streams. The objects inside an object stream have no
+    /// encryption of their own.
     fn decrypt(&mut self) -> Result<Cipher, Rejection> {
         let trailer = &self.document.trailer;
         let handler = self.dictionary(trailer, HIDDEN_ENCRYPT).ok_or_else(unreadable)?;
@@ -142,7 +145,8 @@ impl<'a> File<'a> {
         {
             return Err(if is_sound { data_before_header() } else { broken_index() });
         }
-        // Validators find what was signed through the link that the update would leave out.
+        // The update of a file with a faulty index has no `Prev` link. Validators need that link to
+        // find what an earlier signature covers.
         if self.source.index == Index::Faulty
             && self.dictionaries().any(|dictionary| dictionary.has(b"ByteRange"))
         {
@@ -160,8 +164,8 @@ impl<'a> File<'a> {
         {
             return Err(data_after_end());
         }
-        // A reader may ignore objects beyond the size, unless that leaves it no catalogue at all,
-        // as in the files of `pdfunite`.
+        // A reader may ignore objects whose numbers exceed the trailer's `Size`. It does not do so
+        // if the catalogue itself exceeds `Size`, as in the files that `pdfunite` writes.
         let size = self.size();
         let (catalog, _) = self.catalog()?.0;
         let is_ignored = |(number, _): &ObjectId| {
@@ -230,8 +234,8 @@ impl<'a> File<'a> {
         Ok(())
     }
 
-    /// Drops the row of an unused number that repeats the row of another object. pdf-lib has listed
-    /// its cross-reference stream so.
+    /// Drops the cross-reference row of an unused object number if it points at another listed
+    /// object. pdf-lib has written such a row for its cross-reference stream.
     fn drop_repeated_rows(&mut self) {
         let table = &self.document.reference_table;
         let offset = |number: u32| {
@@ -250,8 +254,8 @@ impl<'a> File<'a> {
         }
     }
 
-    /// Checks that each object in the index was loaded from the place that the index names. One
-    /// that nothing refers to may be unreadable, because no reader shows it.
+    /// Checks that each object in the index was loaded from the place that the index names. An
+    /// object that nothing refers to is allowed to be unreadable, because no reader shows it.
     fn check_objects(&self) -> Result<(), Rejection> {
         for (&number, entry) in &self.document.reference_table.entries {
             let id = match *entry {
@@ -281,7 +285,8 @@ impl<'a> File<'a> {
                 XrefEntry::Free | XrefEntry::UnusableFree => continue,
             };
             if !self.document.objects.contains_key(&id) {
-                // lopdf does not say why it skipped an object.
+                // lopdf does not say why it skipped an object, so read the object again to find the
+                // cause.
                 let cause = self.spelling(id).err().unwrap_or_else(unreadable);
                 if cause.kind == RejectionKind::TooComplex || self.references.contains_key(&number)
                 {
@@ -411,7 +416,8 @@ impl<'a> File<'a> {
             }
             Index::Faulty => (0..first_new).map(|number| self.row(number)).collect(),
         };
-        // Readers reject an update of the other kind. A hybrid file counts as a table.
+        // The update must use a cross-reference stream if the original does, and a table if not,
+        // because readers reject a mix. A hybrid file counts as having a table.
         let kind = &self.document.reference_table.cross_reference_type;
         let has_xref_stream = matches!(kind, XrefType::CrossReferenceStream)
             || relisted.iter().any(|row| matches!(row, Row::In(..)));
@@ -431,7 +437,8 @@ impl<'a> File<'a> {
         }
     }
 
-    /// The entries that the next trailer takes over, and its link to this one.
+    /// Returns the entries that the update's trailer copies from the file's trailer. They include a
+    /// `Prev` link, unless the file's index is faulty.
     pub(super) fn next_trailer(&self) -> Result<Vec<u8>, Rejection> {
         let start = self.document.xref_start;
         let mut entries = sections::trailer(&self.source.bytes, start)?.without(&SECTION_KEYS);
@@ -446,7 +453,8 @@ impl<'a> File<'a> {
 fn hide_encryption(file: &[u8]) -> Option<Vec<u8>> {
     let start = sections::declared_start(file)?;
     let trailer = sections::section(Cursor(&file[start..]))?;
-    // A second key of that name could give us another cipher than readers use.
+    // If the trailer already had this key, we could end up with a different cipher than readers
+    // use.
     if trailer.find(HIDDEN_ENCRYPT) != Ok(None) {
         return None;
     }
@@ -456,13 +464,17 @@ fn hide_encryption(file: &[u8]) -> Option<Vec<u8>> {
     Some(copy)
 }
 
-/// lopdf's load filter. It keeps the changed `object`, and ignores the one that is returned.
-fn lighten(id: ObjectId, object: &mut Object) -> Option<(ObjectId, Object)> {
+/// A load filter that hides object streams from lopdf, and drops the contents of all other streams.
+/// lopdf keeps the changes to `object`, and ignores the returned object.
+fn strip_stream(id: ObjectId, object: &mut Object) -> Option<(ObjectId, Object)> {
     match object {
         Object::Stream(stream) if stream.dict.has_type(b"ObjStm") => {
             stream.dict.set("Type", UNOPENED)
         }
-        Object::Stream(stream) => (stream.content, stream.start_position) = (Vec::new(), None),
+        Object::Stream(stream) => {
+            stream.content = Vec::new();
+            stream.start_position = None;
+        }
         _ => {}
     }
     Some((id, Object::Null))
@@ -479,8 +491,9 @@ pub(super) fn members(stream: &Stream) -> Option<impl Iterator<Item = (u32, usiz
     }))
 }
 
-/// The text of object `number` in a decompressed object stream. Some readers go by its `position`
-/// there and others by its number, so that must be listed once.
+/// Returns the text of object `number` in a decompressed object stream. Some readers find the
+/// object by its `position`, and others by its number. So the number must be listed exactly once,
+/// at that position.
 fn member(stream: &Stream, number: u32, position: u16) -> Option<Cursor<'_>> {
     let listed: Vec<_> =
         members(stream)?.enumerate().filter(|(_, (listed, _))| *listed == number).collect();

@@ -38,8 +38,9 @@ impl Form {
             return Err(locked());
         }
         let mut changes = Vec::new();
-        // Poppler draws no label while this is set. Once it is cleared, readers show the
-        // appearances in the file, which may be stale, or blank as LibreOffice writes them.
+        // Poppler draws no label while `NeedAppearances` is set, so the update clears it. Readers
+        // then show the appearances that are stored in the file. These may be stale, or blank if
+        // LibreOffice wrote them.
         if file.get(form, "NeedAppearances") == Some(&Object::Boolean(true)) {
             if found.has_value || found.has_visible_field {
                 let cause = "the PDF is a form that leaves its values for the reader to draw, so \
@@ -48,7 +49,8 @@ impl Form {
             }
             changes.push(("NeedAppearances", b"false".to_vec()));
         }
-        // Validators count other flags as a change to what was signed.
+        // Leave the flags of a signed file alone, because validators would report a change to the
+        // signed content.
         let flags = file.get(form, "SigFlags").and_then(|flags| flags.as_i64().ok()).unwrap_or(0);
         if !found.is_signed && flags & SIGNED_FLAGS != SIGNED_FLAGS {
             changes.push(("SigFlags", (flags | SIGNED_FLAGS).to_string().into_bytes()));
@@ -90,7 +92,7 @@ struct Found {
     has_locked_field: bool,
     /// Whether a field other than a signature has an appearance.
     has_drawn_field: bool,
-    /// Whether such a field could look different when a reader draws it.
+    /// Whether a field other than a signature could look different if the reader drew it.
     has_visible_field: bool,
     /// Whether a field is a button, or has a text or a choice.
     has_value: bool,
@@ -108,7 +110,8 @@ impl<'a> Fields<'a, '_> {
         if depth == PDF_NESTING_MAX {
             return Err(Rejection::too_deep());
         }
-        // The list has a number of its own if direct fields share it.
+        // Direct fields have no object number, but a list that they share has one. Remember that
+        // number, so that the list is visited only once.
         let list = parent.get(key.as_bytes()).ok().and_then(|list| self.file.locate(list).0);
         if list.is_some_and(|id| !self.seen.insert(id)) {
             return Ok(());

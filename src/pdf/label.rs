@@ -1,7 +1,7 @@
 //! The visible label: a QR code, the face value, the code and the time, in a perforated frame.
 //!
-//! It is opaque and all paths, and its colours are calibrated, so a PDF/A file stays one whatever
-//! its output intent. It shows no state emblem.
+//! The label is opaque, consists only of paths, and uses calibrated colours. So a PDF/A file
+//! remains valid PDF/A, whatever its output intent. The label shows no state emblem.
 
 use std::fmt::Write as _;
 use std::io::Write as _;
@@ -148,7 +148,8 @@ fn qr_code(text: &str, layout: Layout) -> String {
     operators + "f"
 }
 
-/// Returns the side and the modules. A long text gets less error correction if that saves modules.
+/// Returns the QR code's width in modules, and the modules. A long text gets less error correction
+/// if that makes the code smaller.
 fn qr_modules(text: &str, layout: Layout) -> (usize, Vec<Color>) {
     let medium = encode_qr(text, EcLevel::M);
     if layout == Layout::First || medium.0 <= QR_MODULES_USUAL {

@@ -28,7 +28,8 @@ pub(super) struct Placed {
 }
 
 impl Plan {
-    /// The same plan in the first layout. `None` if that layout has no such label.
+    /// Returns the same plan in the first layout, or `None` if that layout refuses the caller's
+    /// placement.
     pub fn in_first_layout(&self) -> Option<Self> {
         let widget_entries = self.placed.first_widget_entries.clone()?;
         let mut plan = self.clone();
@@ -54,9 +55,10 @@ impl Plan {
     /// The signature's entries that say where to verify and who the issuer is. `spell` writes a
     /// PDF string.
     ///
-    /// They take the room that `drawing` leaves, so the first layout's size bound holds for both,
-    /// and a `max_bytes` that was met once is met again. An entry without room is left out: the QR
-    /// code and the certificate have the same facts.
+    /// The entries use only the bytes that `drawing` leaves of the label's allowance. So both
+    /// layouts have the same size bound, and a request that met `max_bytes` once meets it again. An
+    /// entry that does not fit is left out, because the QR code and the certificate state the same
+    /// facts.
     pub(super) fn issuer_entries(
         &self,
         drawing: &[u8],
@@ -89,7 +91,8 @@ fn text_string(text: &str) -> Vec<u8> {
     std::iter::once(BYTE_ORDER_MARK).chain(text.encode_utf16()).flat_map(u16::to_be_bytes).collect()
 }
 
-/// Spells a literal string. Most punctuation is escaped, so no byte search takes it for a key.
+/// Writes a PDF literal string. Most punctuation is escaped, so that the byte search for stamps
+/// cannot mistake the text for a key.
 pub(super) fn literal(bytes: &[u8]) -> String {
     let mut text = String::from("(");
     for &byte in bytes {

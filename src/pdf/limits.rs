@@ -5,8 +5,9 @@ pub const STAMPS_PER_FILE_MAX: usize = 10;
 /// Characters of the public URL. With the path and the code it fits a QR code of 37 modules a side,
 /// which scans at 150 dpi on the narrowest label.
 pub const PUBLIC_URL_CHARS_MAX: usize = 72;
-/// Bytes that a stamp adds to a file, because portals cap uploads. Only copied objects beyond
-/// [`COPIED_BYTES_USUAL`], encryption and the replacement of a faulty table come on top.
+/// Bytes that a stamp may add to a file. They are limited because portals cap the size of uploads.
+/// Only three things can exceed the limit: copied objects beyond [`COPIED_BYTES_USUAL`],
+/// encryption, and the replacement of a faulty cross-reference table.
 pub(crate) const UPDATE_BYTES_MAX: usize = 15_000;
 /// Bytes of the label's compressed drawing. A usual label has 2,700. One with the longest URL,
 /// every digit, and the 22 most intricate characters as its code has 3,850.
@@ -17,43 +18,47 @@ pub(crate) const RECT_BYTES_MAX: usize = 48;
 pub(crate) const UPDATE_SYNTAX_BYTES_MAX: usize = 1_100;
 /// Bytes of the page, form and trailer that an update repeats. Usual files need about half.
 pub(crate) const COPIED_BYTES_USUAL: usize = 1_000;
-/// Bytes of a signature with its certificates: what the rest leaves, halved for hexadecimal.
+/// Bytes of a signature with its certificates. The signature gets the space that the other parts of
+/// an update leave, and hexadecimal encoding doubles its size.
 pub(crate) const SIGNATURE_BYTES_MAX: usize =
     (UPDATE_BYTES_MAX - LABEL_BYTES_MAX - UPDATE_SYNTAX_BYTES_MAX - COPIED_BYTES_USUAL) / 2;
 /// Bytes that an update may repeat at most: room for a form of 20,000 fields.
 pub(crate) const COPIED_BYTES_MAX: usize = 256 * 1024;
 /// Objects that an update lists again in place of a faulty table. Each adds up to 20 bytes.
 pub(crate) const RELISTED_OBJECTS_MAX: usize = 10_000;
-/// Bytes of a plan or a rejection as JSON, in which the copied bytes are base64, and an object that
-/// is listed again takes up to 26.
+/// Bytes of a plan or a rejection as JSON. The copied bytes are encoded in base64, and each
+/// relisted object takes up to 26 bytes.
 pub const PLAN_BYTES_MAX: usize = COPIED_BYTES_MAX / 3 * 4 + RELISTED_OBJECTS_MAX * 26 + 4 * 1024;
-/// Levels of arrays and dictionaries, which is lopdf's own limit, and of the page and field trees.
+/// Nesting depth of arrays, dictionaries, and the trees of pages and fields. lopdf has the same
+/// limit for arrays and dictionaries.
 pub(crate) const PDF_NESTING_MAX: usize = 100;
 /// Decompressed bytes of one object stream or cross-reference stream. Pictures, fonts and the
 /// contents of pages are never decompressed.
 pub(crate) const PDF_STREAM_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Decompressed bytes of all object streams: a tagged document of some thousand pages.
 pub(crate) const PDF_STREAMS_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// Bytes after the last `%%EOF` with which readers still find the index, in the last 1,024 bytes.
-/// With more they search for the objects, so the file must have only one version of each.
+/// Bytes of padding after the last `%%EOF` that are harmless. Readers look for the index in the
+/// last 1,024 bytes. With more padding they search for the objects instead, so the file must then
+/// have only one version of each object.
 pub(crate) const PDF_PADDING_BYTES_MAX: usize = 990;
 /// The highest object number that readers must support (ISO 32000-1, annex C).
 pub(crate) const PDF_OBJECT_NUMBER_MAX: u32 = 8_388_607;
 /// Distance of a page's edge from the origin, in its own units. Readers stop at 14,400.
 pub(crate) const PDF_COORDINATE_MAX: f64 = 1e6;
-/// The narrowest label on A4 or a larger page, in millimetres: the width of Peruri's.
+/// The narrowest label on A4 or a larger page, in millimetres. The label of Peruri, the state
+/// security printer, has this width.
 pub(crate) const LABEL_WIDTH_MM_MIN: f64 = 19.0;
 /// The narrowest label of the first layout on any page, in millimetres.
 pub(crate) const FIRST_LABEL_WIDTH_MM_MIN: f64 = 25.0;
-/// The printed width below which the buyer is warned, in millimetres. It spares the narrowest label
-/// on F4 or Legal paper, which shrinks a little when it is printed on A4.
+/// The printed width below which the buyer is warned, in millimetres. It is slightly below the
+/// minimum width, so that an F4 or Legal page, which shrinks when printed on A4, causes no warning.
 pub(crate) const LABEL_SCANNABLE_MM_MIN: f64 = 18.0;
-/// The share of its size on A4 to which a label shrinks at most. A smaller page is no document.
+/// The smallest scale of a label, relative to its size on A4. No real document has a smaller page.
 pub(crate) const LABEL_SCALE_MIN: f64 = 0.1;
 /// Modules along the side of a QR code, beyond which larger modules help a scanner more than error
 /// correction does.
 pub(crate) const QR_MODULES_USUAL: usize = 33;
-/// The label's default width on A4, in millimetres. It follows the size of other pages.
+/// The label's default width on A4, in millimetres. On other pages it scales with the page.
 pub(crate) const LABEL_WIDTH_MM: f64 = 30.0;
 /// The widest label on a page up to A4, in millimetres, because it hides what is below it.
 pub(crate) const LABEL_WIDTH_MM_MAX: f64 = 60.0;

@@ -8,7 +8,7 @@ use super::file::File;
 use super::{Rejection, RejectionKind};
 use crate::limits::{PDF_COORDINATE_MAX, PDF_NESTING_MAX};
 
-/// The annotation flag that hides it on screen and on paper.
+/// The flag that hides an annotation on screen and on paper.
 const HIDDEN: i64 = 2;
 
 /// A rectangle, from the corner with the lower coordinates to the opposite one.
@@ -157,7 +157,7 @@ impl<'a> PdfPage<'a> {
                     fields.take(PDF_NESTING_MAX).find_map(|field| file.name(field, "FT"))
                         == Some(b"Sig")
                 }
-                // One that covers most of the page is a watermark.
+                // An annotation that covers half of the page or more is taken for a watermark.
                 b"Stamp" | b"Ink" => rect.area() < self.visible.area() / 2.0,
                 _ => false,
             };

@@ -16,7 +16,8 @@ use crate::limits::{
 const A4_MM: (f64, f64) = (210.0, 297.0);
 /// The space between labels that are placed by default, as a share of their size.
 const GAP: f64 = 0.1;
-/// Messages round to a tenth of a millimetre, and a value from a message must be accepted.
+/// Tolerance of the limits on position and width. Error messages round a limit to a tenth of a
+/// millimetre, and the rounded value must be accepted.
 const TOLERANCE: f64 = 0.051 * POINTS_PER_MM;
 
 /// The caller's choices. The default is the bottom centre of the last page.
@@ -52,7 +53,8 @@ impl Measures {
             },
             Layout::Second => {
                 let mm = scale(size).max(LABEL_SCALE_MIN) * POINTS_PER_MM;
-                // A till receipt is printed at its own size, so its label shrinks less than it.
+                // A small page, such as a till slip, is printed at its real size. So the label
+                // shrinks less than the page, to stay scannable.
                 let scannable = (LABEL_WIDTH_MM_MIN * POINTS_PER_MM).min(LABEL_WIDTH_MM_MAX * mm);
                 Self {
                     width_min: LABEL_WIDTH_MM_MIN * mm.min(POINTS_PER_MM),
@@ -67,11 +69,15 @@ impl Measures {
 
 /// The size of a page as a multiple of A4.
 fn scale(size: (f64, f64)) -> f64 {
-    (size.0.min(size.1) / A4_MM.0).min(size.0.max(size.1) / A4_MM.1) / POINTS_PER_MM
+    let (width, height) = size;
+    let (a4_short_mm, a4_long_mm) = A4_MM;
+    let by_short_side = width.min(height) / a4_short_mm;
+    let by_long_side = width.max(height) / a4_long_mm;
+    by_short_side.min(by_long_side) / POINTS_PER_MM
 }
 
-/// The points that are printed as a millimetre. A photo becomes a huge page, which is printed at
-/// the size of A4.
+/// Returns how many points of the page make one millimetre on paper. A page that is larger than A4,
+/// such as a converted photo, is assumed to be scaled down to A4 for printing.
 fn printed_millimetre(size: (f64, f64)) -> f64 {
     scale(size).max(1.0) * POINTS_PER_MM
 }
@@ -180,8 +186,8 @@ impl Placement {
     }
 }
 
-/// The positions to try along a side of the page, best first. If the chosen one is off the page,
-/// returns the highest that is on it.
+/// Returns the positions to try along a side of the page, best first. If the chosen position is off
+/// the page, the error is the largest position that fits.
 fn positions(
     chosen: Option<Length>,
     start: Start,

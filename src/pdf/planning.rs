@@ -36,7 +36,8 @@ pub fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection> {
     let signatures = page.signatures(&file);
     let place_in = |layout| request.placement.place(layout, page.number, page.size(), &signatures);
     let first_place = place_in(Layout::First).ok();
-    // The first layout also tries the right half of the page.
+    // Fall back to the first layout's place, because only that layout also searches the right half
+    // of the page.
     let place = place_in(Layout::Second).or_else(|rejection| first_place.ok_or(rejection))?;
 
     let mut edits =
@@ -56,7 +57,8 @@ pub fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection> {
             "the dictionaries of its page and form exceed {limit} KiB"
         )));
     }
-    // Verification would find a code that was compressed until now.
+    // The update writes these objects uncompressed. If they contained a stamp's code, verification
+    // would find it and count it as a stamp.
     if copied().any(|text| !find_stamps(&text.0).is_empty()) {
         return Err(broken_stamp());
     }
@@ -106,10 +108,12 @@ fn check_earlier_stamps(
     if found == 0 && parsed == 0 {
         return Ok(());
     }
-    if found != parsed && found <= STAMPS_PER_FILE_MAX || !stamps::are_intact(original) {
+    let counts_differ = found != parsed && found <= STAMPS_PER_FILE_MAX;
+    if counts_differ || !stamps::are_intact(original) {
         return Err(broken_stamp());
     }
-    // The search stops past the limit, and then has not seen the last stamp.
+    // Skip this check if there are too many stamps, because the search may then have stopped before
+    // the last stamp.
     if found <= STAMPS_PER_FILE_MAX
         && earlier.last().and_then(|stamp| stamp.end) != Some(original.len())
     {
@@ -118,7 +122,8 @@ fn check_earlier_stamps(
              the file exactly as it was downloaded; all parties must sign before the first stamp",
         ));
     }
-    // The refusals below let the buyer keep the file, so they are only for an intact one.
+    // The refusals below imply that the file is valid as it is, so they must come after the checks
+    // that it is intact.
     if found >= STAMPS_PER_FILE_MAX {
         let message = format!(
             "the PDF has {STAMPS_PER_FILE_MAX} stamps, the most for one file: stamp a copy of the \
@@ -153,7 +158,7 @@ struct Edits<'a> {
 impl Edits<'_> {
     fn add_to_page(&mut self, page: &PdfPage<'_>) -> Result<(), Rejection> {
         let text = self.file.text(page.id)?;
-        let entries = Entries::of(&text)?;
+        let entries = Entries::parse(&text)?;
         if let Some(annotations) = self.append(page.id, page.dictionary, &entries, "Annots")? {
             self.objects.push((page.id, Text(entries.with(&[("Annots", annotations)])?)));
         }
@@ -167,7 +172,7 @@ impl Edits<'_> {
         mut changes: Vec<(&str, Vec<u8>)>,
     ) -> Result<(), Rejection> {
         let catalog_text = self.file.text(id)?;
-        let catalog_entries = Entries::of(&catalog_text)?;
+        let catalog_entries = Entries::parse(&catalog_text)?;
         let no_form = Dictionary::new();
         let (form_id, form, text) =
             match catalog.get(b"AcroForm").map(|form| self.file.locate(form)) {
@@ -180,7 +185,7 @@ impl Edits<'_> {
                 Err(_) | Ok((_, Object::Null)) => (None, &no_form, b"<<>>".to_vec()),
                 Ok(_) => return Err(Rejection::damaged("its form is not a dictionary")),
             };
-        let entries = Entries::of(&text)?;
+        let entries = Entries::parse(&text)?;
         let fields = self.append(form_id.unwrap_or(id), form, &entries, "Fields")?;
         changes.extend(fields.map(|fields| ("Fields", fields)));
         if !changes.is_empty() {
@@ -193,9 +198,11 @@ impl Edits<'_> {
         Ok(())
     }
 
-    /// Appends the widget to the array `key` of `owner`. Returns the new array, unless it is an
-    /// object of its own that could be changed in place. A shared one cannot: the label would show
-    /// on other pages too.
+    /// Appends the widget to the array `key` of `owner`.
+    ///
+    /// If the array is a separate object that only `owner` uses, this changes that object and
+    /// returns `None`. Otherwise it returns a new array for `owner` to hold. A shared array must
+    /// not change, because the label would then show on other pages too.
     fn append(
         &mut self,
         owner_id: ObjectId,

@@ -23,7 +23,7 @@ pub(super) enum Index {
     Sound,
     /// Only `startxref` is wrong, so an update can link to the newest section.
     Misplaced,
-    /// A section is wrong, so an update lists every object again and links to none.
+    /// A section is wrong, so an update lists every object again and links to no earlier section.
     Faulty,
 }
 
@@ -58,7 +58,8 @@ impl<'a> Source<'a> {
     }
 }
 
-/// The text from the `1` that heads a table whose first row is that of object 0.
+/// Detects a table that is numbered from 1 although its first row describes object 0. Returns the
+/// text that starts at that `1`.
 fn wrong_first_number(mut table: Cursor<'_>) -> Option<&[u8]> {
     table.expect(b"xref")?;
     let number = table.skip_space().0;

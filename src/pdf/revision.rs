@@ -1,15 +1,16 @@
 //! Byte search for the start of a stamp's update, where the file without its label ends.
 //!
-//! The public page has the same search. An update repeats text of the original, which can mislead
-//! it, so the result counts only once the ledger has confirmed its digest.
+//! The public verification page uses the same search. An update repeats text of the original, which
+//! can mislead the search. So the result is trusted only after the ledger has confirmed the digest
+//! of that part of the file.
 
 const OBJECT_START: &[u8] = b" obj\n";
 const OBJECT_END: &[u8] = b"\nendobj";
 
 /// The length of the file from which a sealer made `sealed`.
 ///
-/// An update is a line break and then a run of objects, so only its first object does not directly
-/// follow another.
+/// An update starts with a line break, followed by objects with nothing between them. So the
+/// update's first object is the last object in the file that does not directly follow an `endobj`.
 pub fn original_length(sealed: &[u8]) -> Option<usize> {
     let windows = sealed.windows(OBJECT_START.len()).enumerate().rev();
     windows

@@ -13,7 +13,8 @@ use super::file::{UNOPENED, members};
 use super::sections;
 use super::syntax::{Cursor, headers, offset_in};
 
-/// An object's offset, or that of its object stream with its position there.
+/// An object's offset in the file. For a compressed object, it is the offset of the object stream
+/// and the object's position in that stream.
 type Place = (usize, Option<usize>);
 
 /// Whether a search of `file` finds exactly the objects of `document`, and no other catalogue.

@@ -1,8 +1,8 @@
-//! Checks that a file's cross-reference sections have only one reading.
+//! Checks that all readers interpret a file's cross-reference sections in the same way.
 //!
-//! An update pins lopdf's reading: it links to the section that lopdf began with, and repeats the
-//! objects that lopdf chose. If a reader chose others in the original, one stamp would verify on
-//! two documents that look different.
+//! An update makes lopdf's interpretation binding: it links to the section that lopdf began with,
+//! and repeats the objects that lopdf chose. If a reader chose other objects in the original, one
+//! stamp would verify on two documents that look different.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +39,8 @@ pub(super) fn declared_start(file: &[u8]) -> Option<usize> {
     let offset: usize = Cursor(&file[keyword + KEYWORD.len()..]).skip_space().digits()?;
     let text = Cursor(file.get(offset..)?).skip_space().0;
     let is_section = text.starts_with(b"xref") || stream_trailer(text).is_some();
-    // An offset that is a little too high leads into the number of a stream.
+    // An offset that is slightly too high points into the middle of a cross-reference stream's
+    // object number. Step back to the first digit.
     let before = &file[..offset_in(file, text)];
     let digits = before.iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
     is_section.then_some(before.len() - digits)
@@ -60,19 +61,19 @@ pub(super) fn all_trailers(file: &[u8]) -> impl Iterator<Item = (usize, Entries<
     const KEYWORD: &[u8] = b"trailer";
     let tables = occurrences(file, KEYWORD, b'l').filter_map(move |offset| {
         let dictionary = Cursor(&file[offset + KEYWORD.len()..]).skip_space().0;
-        Some((offset, Entries::of(dictionary).ok()?))
+        Some((offset, Entries::parse(dictionary).ok()?))
     });
     let streams = headers(file)
         .filter_map(move |(offset, _)| Some((offset, stream_trailer(&file[offset..])?)));
     tables.chain(streams)
 }
 
-/// The dictionary of the cross-reference stream that `text` opens with. Not every reader asks for
-/// its type.
+/// Returns the dictionary of the cross-reference stream at the start of `text`. Its `Type` is not
+/// checked, because some readers do not check it either.
 pub(super) fn stream_trailer(text: &[u8]) -> Option<Entries<'_>> {
     let mut text = Cursor(text);
     text.header()?;
-    let entries = Entries::of(text.skip_space().0).ok()?;
+    let entries = Entries::parse(text.skip_space().0).ok()?;
     let has_rows = ["W", "Size"].iter().all(|key| entries.find(key) != Ok(None));
     has_rows.then_some(entries)
 }
@@ -86,7 +87,8 @@ pub(super) fn has_no_leftovers(file: &[u8], listed: usize) -> bool {
         && occurrences(file, b"/Root", b'R').count() == 1
 }
 
-/// Checks each section in the chain from `start`, and returns the trailer of that newest one.
+/// Checks each section in the chain that begins at `start`. Returns the trailer of the section at
+/// `start`, which is the newest.
 pub(super) fn trailer(file: &[u8], start: usize) -> Result<Entries<'_>, Rejection> {
     let mut seen = BTreeSet::new();
     let mut waiting = vec![start];
@@ -124,26 +126,28 @@ pub(super) fn section(mut text: Cursor<'_>) -> Option<Entries<'_>> {
     if !is_table {
         text.header()?;
     }
-    let trailer = Entries::of(text.object().ok()?).ok()?;
+    let trailer = Entries::parse(text.object().ok()?).ok()?;
     if let Some(index) = trailer.find("Index").ok()?.filter(|_| !is_table) {
         let mut index = Cursor(index.strip_prefix(b"[")?);
         ranges.extend(std::iter::from_fn(|| read_range(&mut index)));
     }
     ranges.retain(|(_, count)| *count > 0);
     ranges.sort_unstable();
-    ranges
-        .windows(2)
-        .all(|pair| pair[0].0.saturating_add(pair[0].1) <= pair[1].0)
-        .then_some(trailer)
+    let are_disjoint = ranges.windows(2).all(|pair| {
+        let (first, count) = pair[0];
+        let (next_first, _) = pair[1];
+        first.saturating_add(count) <= next_first
+    });
+    are_disjoint.then_some(trailer)
 }
 
-/// The parameters of a linearized file that has had no update. Readers trust them until it gets
-/// one.
+/// The parameters of a linearized file. Readers trust them only as long as the file has no update.
 pub(super) struct Linearized {
-    /// The offset of the section that such a reader begins with, whatever the file's end says.
+    /// The offset of the section that a reader of a linearized file reads first, whatever the last
+    /// `startxref` says.
     pub(super) first_section: usize,
     pub(super) pages: Option<usize>,
-    /// The index and the object number of the page that it shows first.
+    /// The index and the object number of the page that the reader shows first.
     pub(super) first_page: (usize, Option<usize>),
 }
 
@@ -151,7 +155,7 @@ impl Linearized {
     pub(super) fn read(original: &[u8], header: usize) -> Result<Option<Self>, Rejection> {
         let body = &original[header..];
         let mut text = Cursor(body);
-        let first = text.header().and_then(|_| Entries::of(text.object().ok()?).ok());
+        let first = text.header().and_then(|_| Entries::parse(text.object().ok()?).ok());
         let Some(parameters) = first.filter(|first| first.find("Linearized") != Ok(None)) else {
             return Ok(None);
         };

@@ -80,7 +80,8 @@ impl Signer {
                         chain"
                 .to_owned());
         }
-        // The signature holds a certificate as it is encoded here, which must not change it.
+        // Each certificate is encoded again when it is put into the signature. Accept it only if
+        // that gives the same bytes.
         let decode = |der: &[u8]| {
             Certificate::from_der(der)
                 .ok()
@@ -96,7 +97,8 @@ impl Signer {
         let name = common_name.unwrap_or(&subject).to_owned();
         let mut signer = Self { key, chain, subject, name, valid_ms, signature_bytes_max: 0 };
         signer.key.sign(b"").ok_or("the RSA key is inconsistent: export it again")?;
-        // A reader needs its own copy of the root to trust it, so the root is the first to go.
+        // If the chain is too large, leave out the root. A reader needs its own copy of the root
+        // anyway in order to trust it.
         let has_root = path.len() > 1 && path.last().is_some_and(|(_, last)| is_issuer(last, last));
         if has_root && signer.measure()? > SIGNATURE_BYTES_MAX {
             signer.chain.pop();
@@ -263,7 +265,7 @@ impl Key {
             }
             Self::Rsa(key) => {
                 let mut signature = vec![0; self.signature_bytes_max()];
-                // This padding draws nothing from the generator.
+                // ring requires a random generator, but PKCS#1 v1.5 padding does not use it.
                 key.sign(
                     &RSA_PKCS1_SHA256,
                     &ring::rand::SystemRandom::new(),
@@ -323,7 +325,8 @@ fn path_from<'a>(
     Ok(path)
 }
 
-/// The name decides alone if ring lacks the issuer's algorithm.
+/// Whether `issuer` issued `certificate`. If ring does not support the signature's algorithm, only
+/// the names are compared.
 fn is_issuer(issuer: &X509Certificate<'_>, certificate: &X509Certificate<'_>) -> bool {
     issuer.subject().to_string() == certificate.issuer().to_string()
         && certificate.verify_signature(Some(issuer.public_key()))

@@ -156,7 +156,8 @@ fn string_length(text: &[u8]) -> Option<usize> {
     Some(at)
 }
 
-/// `text` with each string's bytes replaced by `change`. All else keeps its spelling.
+/// Returns `text` with `change` applied to the bytes of each string. Everything else is copied
+/// unchanged.
 pub(super) fn map_strings(
     text: &[u8],
     change: impl Fn(&[u8]) -> Option<Vec<u8>>,
@@ -234,7 +235,7 @@ fn is_name(spelled: &[u8], key: &str) -> bool {
 pub(super) struct Entries<'a>(Vec<(&'a [u8], &'a [u8])>);
 
 impl<'a> Entries<'a> {
-    pub(super) fn of(dictionary: &'a [u8]) -> Result<Self, Rejection> {
+    pub(super) fn parse(dictionary: &'a [u8]) -> Result<Self, Rejection> {
         let mut cursor = Cursor(dictionary);
         let mut entries = Vec::new();
         cursor.expect(b"<<").ok_or_else(unreadable)?;
@@ -316,7 +317,7 @@ mod tests {
     #[test]
     fn changed_dictionary_keeps_the_spelling_of_its_other_values() {
         let text = b"<< /A 595.2799999999999727/B(a\\)(>>)\r)%/C 1\n/An#6eots[1 0 R%]\n]/D<3e>/E 4 0 R /F<</Annots 1>>/G/H>> x";
-        let entries = Entries::of(Cursor(text).object().unwrap()).unwrap();
+        let entries = Entries::parse(Cursor(text).object().unwrap()).unwrap();
         let annotations = appended(entries.get("Annots").unwrap(), 9).unwrap();
         assert_eq!(
             String::from_utf8(entries.with(&[("Annots", annotations)]).unwrap()).unwrap(),

@@ -20,7 +20,7 @@ pub(super) const NEW_OBJECTS: u32 = 4;
 /// Room for the three numbers of the byte range, which are known only after it has been written.
 const RANGE_CHARS: usize = 32;
 
-/// The digest of an original file, in a state that can take the update too.
+/// The running SHA-256 of an original file, which can be continued over the bytes of an update.
 #[derive(Clone)]
 pub struct Original(Context);
 
@@ -160,7 +160,8 @@ impl Plan {
         let digest_around = |bytes: &[u8], gap: &Range<usize>| {
             original.sha256_with(&[&bytes[..gap.start], &bytes[gap.end..]])
         };
-        // This gap includes the signature's, so its digest comes first and is signed too.
+        // The comment's gap contains the signature's gap, so the comment's digest does not depend
+        // on the signature. Write that digest first, so that the signature covers it.
         if let Some(gap) = comment_gap {
             let digest = digest_around(&bytes, &gap);
             fill_string(&mut bytes[gap], &digest);
@@ -173,7 +174,7 @@ impl Plan {
     fn write_unsigned(&self, drawing: &[u8], label: &Label<'_>, signer: &Signer) -> Unsigned {
         let id = (self.widget + 2, 0);
         let mut writer = self.write_field(drawing, &format!("/V {} 0 R", id.0));
-        // A signature from before its certificate's start would be invalid.
+        // A signature is invalid if it is dated before its certificate became valid.
         let signed_at = label::time(label.stamped_at_ms.max(signer.valid_ms().start), 0);
         let signed_at = signed_at.map(|part| format!("{part:02}")).concat();
         let string = |text: &[u8]| match &self.format.cipher {

@@ -1,4 +1,5 @@
-//! Signing key, HTTPS certificate and credentials of a sealer, which reload as a node's do.
+//! Signing key, HTTPS certificate and credentials of a sealer. They are reloaded when their files
+//! change, in the same way as on a node.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -23,7 +24,7 @@ pub(super) struct Keys {
     pub(super) reloads: [Arc<Reloads>; 3],
 }
 
-/// Refusals of files that are reloaded together.
+/// The failed reloads of one group of files that are reloaded together.
 pub(super) struct Reloads {
     /// Name in logs and metrics.
     pub(super) files: &'static str,
@@ -44,21 +45,21 @@ impl Keys {
                 is_failing: AtomicBool::new(false),
             })
         });
-        let [of_signer, of_https, of_credentials] = reloads.clone();
+        let [signer_reloads, https_reloads, credential_reloads] = reloads.clone();
         let paths = |pair: &PairFiles| vec![pair.certificate.clone(), pair.key.clone()];
 
         let pair = settings.signing.clone();
-        let signer = watch(of_signer, paths(&pair), move |_| read_signer(&pair))?;
+        let signer = watch(signer_reloads, paths(&pair), move |_| read_signer(&pair))?;
         let https = settings
             .https
             .clone()
-            .map(|pair| watch(of_https, paths(&pair), move |_| read_https(&pair)))
+            .map(|pair| watch(https_reloads, paths(&pair), move |_| read_https(&pair)))
             .transpose()?;
         let in_folder =
             settings.tls_dir.iter().flat_map(|folder| tls_dir::FILES.map(|name| folder.join(name)));
         let credentials = in_folder.chain(settings.api_key_file.clone()).collect();
         let settings = settings.clone();
-        let connections = watch(of_credentials, credentials, move |previous| {
+        let connections = watch(credential_reloads, credentials, move |previous| {
             Connections::new(&settings, previous)
         })?;
         Ok(Self { signer, https, connections, reloads })
@@ -98,7 +99,7 @@ fn watch<T: Send + Sync + 'static>(
 fn read_signer(pair: &PairFiles) -> Result<Signer, String> {
     let chain = read_pem(&pair.certificate)?;
     let key = read_pem(&pair.key)?;
-    let of_pair = |problem: &str| {
+    let cannot_sign = |problem: &str| {
         format!(
             "cannot sign with {} and {}: {problem}",
             pair.certificate.display(),
@@ -106,19 +107,20 @@ fn read_signer(pair: &PairFiles) -> Result<Signer, String> {
         )
     };
     let signer =
-        Signer::from_pem(chain.as_bytes(), key.as_bytes()).map_err(|problem| of_pair(&problem))?;
+        Signer::from_pem(chain.as_bytes(), key.as_bytes()).map_err(|problem| cannot_sign(&problem))?;
     match (signer.valid_ms(), clock::unix_ms()) {
         (valid, now) if now < valid.start => {
-            Err(of_pair("the certificate is not valid yet: check this machine's clock"))
+            Err(cannot_sign("the certificate is not valid yet: check this machine's clock"))
         }
-        (valid, now) if now >= valid.end => Err(of_pair("the certificate has expired")),
+        (valid, now) if now >= valid.end => Err(cannot_sign("the certificate has expired")),
         _ => Ok(signer),
     }
 }
 
 fn read_https(pair: &PairFiles) -> Result<HttpsCertificate, String> {
     let read = KeyPair::from_pem(&read_pem(&pair.certificate)?, &read_pem(&pair.key)?);
-    // The error names the files of a TLS folder.
+    // The error uses the file names of a TLS folder. Replace them by the flags that the operator
+    // set.
     let by_flag = |problem: String| {
         problem.replace(tls_dir::CERTIFICATE, "--https-cert").replace(tls_dir::KEY, "--https-key")
     };

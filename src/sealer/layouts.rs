@@ -1,7 +1,8 @@
 //! Choice of the layout in which a document is signed, so that a repeat gives the same bytes.
 //!
-//! Below feature level 3, a sealer of release 0.3.0 may take the retry, so new files have its
-//! layout. At any level, a repeat gets the layout of the file that the ledger has recorded.
+//! Below feature level 3, a retry may reach a sealer of release 0.3.0, so new files get the layout
+//! of that release. At any level, a repeated request gets the layout of the file that the ledger
+//! has recorded.
 
 use std::sync::Arc;
 
@@ -18,7 +19,8 @@ use super::problems;
 pub(super) struct Layouts {
     /// The plan of a new file.
     pub(super) in_force: Plan,
-    /// The plan with which the request was answered, if that was at another level.
+    /// The plan in the other layout. The same request may have been answered with it earlier, at
+    /// another feature level.
     pub(super) other: Option<Plan>,
     pub(super) signer: Arc<Signer>,
     /// The size bound of both plans, which does not depend on the level.
@@ -38,7 +40,8 @@ impl Layouts {
     }
 }
 
-/// Asks whether the ledger has this file as a seal of the stamp, which is used by now.
+/// Asks whether the ledger has recorded this file as a seal of the stamp. The stamp is already used
+/// at this point, so an error has an unknown outcome.
 pub(super) async fn is_recorded(
     nodes: &Nodes,
     caller: &Party,

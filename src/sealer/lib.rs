@@ -98,7 +98,8 @@ pub async fn run(settings: Settings, mut requests: StopRequests) -> Result<(), F
     supervisor::notify(NotifyState::Stopping);
     sealer.is_stopping.store(true, Ordering::Relaxed);
     stop.send_replace(true);
-    // A request outlives its connection if the client has gone.
+    // Wait for the requests as well as the connections, because a request keeps running after its
+    // client has disconnected.
     let drained =
         timeout(SEALER_DRAIN_TIMEOUT, async { (port.await, sealer.budget.until_idle().await) });
     tokio::select! {
@@ -114,7 +115,8 @@ pub async fn run(settings: Settings, mut requests: StopRequests) -> Result<(), F
     Ok(())
 }
 
-/// Also returns the address, in which port 0 is replaced by the real one.
+/// Opens a listener, and returns it with its address. If port 0 was requested, the address has the
+/// port that the system chose.
 async fn bind(flag: &str, address: SocketAddr) -> Result<(TcpListener, SocketAddr), Failure> {
     let bound = TcpListener::bind(address)
         .await

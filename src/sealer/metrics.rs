@@ -25,7 +25,8 @@ pub(super) struct Metrics {
 }
 
 impl Metrics {
-    /// Every reason that an alert may watch starts at 0. A node's refusals appear when they occur.
+    /// Starts the counter of every reason that an alert may watch at 0. The counter for a node's
+    /// refusal appears only when that refusal first occurs.
     pub(super) fn new() -> Self {
         let metrics = Self { registry: Registry::default(), durations: Latencies::default() };
         let faults = Reason::ALL.iter().filter(|reason| {

@@ -1,8 +1,8 @@
 //! Calls to the nodes, with failover and retries. Every call is idempotent.
 //!
-//! A caller's calls and the sealer's own have separate connections. A node identifies a call
-//! without a key by its connection's certificate, so on a shared connection a caller would get the
-//! sealer's role.
+//! The sealer uses separate connections for the calls that it makes for a client and for its own
+//! calls. If a call has no API key, the node identifies it by the connection's certificate. On a
+//! shared connection, a client without a key would therefore get the sealer's role.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -37,13 +37,13 @@ pub(super) struct Connections {
 }
 
 struct Link {
-    of_callers: Channel,
+    for_callers: Channel,
     own: Channel,
 }
 
 impl Connections {
     pub(super) fn new(settings: &Settings, previous: Option<&Self>) -> Result<Self, String> {
-        let mut of_callers = Dialer::Plaintext;
+        let mut for_callers = Dialer::Plaintext;
         let mut own = Dialer::Plaintext;
         let mut validity = None;
         if let Some(folder) = &settings.tls_dir {
@@ -51,15 +51,15 @@ impl Connections {
             if pair.is_none() && previous.is_some_and(|previous| previous.validity.is_some()) {
                 return Err(tls_dir::within(folder, "tls.crt and tls.key are missing"));
             }
-            (of_callers, own) =
-                (client::dialer(folder, None)?, client::dialer(folder, pair.as_ref())?);
+            for_callers = client::dialer(folder, None)?;
+            own = client::dialer(folder, pair.as_ref())?;
             let certificate = pair.map(|pair| pair.certificate()).transpose()?;
             validity = certificate
                 .map(|it| Validity { not_before: it.not_before, not_after: it.not_after });
         }
         let own_key = settings.api_key_file.as_deref().map(client::read_key).transpose()?;
         let link = |address: &String| {
-            Ok(Link { of_callers: connect(address, &of_callers)?, own: connect(address, &own)? })
+            Ok(Link { for_callers: connect(address, &for_callers)?, own: connect(address, &own)? })
         };
         let links = settings.servers.iter().map(link).collect::<Result<_, String>>()?;
         Ok(Self { links, own_key: own_key.and_then(|key| authorization(&key.reveal())), validity })
@@ -109,7 +109,8 @@ pub(super) enum IfUnreachable {
 /// The last error of a call that did not succeed.
 pub(super) struct Failed {
     pub(super) status: Status,
-    /// `None` if no node gave one, or if it is about the sealer's connection and not the call.
+    /// `None` if no node gave a reason, or if the reason concerns the sealer's connection rather
+    /// than the call.
     pub(super) reason: Option<Reason>,
     /// Whether an attempt may have taken effect.
     pub(super) is_uncertain: bool,
@@ -127,7 +128,8 @@ impl Failed {
 /// Meaning of one failed attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum AttemptFailure {
-    /// Another node would say the same. `is_final` if that also settles all earlier attempts.
+    /// Every node would refuse the call. `is_final` means that the refusal also shows that no
+    /// earlier attempt took effect.
     Refused {
         is_final: bool,
     },
@@ -146,8 +148,9 @@ fn classify(status: &Status) -> (AttemptFailure, Option<Reason>) {
             None,
         );
     };
-    let verdict = match (Refusal::of_reason(reason.name(), ""), reason.effect()) {
-        // An older node, the wrong port, or a sealer without --tls-dir: no fault of the caller's.
+    let failure = match (Refusal::of_reason(reason.name(), ""), reason.effect()) {
+        // The node is too old, the port is wrong, or the sealer lacks --tls-dir. The caller is not
+        // at fault, so treat the node as unreachable.
         _ if matches!(reason, Reason::Unsupported | Reason::TlsRequired) => {
             return (AttemptFailure::Unreachable, None);
         }
@@ -156,7 +159,7 @@ fn classify(status: &Status) -> (AttemptFailure, Option<Reason>) {
         (None, Effect::Retry) => AttemptFailure::NotDone,
         (None, Effect::Unknown) => AttemptFailure::Uncertain,
     };
-    (verdict, Some(reason))
+    (failure, Some(reason))
 }
 
 pub(super) struct Nodes {
@@ -180,8 +183,10 @@ impl Nodes {
         self.call(party, IfUnreachable::Fail, CheckSealingRequest {}, send).await
     }
 
+    /// Checks that the cluster allows this sealer to record seals.
+    ///
     /// # Errors
-    /// Says why the sealer could not record a seal.
+    /// The error says why the sealer could not record a seal.
     pub(super) async fn check_own_credentials(&self) -> Result<(), String> {
         match self.check_sealing(&Party::Sealer).await {
             Ok(rights) if rights.may_record_seals => Ok(()),
@@ -201,7 +206,8 @@ impl Nodes {
         message: Q,
         send: impl Fn(Channel, Request<Q>) -> F,
     ) -> Result<T, Failed> {
-        // A shortened last attempt would time out, and turn a certain outcome into an unknown one.
+        // Start an attempt only if it can have its full timeout. A shortened attempt could time
+        // out, and so turn a known outcome into an unknown outcome.
         let last_start =
             Instant::now() + limits::SEALER_CALL_TIMEOUT - limits::SEALER_ATTEMPT_TIMEOUT;
         let mut is_uncertain = false;
@@ -215,7 +221,7 @@ impl Nodes {
                 let at = (first + tried - 1) % count;
                 let link = &connections.links[at];
                 let (channel, key) = match party {
-                    Party::Caller(key) => (&link.of_callers, key),
+                    Party::Caller(key) => (&link.for_callers, key),
                     Party::Sealer => (&link.own, &connections.own_key),
                 };
                 let mut request = Request::new(message.clone());
@@ -231,17 +237,17 @@ impl Nodes {
                         Ok(Err(status)) => status,
                         Err(_) => Status::deadline_exceeded("no response in time"),
                     };
-                let (verdict, reason) = classify(&status);
-                is_uncertain = verdict == AttemptFailure::Uncertain
-                    || is_uncertain && verdict != AttemptFailure::Refused { is_final: true };
-                is_reachable |= verdict != AttemptFailure::Unreachable;
-                delay = delay.max(
-                    status
-                        .get_details_retry_info()
-                        .and_then(|retry| retry.retry_delay)
-                        .unwrap_or_default(),
-                );
-                let is_refused = matches!(verdict, AttemptFailure::Refused { .. });
+                let (failure, reason) = classify(&status);
+                match failure {
+                    AttemptFailure::Uncertain => is_uncertain = true,
+                    AttemptFailure::Refused { is_final: true } => is_uncertain = false,
+                    _ => {}
+                }
+                is_reachable |= failure != AttemptFailure::Unreachable;
+                let requested_delay =
+                    status.get_details_retry_info().and_then(|retry| retry.retry_delay);
+                delay = delay.max(requested_delay.unwrap_or_default());
+                let is_refused = matches!(failure, AttemptFailure::Refused { .. });
                 if !is_refused {
                     let _ = self.first.compare_exchange(
                         at,
@@ -275,7 +281,7 @@ mod tests {
     /// Makes a call whose attempts end as scripted, and returns whether its failure is uncertain.
     async fn outcome_of(script: &[Option<Reason>]) -> Result<(), bool> {
         let channel = connect("127.0.0.1:1", &Dialer::Plaintext).unwrap();
-        let link = || Link { of_callers: channel.clone(), own: channel.clone() };
+        let link = || Link { for_callers: channel.clone(), own: channel.clone() };
         let connections =
             Connections { links: vec![link(), link()], own_key: None, validity: None };
         let nodes = Nodes::new(Arc::new(ArcSwap::from_pointee(connections)));

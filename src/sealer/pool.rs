@@ -1,7 +1,8 @@
 //! Pool of worker processes, each of which plans one document at a time.
 //!
-//! A request owns its worker, and gives it back only after a complete exchange. In any other case,
-//! also if the request is cancelled, the worker is killed, so its pipes are never out of step.
+//! A request owns its worker, and returns it to the pool only after a complete exchange. Otherwise,
+//! including when the request is cancelled, the worker is killed. So no request ever finds a part
+//! of an earlier message in a worker's pipes.
 
 use std::io::{self, ErrorKind};
 use std::os::unix::process::ExitStatusExt as _;
@@ -43,7 +44,7 @@ enum Loss {
     TimedOut,
     /// Its plan was too large or unreadable.
     BadPlan,
-    /// An operator or the kernel ended it, which says nothing about the document.
+    /// An operator or the kernel killed the worker, so the document is not to blame.
     Killed,
 }
 
@@ -184,7 +185,8 @@ impl Worker {
         Ok(bytes)
     }
 
-    /// Ends the worker after a failed exchange. If it has ended already, its status stays as it is.
+    /// Kills the worker after a failed exchange, and returns why it was lost. A worker that has
+    /// already died keeps its original exit status.
     async fn end(mut self, error: &io::Error) -> Loss {
         let _ = self.process.start_kill();
         let signal = self.process.wait().await.ok().and_then(|status| status.signal());

@@ -54,7 +54,7 @@ pub(super) fn result_too_large(sealed_bytes_max: u64, max_bytes: u64) -> Problem
     )
 }
 
-/// For a request that used no stamp, and may succeed later or at another sealer.
+/// Returns the error for a request that used no stamp, and may succeed later or at another sealer.
 pub(super) fn unavailable(cause: &str) -> Problem {
     let failure = Failure::new(
         Reason::Draining,
@@ -72,7 +72,7 @@ pub(super) fn overloaded(cause: &str) -> Problem {
         .into()
 }
 
-/// For a request that may have used a stamp.
+/// Returns the error for a request that may have used a stamp.
 pub(super) fn unknown(cause: &str) -> Problem {
     Failure::new(
         Reason::OutcomeUnknown,

@@ -23,7 +23,8 @@ use crate::limits::SEALER_QUOTED_CHARS_MAX;
 pub(super) const SEND_THE_FILE: &str =
     "send the bytes of the PDF as the whole body, as curl --data-binary @file.pdf does";
 const QUERY_KEYS: &str = "page, x, y, width, document_ref, additional, max_bytes and preview";
-/// A blank `preview` stays true, so that it never uses a stamp.
+/// The query keys that are ignored if their value is blank. `preview` is not among them: a blank
+/// `preview` means true, so that the request uses no stamp.
 const OMITTED_IF_BLANK: [&str; 7] =
     ["page", "x", "y", "width", "document_ref", "additional", "max_bytes"];
 
@@ -35,10 +36,10 @@ pub(super) enum Route {
 }
 
 impl Route {
-    pub(super) fn of(path: &str) -> Option<Self> {
+    pub(super) fn from_path(path: &str) -> Option<Self> {
         let id_of = |route: &str| {
-            let before = route.split_once('{')?.0;
-            let after = route.split_once('}')?.1;
+            let (before, _) = route.split_once('{')?;
+            let (_, after) = route.split_once('}')?;
             let id =
                 path.strip_prefix(before)?.strip_suffix(after).filter(|id| !id.contains('/'))?;
             Some(id_in(id))
@@ -47,7 +48,7 @@ impl Route {
     }
 }
 
-/// The stamps of which one is to be used.
+/// The account or order from which a stamp is taken.
 #[derive(Debug, Clone)]
 pub(super) enum Source {
     Account(AccountId),
@@ -74,14 +75,15 @@ pub(super) struct Query {
 }
 
 impl Query {
-    pub(super) fn of(head: &Parts) -> Result<Self, Failure> {
+    pub(super) fn from_head(head: &Parts) -> Result<Self, Failure> {
         let mut query = Self::default();
         let mut seen = Vec::new();
         for pair in head.uri.query().unwrap_or_default().split('&') {
             let Some((key, text)) = form_urlencoded::parse(pair.as_bytes()).next() else {
                 continue;
             };
-            // A form sends its empty fields. A key without `=` is meant as a flag instead.
+            // An HTML form also sends its empty fields, so ignore them. A key without `=` is not
+            // ignored, because the sender meant it as a flag.
             if pair.contains('=')
                 && text.trim().is_empty()
                 && OMITTED_IF_BLANK.contains(&key.as_ref())
@@ -125,7 +127,7 @@ impl Query {
                     invalid("must be a number of bytes, or a size such as 1MB or 900KiB")
                 })?);
             }
-            // Only this flag may stand without a value: the mistake would use no stamp.
+            // Only this flag is true without a value, because an unintended preview costs no stamp.
             "preview" => self.is_preview = text.is_empty() || flag()?,
             _ => {
                 let quoted: String = key.chars().take(SEALER_QUOTED_CHARS_MAX).collect();
@@ -145,8 +147,8 @@ pub(super) fn content_type(headers: &HeaderMap) -> String {
     declared.unwrap_or_default().trim().to_ascii_lowercase()
 }
 
-/// Refuses the headers that promise something which the sealer does not do. Any other content type
-/// is accepted, because many clients declare a default one.
+/// Refuses headers that ask for something that the sealer does not support. An unexpected content
+/// type is otherwise accepted, because many clients send a default type.
 pub(super) fn check_headers(headers: &HeaderMap, query: &Query) -> Result<(), Problem> {
     let unsupported =
         |message: &str| Err(Problem::unsupported(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));

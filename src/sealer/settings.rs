@@ -33,10 +33,10 @@ pub struct PairFiles {
 }
 
 impl Settings {
-    /// Returns warnings of the plaintext that is allowed.
+    /// Returns a warning for each setting that sends API keys over the network in plaintext.
     ///
     /// # Errors
-    /// There is plaintext that is not.
+    /// There is such a setting, and `--allow-plaintext` was not given.
     pub(super) fn check_exposure(&self) -> Result<Vec<String>, Failure> {
         let listener = (self.https.is_none() && !self.listen.ip().is_loopback()).then(|| {
             let next = "pass --https-cert and --https-key, listen on 127.0.0.1, or add \
@@ -66,8 +66,8 @@ impl Settings {
     }
 }
 
-/// Parses the address of the verification page as a node parses `serials.public_url`. On this
-/// machine it may also be plain HTTP, for trials.
+/// Parses the address of the verification page as a node parses `serials.public_url`. A loopback
+/// address may also use plain HTTP, for trying the sealer out.
 ///
 /// # Errors
 /// Says what is expected.

@@ -81,8 +81,8 @@ impl Sealer {
         checked.is_ok()
     }
 
-    /// Whether a seal can be expected to be recorded. A failure is checked again, so that the first
-    /// request after its end is served.
+    /// Whether the cluster is expected to record a seal. If the last check failed, this checks
+    /// again, so that requests succeed as soon as the problem is fixed.
     pub(super) async fn may_record_seals(&self) -> bool {
         let was_allowed = self.cluster.lock().is_ok();
         was_allowed || self.check_cluster().await
@@ -114,7 +114,7 @@ impl Monitored for Sealer {
     fn checks(&self) -> Vec<Check> {
         let is_stopping = self.is_stopping.load(Ordering::Relaxed);
         let checks = [
-            // The port of the probes opens last.
+            // The probes' port opens last, so a sealer that answers a probe has started.
             ("started", Ok(())),
             (
                 "not_stopping",

@@ -59,8 +59,9 @@ async fn dispatch(
 ) -> Result<Response<Body>, Problem> {
     check_host(&request)?;
     let (head, body) = request.into_parts();
-    match (Route::of(head.uri.path()), openapi::sealer::page(head.uri.path())) {
-        // In a task of its own, a request that has used a stamp ends even if its client has gone.
+    match (Route::from_path(head.uri.path()), openapi::sealer::page(head.uri.path())) {
+        // Run the request in its own task, so that a client's disconnect cannot cancel it after it
+        // has used a stamp.
         (Some(route), _) if head.method == Method::POST => {
             envelope.name("StampPdf");
             tokio::spawn(serve_and_count(sealer, route, head, body))
@@ -83,7 +84,7 @@ async fn dispatch(
     }
 }
 
-/// The panic was reported where it happened.
+/// Converts a task's panic into an error. The panic itself has already been reported.
 fn panicked(_: JoinError) -> Problem {
     problems::unknown("the sealer failed")
 }
@@ -95,7 +96,7 @@ async fn serve_and_count(
     body: Body,
 ) -> Result<Response<Body>, Problem> {
     let begun = Instant::now();
-    let query = Query::of(&head);
+    let query = Query::from_head(&head);
     let is_preview = query.as_ref().is_ok_and(|query| query.is_preview);
     let served =
         async { serve(&sealer, &Source::try_from(&route)?, &query?, &head, body).await }.await;
@@ -122,7 +123,8 @@ async fn serve(
         check_earlier_stamps(sealer, document.clone()).await?;
     }
 
-    // A reload must not come between the check of the size and the signature.
+    // Load the signer once, so that a reload cannot change the certificate between the size check
+    // and the signing.
     let layouts = Layouts::new(plan, level, sealer.keys.signer.load_full());
     let sealed_bytes_max = layouts.sealed_bytes_max;
     if let Some(max_bytes) = query.max_bytes.filter(|max_bytes| sealed_bytes_max > *max_bytes) {
@@ -151,8 +153,8 @@ async fn serve(
     Ok(file_response(document, update.bytes, headers, notice))
 }
 
-/// Checks the caller before its body is read. The node checks it again, with its account.
-/// Returns the cluster's feature level.
+/// Checks the caller's rights before the body is read, and returns the cluster's feature level.
+/// When the stamp is used, the node checks the caller again, including its right to the account.
 async fn authenticate(sealer: &Sealer, caller: &Party) -> Result<FeatureLevel, Problem> {
     let failure = match sealer.nodes.check_sealing(caller).await {
         Ok(rights) if rights.may_stamp => return Ok(FeatureLevel(rights.feature_level)),
@@ -169,7 +171,7 @@ async fn authenticate(sealer: &Sealer, caller: &Party) -> Result<FeatureLevel, P
                  cannot pass on a client certificate: make one with `stampede key create`",
             )
         }
-        // A read has no effect, whatever became of it.
+        // This call only reads, so it had no effect even if its outcome is unknown.
         Err(failed) => return Err(not_done(failed)),
     };
     Err(failure.into())
@@ -190,7 +192,7 @@ async fn check_earlier_stamps(sealer: &Sealer, document: Bytes) -> Result<(), Pr
     let send = |channel, request| async move {
         StampServiceClient::new(channel).check_stamp(request).await
     };
-    // The call is public.
+    // `CheckStamp` is public, so the call needs no credentials.
     let anyone = Party::Caller(None);
     let calls = checks
         .await
@@ -381,8 +383,9 @@ async fn record_seal(
         DocumentServiceClient::new(channel).record_seal(request).await
     };
     sealer.nodes.call(&Party::Sealer, IfUnreachable::Wait, message, send).await.map_err(|failed| {
-        // Only the other seals show that an earlier request used the stamp: a node's own retry
-        // after a change of leader is a replay too.
+        // Pass a refusal on only if this request certainly used no stamp. `is_replayed` alone does
+        // not prove that, because a node's own retry after a leader change is a replay too.
+        // `SealsFull` proves it, because earlier requests must have recorded those seals.
         if is_replayed && failed.reason == Some(Reason::SealsFull) {
             return failed.status.into();
         }

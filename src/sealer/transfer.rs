@@ -1,9 +1,11 @@
 //! Upload and download of a document, within a budget of requests and bytes in flight.
 //!
-//! An upload takes its share as its bytes arrive, so one that sends nothing holds nothing, and
-//! returns it when the last byte of its response has been sent. Nothing waits for a share, which
-//! could deadlock: an upload that finds none is shed, and frees its own for the others. A new one
-//! is admitted only if all of it would fit, so those in flight come first.
+//! An upload reserves memory as its bytes arrive, so a client that sends nothing holds no memory.
+//! The memory is released when the last byte of the response has been sent.
+//!
+//! Uploads never wait for memory, because they could deadlock. An upload that cannot get more is
+//! shed, which frees its memory for the others. A new upload is admitted only if its whole declared
+//! size would fit, so the uploads in flight have priority.
 
 use std::pin::Pin;
 use std::sync::Arc;

@@ -1,7 +1,8 @@
 //! Worker process: the only place where a sealer parses a document.
 //!
-//! A parser can be made to exhaust its memory, its stack or its time, and a thread survives none of
-//! these. A worker has no key, cannot open a file or a socket, and ends when its input does.
+//! A hostile document can make the parser exhaust its memory, its stack or its time. Only a
+//! separate process can contain such a failure. A worker has no key, cannot open a file or a
+//! socket, and exits when its input is closed.
 //!
 //! Messages are frames: a length of four bytes, and that many bytes. The worker first writes an
 //! empty frame. For each request and document that it then reads, it writes a plan or a rejection.
@@ -41,12 +42,14 @@ pub(super) fn heap_variable(heap_bytes: u64) -> (&'static str, String) {
 pub fn run(heap_bytes: u64) -> io::Result<()> {
     // A panic's message might quote the document.
     std::panic::set_hook(Box::new(|_| std::process::abort()));
-    // A terminal or a supervisor signals the whole group, but the sealer needs workers to drain.
+    // Ignore these signals. A terminal or a supervisor sends them to the whole process group, but
+    // the sealer still needs its workers to finish the requests in flight.
     for signal in [SIGHUP, SIGINT, SIGTERM] {
         signal_hook::flag::register(signal, Arc::default())?;
     }
     forbid_core_dumps()?;
-    let data_bytes = (heap_bytes + WORKER_OVERHEAD_BYTES).min(Resource::DATA.get()?.1);
+    let (_, hard_limit) = Resource::DATA.get()?;
+    let data_bytes = (heap_bytes + WORKER_OVERHEAD_BYTES).min(hard_limit);
     Resource::DATA.set(data_bytes, data_bytes)?;
     Resource::NOFILE.set(0, 0)?;
 

@@ -15,7 +15,7 @@ use crate::limits::{
     WORKBOOK_STRINGS_BYTES_MAX,
 };
 
-/// The readers' own errors may quote the file.
+/// The message that replaces the errors of the zip and xlsx readers, which may quote the file.
 pub(super) const DAMAGED: &str =
     "the workbook is damaged or incomplete: download it again, or save it as CSV";
 /// Endings of the parts that are held in memory, besides the shared strings.

@@ -7,7 +7,8 @@ use crate::typed::time::Zone;
 pub struct Column {
     /// Its name in errors and in `--column`.
     pub name: &'static str,
-    /// In order of preference, in lower case and with letters only.
+    /// The headings that identify the column, in order of preference. They have only lower-case
+    /// letters.
     pub(super) headings: &'static [&'static str],
 }
 
@@ -38,7 +39,8 @@ impl Mapping {
     }
 }
 
-/// Unlike a [`word`], it tells `Ref 1` from `Ref 2`.
+/// Reduces a heading to its letters and digits, in lower case. Unlike [`word`], this distinguishes
+/// `Ref 1` from `Ref 2`.
 fn spelling(heading: &[u8]) -> Vec<u8> {
     let text = String::from_utf8_lossy(heading).to_lowercase();
     text.chars().filter(|c| c.is_alphanumeric()).collect::<String>().into_bytes()
@@ -53,7 +55,7 @@ pub struct Layout {
 
 pub(super) struct Heading {
     pub(super) word: String,
-    /// The name of the column that `--column` makes it.
+    /// The name of the column to which `--column` maps this heading.
     pub(super) mapped: Option<&'static str>,
     /// The zone of its times, as in `Time (UTC)`.
     pub(super) zone: Option<Zone>,
@@ -66,9 +68,9 @@ pub(super) struct Header(pub(super) Vec<Heading>);
 impl Header {
     /// Returns the index of the column, and of a second one that has the same heading.
     pub(super) fn places(&self, column: Column) -> Option<(usize, Option<usize>)> {
-        let find = |is_it: &dyn Fn(&Heading) -> bool| {
+        let find = |is_match: &dyn Fn(&Heading) -> bool| {
             let mut places =
-                self.0.iter().enumerate().filter(|(_, heading)| is_it(heading)).map(|(at, _)| at);
+                self.0.iter().enumerate().filter(|(_, heading)| is_match(heading)).map(|(at, _)| at);
             Some((places.next()?, places.next()))
         };
         let known =
@@ -115,7 +117,7 @@ impl Search {
         Ok(search)
     }
 
-    /// Returns the columns of which one identifies a row.
+    /// Returns the columns that can identify a row. A header has at least one of them.
     pub(super) const fn keys(&self) -> &'static [Column] {
         self.layout.required[0]
     }
@@ -133,7 +135,8 @@ impl Search {
             .and_then(|text| text.rsplit_once('('))
             .unwrap_or_default();
         let zone = (!remark.is_empty()).then(|| Zone::parse_label(remark).ok()).flatten();
-        // Any other remark changes the meaning, as in `Amount (net)`.
+        // Drop a remark in brackets only if it is a time zone or the currency. Any other remark
+        // changes the meaning, as in `Amount (net)`.
         let is_unit = zone.is_some() || ["idr", "rp"].contains(&word(remark.as_bytes()).as_str());
         Heading { word: word(if is_unit { bare.as_bytes() } else { cell }), mapped, zone }
     }
@@ -161,8 +164,8 @@ impl Search {
         None
     }
 
-    /// Whether the row is probably the header of such a table: it has the key, and lacks one
-    /// column.
+    /// Whether the row was probably meant as a header: it has the column that identifies rows, and
+    /// lacks only one other column.
     pub(super) fn is_close(&self, miss: &Miss) -> bool {
         miss.lacks.len() == 1 && miss.lacks[0] != self.keys()[0].name
     }
@@ -200,7 +203,7 @@ impl Search {
 }
 
 impl Miss {
-    /// Returns the one that has more of the required columns.
+    /// Returns whichever row has more of the required columns.
     pub(super) fn nearer(first: Option<Self>, second: Option<Self>) -> Option<Self> {
         second.into_iter().chain(first).max_by_key(|miss| miss.found)
     }

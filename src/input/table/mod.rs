@@ -1,7 +1,7 @@
 //! Table in a CSV file or an xlsx workbook, as banks, gateways and spreadsheets save it. It is read
 //! one row at a time. The file's content decides its kind, because its extension is often wrong.
 //!
-//! Its other columns hold names and account numbers, so no error quotes it.
+//! Such a file also holds people's names and account numbers, so no error quotes its content.
 
 mod archive;
 mod delimited;
@@ -123,7 +123,8 @@ impl Table {
             Rows::Delimited(file) => return file.read(&mut self.current),
             Rows::Sheets(sheets) => sheets,
         };
-        // A cell beside the table has not shifted any other, so it is only a note.
+        // Ignore cells to the right of the header. In a workbook they are only notes, whereas in
+        // CSV they could mean that the cells have shifted.
         while !sheets.read(&mut self.current, self.header.0.len())? {
             let Some(next) = sheets.next(&mut self.search)? else { return Ok(false) };
             (self.current, self.header) = next;
@@ -140,7 +141,8 @@ impl Table {
             if self.current.filled() == 0 {
                 continue;
             }
-            // This only saves time: an id has a digit, and a heading hardly ever.
+            // To save time, skip the test for a header if the key cell has a digit. Ids have
+            // digits, and headings hardly ever do.
             let has_id = self
                 .search
                 .keys()
@@ -220,14 +222,15 @@ impl Table {
         Ok(())
     }
 
-    /// Unless the header has `column`, makes it the one column whose heading `is_it`.
-    pub fn adopt(&mut self, column: Column, is_it: impl Fn(&str) -> bool) -> Result<(), String> {
+    /// If the header lacks `column`, uses the column whose heading satisfies `is_match` in its
+    /// place. Fails if several headings do.
+    pub fn adopt(&mut self, column: Column, is_match: impl Fn(&str) -> bool) -> Result<(), String> {
         if self.has(column) {
             return Ok(());
         }
         let mut found = (1..)
             .zip(&mut self.header.0)
-            .filter(|(_, heading)| heading.mapped.is_none() && is_it(&heading.word));
+            .filter(|(_, heading)| heading.mapped.is_none() && is_match(&heading.word));
         match (found.next(), found.next()) {
             (Some((first, _)), Some((second, _))) => {
                 return Err(two_columns(first, second, column));
@@ -254,7 +257,7 @@ impl Table {
         self.place(column).is_some()
     }
 
-    /// Whether `--column` has named it.
+    /// Whether the user chose this column with `--column`.
     pub fn is_mapped(&self, column: Column) -> bool {
         self.place(column).is_some_and(|at| self.header.0[at].mapped.is_some())
     }
@@ -275,14 +278,15 @@ impl Table {
         })
     }
 
-    /// Returns the cell of the current row, which is empty if there is no such column. A workbook's
-    /// number is its digits, and its date is `2026-10-05 10:14:51.000`, or one half of that.
+    /// Returns the cell of the current row, or an empty string if there is no such column. A
+    /// workbook's number is returned as digits. Its date is returned as `2026-10-05 10:14:51.000`,
+    /// or as only the date or the time of day.
     pub fn text(&self, column: Column) -> Result<&str, String> {
         let Some((at, other)) = self.header.places(column) else { return Ok("") };
         if let Some(other) = other {
             return Err(two_columns(at + 1, other + 1, column));
         }
-        if let Some(CellProperty::Unusable(why)) = self.current.mark(at) {
+        if let Some(CellProperty::Unusable(why)) = self.current.property(at) {
             return Err(self.bad(column, why));
         }
         let cell = self.current.cells.get(at).unwrap_or_default();
@@ -291,7 +295,7 @@ impl Table {
 
     /// Like [`Self::text`], but refuses an id such as 10-2026 that a spreadsheet took for a date.
     pub fn id(&self, column: Column) -> Result<&str, String> {
-        match self.place(column).and_then(|at| self.current.mark(at)) {
+        match self.place(column).and_then(|at| self.current.property(at)) {
             Some(CellProperty::Date) => {
                 Err(self
                     .bad(column, "is a date: format the column as text, and enter the value again"))
@@ -300,8 +304,8 @@ impl Table {
         }
     }
 
-    /// Like [`Self::text`], but never fails, and so only tells what kind of row this is. An
-    /// unusable number is `0`, and any other unusable cell is `#`.
+    /// Like [`Self::text`], but never fails. Use it only to find out what kind of row this is. An
+    /// unusable number is returned as `0`, and any other unusable cell as `#`.
     pub fn raw(&self, column: Column) -> &str {
         let cell = self.place(column).and_then(|at| self.current.cells.get(at)).unwrap_or_default();
         str::from_utf8(cell).map_or("#", clean)

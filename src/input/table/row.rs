@@ -33,7 +33,7 @@ pub fn word(cell: &[u8]) -> String {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum CellProperty {
     Date,
-    /// The cause, which is an error only if the cell is used.
+    /// The cell has no usable value, for this reason. That is an error only if the cell is read.
     Unusable(&'static str),
 }
 
@@ -42,8 +42,8 @@ pub(super) struct Row {
     /// Counted from 1, as in a spreadsheet.
     pub(super) number: u64,
     pub(super) cells: ByteRecord,
-    /// By the index of their cell.
-    pub(super) marks: Vec<(usize, CellProperty)>,
+    /// The properties of the cells that have one, each with the cell's index.
+    pub(super) properties: Vec<(usize, CellProperty)>,
 }
 
 impl Row {
@@ -51,7 +51,7 @@ impl Row {
         self.cells.iter().filter(|cell| !cell.trim_ascii().is_empty()).count()
     }
 
-    pub(super) fn mark(&self, at: usize) -> Option<CellProperty> {
-        self.marks.iter().find(|(marked, _)| *marked == at).map(|(_, mark)| *mark)
+    pub(super) fn property(&self, at: usize) -> Option<CellProperty> {
+        self.properties.iter().find(|(index, _)| *index == at).map(|(_, property)| *property)
     }
 }

@@ -85,7 +85,7 @@ impl Sheets {
     /// Moves to the header of the next sheet, if there is one.
     pub(super) fn next(&mut self, search: &mut Search) -> Result<Option<(Row, Header)>, String> {
         let Some(((position, name), done)) = self.ahead.pop_front().zip(self.open.take()) else {
-            // The other sheets are skipped.
+            // Report the whole file as read, including the sheets that were skipped.
             self.bytes_read.set(self.file_bytes);
             return Ok(None);
         };
@@ -113,8 +113,9 @@ fn open_sheet(
     Ok((open, row, header))
 }
 
-/// Returns the sheets that have the header. One with nothing below it gives way to others. Messages
-/// have the sheets' positions, because their names may be customers' names.
+/// Returns the sheets that have the header. A sheet without rows below its header is chosen only if
+/// there is no other. Messages identify a sheet by its position, because its name may be a
+/// customer's name.
 fn choose(
     workbook: &mut Xlsx<Counted>,
     search: &mut Search,
@@ -190,7 +191,8 @@ impl<'a> Cells<'a> {
         }
     }
 
-    /// Reads up to the header. It gives up after as many bytes as in a CSV file.
+    /// Reads up to the header. As for a CSV file, the search gives up after `TABLE_ROW_BYTES_MAX`
+    /// bytes.
     fn header(&mut self, search: &mut Search) -> Result<Option<(Row, Header)>, String> {
         let mut row = Row::default();
         let mut bytes = 0;
@@ -211,7 +213,7 @@ impl<'a> Cells<'a> {
             return Err(damaged());
         }
         row.cells.clear();
-        row.marks.clear();
+        row.properties.clear();
         while self.ahead.as_ref().is_some_and(|cell| cell.pos.0 == index) {
             let Some(cell) = self.advance().map_err(|_| damaged())? else { break };
             let at = cell.pos.1 as usize;
@@ -219,14 +221,14 @@ impl<'a> Cells<'a> {
                 continue;
             }
             let gap = at.checked_sub(row.cells.len()).ok_or_else(damaged)?;
-            let (text, mark) = text_of(&cell.value);
+            let (text, property) = text_of(&cell.value);
             if at + row.cells.as_slice().len() + text.len() > TABLE_ROW_BYTES_MAX {
                 return Err(format!(
                     "row {number} cannot be read: it has more than {TABLE_ROW_BYTES_MAX} bytes"
                 ));
             }
             row.cells.extend(std::iter::repeat_n("", gap).chain([&*text]));
-            row.marks.extend(mark.map(|mark| (at, mark)));
+            row.properties.extend(property.map(|property| (at, property)));
         }
         Ok(true)
     }
@@ -263,13 +265,14 @@ fn text_of<'a>(value: &'a DataRef<'_>) -> (Cow<'a, str>, Option<CellProperty>) {
     )
 }
 
-/// A fraction never becomes text, in which 20.125 would be thousands of rupiah.
+/// Returns the digits of a whole number. A fraction is an error, because the text `20.125` would
+/// later be read as 20,125 rupiah.
 fn whole_number(number: f64) -> Result<String, &'static str> {
     let whole = number.round();
     if !whole.is_finite() || whole.abs() >= INEXACT_MIN {
         return Err(LOST_DIGITS);
     }
-    // A formula's result may be off beyond the 15 digits that a spreadsheet shows.
+    // Tolerate a formula's rounding error beyond the 15 digits that a spreadsheet shows.
     if (number - whole).abs() > whole.abs() / INEXACT_MIN * 5.0 {
         return Err(FRACTION);
     }

@@ -37,7 +37,8 @@ pub fn standardize(text: &str) -> Result<String, String> {
     let text = crate::unquote(text);
     let Err(why) = Time::parse(text) else { return Ok(text.to_owned()) };
     let (local, _) = split_zone(text);
-    // 24-09-02 may begin or end with its year, and what follows a third dash may be an offset.
+    // Require a four-digit year, because 24-09-02 may begin or end with its year. Allow only two
+    // dashes, because a third may start an offset.
     let has_year = local.split(|c: char| !c.is_ascii_digit()).any(|number| number.len() == 4);
     match (has_year && local.matches('-').count() <= 2).then(|| rewrite(text, None)) {
         Some(Ok(rewritten)) if Time::parse(&rewritten).is_ok() => Ok(rewritten),
@@ -79,7 +80,7 @@ pub fn is_clock(text: &str) -> bool {
         .iter()
         .take(3)
         .all(|part| (1..=2).contains(&part.len()) && part.parse::<u8>().is_ok());
-    // 05.10.26 can be either, and is a date only if a time follows.
+    // 05.10.26 can be a time or a date. It counts as a date only if a time follows it.
     are_short && parts.len() >= 2 && !rest.starts_with(|c: char| c.is_ascii_digit())
 }
 

@@ -1,6 +1,7 @@
 //! Parsers of amounts, counts, times and names, as Indonesian and English speakers type them.
 //!
-//! A value with one possible meaning is read. Any other is refused with the wanted form.
+//! A value is accepted if it has only one possible meaning. Otherwise the error shows the expected
+//! form.
 
 pub mod dates;
 pub mod days;
@@ -48,8 +49,9 @@ pub fn whole_rupiah(text: &str) -> Option<i64> {
     let whole =
         match bare.rfind([',', '.']).map(|at| (&bare[..at], &bare[at..=at], bare[at + 1..].trim()))
         {
-            // 20.000.00 has more likely lost a zero than gained cents.
-            Some((whole, mark, "00" | "0")) if !whole.contains(mark) => whole,
+            // Cents need a different separator than thousands. 20.000.00 is more likely a mistyped
+            // 20.000.000 than an amount with cents.
+            Some((whole, separator, "00" | "0")) if !whole.contains(separator) => whole,
             Some((whole, _, "-")) => whole,
             _ => bare,
         };
@@ -93,9 +95,11 @@ pub(crate) fn signed_rupiah(text: &str) -> Option<(Sign, i64)> {
     })
 }
 
-/// Returns the ledger's form of a transfer's reference. One that the ledger takes is unchanged. Any
-/// other gets dashes for its other characters, and a digest that keeps it apart from similar ones.
-/// Ledgers hold these forms, so the rule must not change.
+/// Returns the ledger's form of a transfer's reference.
+///
+/// A reference that the ledger accepts is unchanged. Otherwise, each character except letters and
+/// digits becomes a dash, and a digest is appended to keep similar references distinct. Existing
+/// ledgers store these forms, so the rule must not change.
 pub fn reference(text: &str) -> Result<String, &'static str> {
     let text = crate::trim(text).split_whitespace().collect::<Vec<_>>().join(" ");
     if SettlementReference::new(&text).is_ok() {
@@ -149,13 +153,14 @@ pub fn percent(text: &str) -> Result<u32, &'static str> {
         .map_err(|_| "must be a whole percentage, such as 75 or 75%")
 }
 
-/// Takes no separators, because 812.100 is also how the position of a command is written.
+/// Parses a log index. Thousands separators are refused, because 812.100 could also be the position
+/// of a command.
 pub fn log_index(text: &str) -> Result<u64, &'static str> {
     crate::unquote(text).parse().map_err(|_| "must be a log index of digits only, such as 1500")
 }
 
-/// Finds a number in a duration that may be thousands or a fraction. Returns it with its value as
-/// thousands.
+/// Finds a number in a duration whose separator may mean thousands or a fraction, such as `1.500`.
+/// Returns its text, and its value if the separator means thousands.
 pub fn ambiguous_number(text: &str) -> Option<(&str, u64)> {
     let numbers = text.split(|c: char| !c.is_ascii_digit() && !".,".contains(c));
     numbers
@@ -165,7 +170,8 @@ pub fn ambiguous_number(text: &str) -> Option<(&str, u64)> {
 
 /// Parses a duration with English or Indonesian units, and a decimal point or comma.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    // Scripts rely on the decimal point, so only a comma is refused.
+    // Refuse an ambiguous number only if there is a comma. Scripts rely on a point being a decimal
+    // point.
     if let Some((number, whole)) = ambiguous_number(text).filter(|_| text.contains(',')) {
         return Err(format!(
             "{number} may be thousands or a fraction: write {whole}, or use a smaller unit"

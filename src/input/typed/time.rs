@@ -41,7 +41,7 @@ impl Zone {
         let named = names
             .find(|(name, _)| name.eq_ignore_ascii_case(text))
             .map(|(_, zone)| Self::Named(zone));
-        // The parser ignores what follows an offset.
+        // Limit the length, because chrono's parser ignores any text after an offset.
         let offset = text.parse().ok().filter(|_| text.len() <= "+07:00".len()).map(Self::Offset);
         named.or(offset).ok_or_else(|| {
             "must be a zone such as Asia/Jakarta or WIB, or an offset such as +07:00".to_owned()
@@ -89,7 +89,7 @@ impl Zone {
     }
 }
 
-/// The API treats 0 as unbounded.
+/// Refuses a time at or before the Unix epoch, because the API treats 0 as "no bound".
 fn positive(unix_ms: i64) -> Result<i64, String> {
     if unix_ms > 0 { Ok(unix_ms) } else { Err("must be later than 1970".to_owned()) }
 }
