@@ -71,7 +71,8 @@ impl Global {
         }
     }
 
-    /// `given` has the values of `--sealer`, which outrank the context's.
+    /// Returns the sealers to call. `given` has the values of `--sealer`, which override the
+    /// context.
     pub(super) fn sealers(&self, given: &[String]) -> Result<Sealers, Failure> {
         let given = addresses::SEALER.resolve_urls(given)?;
         let addresses = if given.is_empty() { self.sealer.clone() } else { given };
@@ -87,7 +88,7 @@ impl Global {
         Servers { addresses: vec![address.to_owned()], ..self.admins() }
     }
 
-    /// Takes from the context what the flags and their variables leave open.
+    /// Fills in from the selected context the options that no flag or environment variable has set.
     pub(super) fn in_context(self) -> Result<Self, Failure> {
         let selected = context::selected(self.context.as_deref())?;
         let contexts_file = context::file().filter(|_| selected.is_some());

@@ -8,7 +8,7 @@ use clap::{Arg, Command, CommandFactory as _};
 
 use super::Cli;
 
-/// The top-level commands by heading. clap itself lists all under one.
+/// The top-level commands by heading. By itself, clap lists all commands under one heading.
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Getting started", &["demo", "node", "sealer", "init", "config", "generate", "version"]),
     ("Cluster", &["status", "health", "leader", "drain", "undrain", "member", "upgrade"]),
@@ -181,7 +181,8 @@ fn render_group(root: &Command, heading: &str, names: &[&str]) -> String {
 }
 
 /// Hides the unused global options of a command and of those below it, and wraps their usage lines.
-/// `parent` is the parent with its usage complete, and `prefix` is its path.
+/// `parent` is the parent command after clap has built it, which completes the usage lines.
+/// `prefix` is the parent's path.
 fn lay_out(mut command: Command, parent: &Command, prefix: &str, globals: &[Arg]) -> Command {
     let path = format!("{prefix}{}", command.get_name());
     let mut built = parent
@@ -192,7 +193,8 @@ fn lay_out(mut command: Command, parent: &Command, prefix: &str, globals: &[Arg]
     if usage.len() > USAGE_COLUMNS {
         command = command.override_usage(wrap_usage(&usage));
     }
-    // A command's own option takes the place of a global one with the same id.
+    // To hide a global option, add a hidden copy of it to the command. clap prefers a command's own
+    // option to a global option with the same id.
     let unused = globals
         .iter()
         .filter(|option| is_unused(option, &path))

@@ -161,7 +161,7 @@ enum Command {
     /// Replay payment gateway notifications that were saved during an outage
     #[command(subcommand)]
     Webhook(webhook::WebhookCommand),
-    /// Show or change the cluster-wide void policy
+    /// Show or change the cluster-wide void policy and refund policy
     #[command(subcommand)]
     Settings(settings::SettingsCommand),
     /// Manage the quotas, events and webhooks of portals
@@ -196,7 +196,8 @@ enum Command {
 }
 
 impl Command {
-    /// A damaged file of contexts must not stop a service, or a command that calls none.
+    /// Whether the command loads a context. A damaged file of contexts must not stop a service, or
+    /// a command that needs no running node.
     const fn uses_context(&self) -> bool {
         use Command::{
             Cert, Config, Context, Demo, Generate, Node, Recover, Repair, Sealer, Version,

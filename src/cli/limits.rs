@@ -8,16 +8,18 @@ pub(crate) const CLI_TIMEOUT: Duration = Duration::from_secs(10);
 pub const CLI_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout of one attempt, after which the CLI tries the next server with the same id.
 pub const CLI_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Time for a look-up without which a command can go on.
+/// Timeout of an optional look-up. The command continues if the look-up fails.
 pub(crate) const CLI_OPTIONAL_CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Delay between two rounds over all servers.
 pub const CLI_RETRY_DELAY: Duration = Duration::from_millis(50);
-/// Default time for a request to the sealers, with its retries. A sealer may need 40 s, and one
-/// that hangs gets half of this.
+/// Default timeout of a request to the sealers, including retries. With several sealers, each
+/// attempt gets half of this time, which covers the 40 s that a sealer may need.
 pub(crate) const CLI_SEALER_TIMEOUT: Duration = Duration::from_secs(90);
-/// That time grows with the file, as if it were sent and received over a link of 2 Mbit/s.
+/// Transfer rate by which [`CLI_SEALER_TIMEOUT`] is extended for the file's size. It allows for
+/// sending and receiving the file over a link of 2 Mbit/s.
 pub(crate) const CLI_UPLOAD_BYTES_PER_SECOND_MIN: u64 = 125_000;
-/// The delay between two rounds over all sealers doubles up to this, because each is an upload.
+/// Longest delay between two rounds over all sealers. The delay doubles after each round, because
+/// every attempt uploads the whole file.
 pub(crate) const CLI_SEALER_RETRY_DELAY_MAX: Duration = Duration::from_secs(2);
 /// Bytes at the start of a file in which PDF readers look for its header.
 pub(crate) const PDF_HEADER_SEARCH_BYTES: u64 = 1024;

@@ -86,8 +86,8 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     ended
 }
 
-/// Replaces this process with a new run of the same command. It keeps its id, so a supervisor
-/// notices nothing. Returns only on failure.
+/// Replaces this process with a new run of the same command. The process id stays the same, so a
+/// supervisor notices nothing. Returns only on failure.
 fn restart() -> std::io::Error {
     match std::env::current_exe() {
         Ok(program) => {

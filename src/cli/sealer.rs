@@ -114,7 +114,8 @@ fn parse_size(text: &str) -> Result<Size, String> {
 }
 
 impl SealerArgs {
-    /// A service must not depend on its user's current context, so only flags and variables count.
+    /// Builds the settings from flags and environment variables alone, because a service must not
+    /// depend on its user's current context.
     fn settings(&self, global: &Global) -> Result<Settings, Failure> {
         let path = |text: &String| PathBuf::from(input::unquote(text));
         let given = |text: &Option<String>| {
@@ -223,8 +224,9 @@ pub(super) fn run(global: &Global, args: &SealerArgs) -> Result<(), Failure> {
     signal_hook::low_level::exit(ended.map_or_else(|failure| failure.code.number().into(), |()| 0))
 }
 
-/// Runs a worker, if a sealer started this process as one. The command is not among clap's, whose
-/// completions offer even hidden ones. A worker has nowhere to report an error.
+/// Runs a worker, if a sealer started this process as one. The worker command is parsed by hand,
+/// because clap's shell completions would offer it even if it were hidden. A worker reports an
+/// error only through its exit code.
 pub(super) fn run_if_worker() -> Option<ExitCode> {
     let mut arguments = std::env::args_os().skip(1);
     arguments.next().filter(|command| command == worker::COMMAND)?;

@@ -22,8 +22,8 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     Ok(duration)
 }
 
-/// Parses a limit in bytes. `MB` and `KB` have their smaller, decimal meaning and fractions of a
-/// byte are dropped, so a file within the result is within the limit however that was meant.
+/// Parses a limit in bytes. `MB` and `KB` are read as decimal units, and fractions of a byte are
+/// dropped. So the result never exceeds the limit, even if the user meant binary units.
 pub(crate) fn size(text: &str) -> Result<u64, String> {
     const WANTED: &str = "must be a size above 0, such as 1MB, 1.5MB, 900KB or 1000000";
     let text = input::unquote(text).to_ascii_lowercase();
@@ -49,10 +49,9 @@ pub(crate) fn size(text: &str) -> Result<u64, String> {
     let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, ""));
     let bytes = || {
         let digits: u64 = format!("{whole}{fraction}").parse().ok()?;
-        u64::try_from(
-            u128::from(digits) * unit / 10_u128.checked_pow(fraction.len().try_into().ok()?)?,
-        )
-        .ok()
+        let decimals = u32::try_from(fraction.len()).ok()?;
+        let divisor = 10_u128.checked_pow(decimals)?;
+        u64::try_from(u128::from(digits) * unit / divisor).ok()
     };
     bytes().filter(|bytes| *bytes > 0).ok_or(WANTED.to_owned())
 }
@@ -82,8 +81,8 @@ pub(crate) struct PeriodArgs {
 }
 
 impl PeriodArgs {
-    /// Returns the start and the end in Unix milliseconds. 0 means unbounded. If the zone decides
-    /// either of them, a message names it.
+    /// Returns the start and the end in Unix milliseconds, where 0 means unbounded. If a time has
+    /// no zone of its own, a note tells the user which zone was assumed.
     pub(crate) fn bounds(&self) -> Result<[i64; 2], Failure> {
         if [self.from, self.until].iter().any(|time| matches!(time, Some(Time::Local(_)))) {
             note!("note: a time without a zone is read in {}; --zone sets another", self.zone);

@@ -1,4 +1,4 @@
-//! Files for the tests of tables.
+//! Builders of CSV and xlsx files, for the tests of the code that reads tables.
 
 use std::io::{Cursor, Read as _, Write as _};
 
@@ -9,15 +9,17 @@ use zip::{CompressionMethod, ZipArchive, ZipWriter};
 
 pub const SHEET: &str = "xl/worksheets/sheet1.xml";
 
-/// The file has no extension.
+/// Saves `bytes` in a temporary file. The file has no extension, so a reader must detect the format
+/// from the contents.
 pub fn saved(bytes: &[u8]) -> NamedTempFile {
     let mut file = NamedTempFile::new().unwrap();
     file.write_all(bytes).unwrap();
     file
 }
 
-/// Enters CSV as a spreadsheet takes it: numbers, `2026-10-05 10:14:51` and `=formula=result` lose
-/// their text form, unless they begin with an apostrophe.
+/// Builds a worksheet as if the CSV's cells were typed into a spreadsheet. Numbers, dates such as
+/// `2026-10-05 10:14:51`, and `=formula=result` become typed cells. A cell that begins with an
+/// apostrophe stays text.
 pub fn sheet(csv: &str) -> Worksheet {
     let date = Format::new().set_num_format("dd/mm/yyyy hh:mm");
     let rupiah = Format::new().set_num_format("[$Rp-421]#,##0.00");
@@ -80,7 +82,7 @@ pub fn pack(parts: &[(impl AsRef<str>, impl AsRef<[u8]>)], method: CompressionMe
     archive.finish().unwrap().into_inner()
 }
 
-/// Replaces text in one part, for the forms that the writer does not produce.
+/// Replaces text in one XML part of a workbook, to make forms that the xlsx writer cannot produce.
 pub fn edited(workbook: &[u8], part: &str, from: &str, to: &str) -> Vec<u8> {
     let mut parts = unpack(workbook);
     let (_, content) = parts.iter_mut().find(|(name, _)| name == part).unwrap();
@@ -90,8 +92,9 @@ pub fn edited(workbook: &[u8], part: &str, from: &str, to: &str) -> Vec<u8> {
     pack(&parts, CompressionMethod::Deflated)
 }
 
-/// Returns fuzz inputs for a table: its CSV, its workbook, and the workbook's parts. A mutated
-/// archive fails its checksums, so only the last form reaches the cells.
+/// Returns fuzz inputs for a table: its CSV, its workbook, and the workbook's unpacked parts. A
+/// mutated zip archive fails its checksums, so the parts are needed to fuzz the parsing of a
+/// workbook's cells.
 pub fn fuzz_seeds(csv: &str) -> [Vec<u8>; 3] {
     let workbook = xlsx(csv);
     let mut joined = Vec::new();
@@ -112,8 +115,9 @@ const FUZZED_PARTS: [&str; 6] = [
     "_rels/.rels",
 ];
 
-/// Returns the file for a fuzz input. If that begins with a zero byte, it is a workbook's parts,
-/// each after a zero byte.
+/// Returns the file for a fuzz input. An input that begins with a zero byte holds a workbook's
+/// parts, each after a zero byte, and is packed into an archive. Any other input is the file
+/// itself.
 pub fn fuzzed_file(input: &[u8]) -> Vec<u8> {
     let Some(joined) = input.strip_prefix(&[0]) else { return input.to_vec() };
     pack(

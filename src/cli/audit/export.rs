@@ -72,7 +72,7 @@ impl Source {
                 "use the directory of a node that knows more, or a new file",
             ));
         }
-        let progress = Progress::of_entries("exporting", end - first);
+        let progress = Progress::for_entries("exporting", end - first);
         while next < end {
             for (index, record) in
                 (next..end).zip(node.audit_page(next).map_err(|error| source_failure(&error))?)
@@ -98,7 +98,7 @@ pub(crate) async fn stream_records(
     let admins = global.admins();
     let status = admins.send(&call, Client::get_status, &GetStatusRequest {});
     let progress =
-        Progress::of_entries("exporting", (status.await?.applied_index + 1).saturating_sub(first));
+        Progress::for_entries("exporting", (status.await?.applied_index + 1).saturating_sub(first));
     let mut next = first;
     loop {
         let call = Call::read("exporting the audit records");

@@ -38,7 +38,7 @@ pub(super) fn run(
     };
     let opened = File::open(file).map_err(unreadable)?;
     let mut verifier = replay.open()?;
-    let progress = Progress::of_bytes("verifying", opened.metadata().map_err(unreadable)?.len());
+    let progress = Progress::for_bytes("verifying", opened.metadata().map_err(unreadable)?.len());
     let verified = verify(opened, known_head, &mut verifier, |bytes| progress.advance(bytes));
     progress.finish();
     let result = verified.and_then(|verified| {

@@ -52,7 +52,8 @@ pub(super) async fn run(format: Format, args: &CompareArgs) -> Result<(), Failur
     print(format, &comparison).await?;
     output::check_written()?;
     if let Some((dir, fork)) =
-        comparison.directories.recorded_fork().filter(|_| comparison.relation != Relation::Fork)
+        comparison.directories.recorded_fork()
+        && comparison.relation != Relation::Fork
     {
         let dir = dir.display();
         let nodes = format!("nodes {} and {}", fork.node_id, fork.other_node_id);
@@ -103,7 +104,7 @@ fn floor_flags(comparison: &Comparison) -> String {
         .join(" ")
 }
 
-/// Prints the summary and then the events, which may be too many to hold.
+/// Prints the summary, and then streams the events, which may be too many to fit in memory.
 async fn print(format: Format, comparison: &Comparison) -> Result<(), Failure> {
     let result = match comparison.relation {
         Relation::OneHistory => "one_history",
@@ -131,7 +132,7 @@ async fn print(format: Format, comparison: &Comparison) -> Result<(), Failure> {
             }
             output::print_line("");
         }
-        // A spreadsheet takes one table.
+        // A CSV file holds only one table, so the directories are listed on standard error.
         Format::Csv => directories
             .iter()
             .for_each(|(history, it)| note!("{} has history {history}.", it.dir.display())),
@@ -179,7 +180,8 @@ async fn print_events(format: Format, comparison: &Comparison) -> Result<(), Fai
         })
     };
     let printed = pages::print(format, &EVENT_COLUMNS, None, page).await;
-    // The advice for an interrupted list is about a node, not a disk.
+    // When a list is interrupted, `pages::print` advises as if a node had served it. This list
+    // comes from disk, so the advice of the read error replaces that advice.
     printed.map(drop).map_err(|failure| Failure {
         next: unreadable.map_or(failure.next, |cause| cause.next),
         ..failure

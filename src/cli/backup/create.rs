@@ -55,7 +55,8 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
         Failure::new(Code::Usage, problem, "pass --recipient what `stampede backup keygen` printed")
     })?;
     let target = Volume::new(args.at.target.clone(), None).open_or_create()?;
-    // Read before the call, so that a current node has all of it.
+    // Read the target's history before the node pins its state. An up-to-date node then has every
+    // entry that the target has, even if the archive grows meanwhile.
     let known = Known::read_for_owner(&target).await?;
     let (requests, metadata, mut responses) = global
         .admins()
@@ -83,7 +84,8 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
             next,
         ));
     }
-    // No timeout: the node first hashes its ledger. Keep-alives detect a node that is gone.
+    // This wait has no timeout, because the node hashes its whole ledger before it sends the
+    // header. Keep-alives detect a node that is gone.
     let Response::Header(header) = next(&mut responses).await? else {
         return Err(interrupted("the node sent no header"));
     };
@@ -93,7 +95,9 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
             .ok()
             .and_then(|meta| meta.applied)
             .filter(|_| !args.stale);
-        applied.map_or(Ok(()), |applied| known.check_end(&target, applied.index))?;
+        if let Some(applied) = applied {
+            known.check_end(&target, applied.index)?;
+        }
     }
     let read = async |range| {
         // If the call has ended, the response below says why.

@@ -154,7 +154,7 @@ pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Fai
     drop(steps);
     let Replayed { meta, totals, keys, .. } = replayed;
     let unpaid = totals.orders_awaiting_payment + totals.orders_cancelled + totals.orders_expired;
-    // The archive may contain later rotations.
+    // Check the keys again, because the archive may contain key rotations from after the backup.
     check_keys(&args.key_file, &backup, keys.iter().map(hex::encode))?;
     let mut record = describe(&backup);
     record.extend([

@@ -16,7 +16,7 @@ use stampede_restore::{Floors, Loss, Options, Restored};
 use super::IdentityArg;
 use crate::output::{self, Format, Record, note};
 
-/// The flags that a plan has too.
+/// The flags that `backup restore`, `recover apply` and `recover plan` share.
 #[derive(Debug, Args)]
 pub(super) struct EvidenceArgs {
     /// Keep selling a series from this number instead of retiring it; may be repeated. The number
@@ -226,7 +226,9 @@ pub(super) fn print_restored(
     ));
 }
 
-/// Under `sudo` the new files belong to root. The serial key or a folder shows the node's user.
+/// Warns if the restored files belong to root, as they do under `sudo`, although the node seems to
+/// run as another user. That user is guessed from the owner of the serial key, the data directory
+/// or its parent.
 fn warn_of_owner(config: &Config) {
     let dir = &config.node.data_dir;
     let owner = |path: &Path| Some(path.metadata().ok()?.uid());

@@ -246,10 +246,10 @@ impl Observer for Steps {
         self.finish();
         self.0.replace(match total {
             Amount::Bytes(bytes) => {
-                (bytes >= BACKUP_PROGRESS_BYTES_MIN).then(|| Progress::of_bytes(step, bytes))
+                (bytes >= BACKUP_PROGRESS_BYTES_MIN).then(|| Progress::for_bytes(step, bytes))
             }
             Amount::Entries(entries) => (entries >= BACKUP_PROGRESS_ENTRIES_MIN)
-                .then(|| Progress::of_entries(step, entries)),
+                .then(|| Progress::for_entries(step, entries)),
         });
     }
 

@@ -118,7 +118,8 @@ async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
     let survivors = Survivors::open_discarding(&args.dirs, &args.discarded).await?;
     warn_of_damage(survivors.directories());
     if let Some((dir, _)) =
-        survivors.directories().recorded_fork().filter(|_| survivors.discarded().is_empty())
+        survivors.directories().recorded_fork()
+        && survivors.discarded().is_empty()
     {
         note!(
             "warning: {} records a fork; without --discard, the other history's loss is not \
@@ -165,7 +166,8 @@ pub(super) fn describe_directory(Survivor { dir, node }: &Survivor) -> Record {
     ]
 }
 
-/// Returns the choice among the survivors. As a table, they are printed at once.
+/// Returns a record that names the chosen survivor and lists all survivors. In table format, the
+/// list is printed here instead of being added to the record.
 fn describe(format: Format, survivors: &Survivors) -> Record {
     let rows = survivors.all().iter().map(describe_directory).collect();
     let mut record = vec![("chosen", json!(survivors.best().dir.display().to_string()))];

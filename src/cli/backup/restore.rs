@@ -55,7 +55,8 @@ pub(crate) struct RestoreArgs {
     yes: bool,
 }
 
-/// Requires an offset or a zone, because a wrong guess would lose hours of orders.
+/// Parses `--until`. The time must have an offset or a zone, because guessing the wrong zone would
+/// lose hours of orders.
 fn parse_time(text: &str) -> Result<LedgerTime, String> {
     let text = dates::standardize(text).unwrap_or_default();
     let has_clock = text.as_bytes().get("2024-09-02T".len()).is_some_and(u8::is_ascii_digit);

@@ -28,24 +28,26 @@ pub(super) async fn run(global: &Global, replay: &ReplayArgs) -> Result<(), Fail
         Ok(scan) => scan,
         Err(failure) => return conclude(verifier, Err(failure)),
     };
-    // A faulty index says nothing against the history, so the state folder keeps its replay.
+    // A faulty index does not mean that the history is wrong. So the replay is saved in the state
+    // folder before the indexes are checked.
     conclude(verifier, Ok(()))?;
     check_indexes(&scan)
 }
 
 async fn check(global: &Global, verifier: &mut Verifier) -> Result<ScanHeader, Failure> {
     let scan = Scan::start(global.admins()).await?;
-    let mut digest_there = None;
+    let mut replayed_digest = None;
     let streamed = stream_records(global, verifier.first_needed(), |record| {
         if verifier.feed(record).map_err(replay_failed)?.position.index == scan.applied_index() {
-            digest_there = Some(verifier.flush().map_err(replay_failed)?.digest.to_string());
+            replayed_digest = Some(verifier.flush().map_err(replay_failed)?.digest.to_string());
         }
         Ok(())
     })
     .await;
     // A fault in the records received so far matters more than a broken stream.
     verifier.flush().map_err(replay_failed)?;
-    // A node that meets damage in its scan stops, which also breaks the stream.
+    // Report an error of the scan before an error of the stream. A node stops when its scan finds
+    // damage, so the broken stream may be only a consequence.
     let scan = scan.header().await?;
     streamed?;
     let Replayed { meta, violations, .. } = verifier.check().map_err(replay_failed)?;
@@ -60,7 +62,7 @@ async fn check(global: &Global, verifier: &mut Verifier) -> Result<ScanHeader, F
             ("resumed_after", json!(verifier.resumed_after())),
             ("digest_kept", json!(scan.digest)),
             ("digest_scanned", json!(scan.scanned_digest)),
-            ("digest_replayed", json!(digest_there)),
+            ("digest_replayed", json!(replayed_digest)),
             ("audit_head", json!(meta.audit_head.to_string())),
             ("indexes_checked", json!(scan.index_check.is_some())),
             (
@@ -69,7 +71,7 @@ async fn check(global: &Global, verifier: &mut Verifier) -> Result<ScanHeader, F
             ),
         ],
     );
-    check_result(&scan, digest_there.as_deref(), violations.first().map(ToString::to_string))?;
+    check_result(&scan, replayed_digest.as_deref(), violations.first().map(ToString::to_string))?;
     Ok(scan)
 }
 
@@ -85,7 +87,8 @@ fn replay_failed(error: VerifyError) -> Failure {
     }
 }
 
-/// A replay cannot go back to compute the digest of an earlier index.
+/// Fails if the node is behind the replay in the state folder. The two digests could not be
+/// compared, because a replay cannot go back to an earlier log index.
 fn check_not_behind(scan: &ScanHeader, resumed_after: Option<u64>) -> Result<(), Failure> {
     let Some(resumed) = resumed_after.filter(|resumed| scan.applied_index < *resumed) else {
         return Ok(());

@@ -1,7 +1,8 @@
 //! A node's scan of its ledger, which runs while the command replays the history.
 //!
-//! Only the header is read, because the node digests all records before it sends the first one. The
-//! call has its own thread: a replay blocks, and a connection that misses a keep-alive is closed.
+//! Only the scan's header is read, because the header already has the digest of all records. The
+//! call runs on its own thread. Otherwise the replay would block it, and the connection would be
+//! closed for missing a keep-alive.
 
 use stampede_base::exit::{Code, Failure};
 use stampede_proto::SCAN_INDEX_KEY;
@@ -26,7 +27,8 @@ pub(super) enum Scan {
 }
 
 impl Scan {
-    /// Returns once the log index is known. Releases up to 0.3.0 give it only in the header.
+    /// Starts the scan, and returns once its log index is known. Releases up to 0.3.0 give the
+    /// index only in the header, so for such a node this waits until the header arrives.
     pub(super) async fn start(admins: Servers) -> Result<Self, Failure> {
         let (index_sender, index) = oneshot::channel();
         let (header_sender, header) = oneshot::channel();

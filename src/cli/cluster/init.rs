@@ -34,7 +34,7 @@ pub(crate) struct InitArgs {
     quotas: FirstQuotas,
 }
 
-/// The node that forms the cluster, with its status from before.
+/// The node that forms the cluster, and the status that it reported before `Init`.
 struct Founder<'a> {
     address: &'a str,
     status: GetStatusResponse,
@@ -51,16 +51,16 @@ pub(crate) async fn run(global: &Global, args: InitArgs) -> Result<(), Failure> 
             Err(failure) => failure,
         };
         // These failures had no effect, and may only mean that a member is not running yet.
-        let may_pass = matches!(failure.code, Code::Unreachable | Code::Failed | Code::TimedOut);
-        if !args.wait || !may_pass || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
+        let is_transient = matches!(failure.code, Code::Unreachable | Code::Failed | Code::TimedOut);
+        if !args.wait || !is_transient || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
             return Err(failure);
         }
         sleep(HEALTH_POLL_INTERVAL).await;
     }
 }
 
-/// Chooses the restored node among `--admin`, or else the first: `init` needs all members, so if it
-/// fails at one empty node it would fail at the others too.
+/// Chooses the restored node among `--admin`, or the first node if none was restored. No other
+/// empty node is worth trying: `init` needs all members, so it would fail there too.
 async fn choose_founder(global: &Global) -> Result<Founder<'_>, Failure> {
     let (address, others) = global.admin.split_first().expect("--admin has a default");
     let first = Founder { address, status: status_of(global, address).await? };
@@ -69,20 +69,20 @@ async fn choose_founder(global: &Global) -> Result<Founder<'_>, Failure> {
     }
     let asked = others.iter().map(|address| status_within(global, address, HEALTH_POLL_TIMEOUT));
     let responses = join_all(asked).await;
-    let mut silence = None;
+    let mut unreachable = None;
     for (address, response) in others.iter().zip(responses) {
         match response {
             Ok(status) if is_restored_and_waiting(&status) => {
                 return Ok(Founder { address, status });
             }
             Ok(_) => {}
-            Err(failure) => silence = Some(failure),
+            Err(failure) => unreachable = Some(failure),
         }
     }
     match global.known_clusters.check_unused(&first.status.serial_key_checks) {
         Ok(()) => Ok(first),
         // The node that does not respond may be the restored one, which is still starting.
-        Err(refusal) => Err(silence.unwrap_or(refusal)),
+        Err(refusal) => Err(unreachable.unwrap_or(refusal)),
     }
 }
 

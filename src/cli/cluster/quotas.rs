@@ -1,6 +1,7 @@
 //! The default quotas of a new cluster, which `init` sets once the cluster exists.
 //!
-//! They are always the first version of the default quota, so they never replace an operator's.
+//! These quotas are always sent as version 1 of the default quota, so they cannot replace limits
+//! that an operator has set.
 
 use clap::Args;
 use stampede_admin::limits::INITIAL_LEVEL_TIMEOUT;
@@ -96,7 +97,8 @@ impl FirstQuotas {
         }
     }
 
-    /// Sets the limits in a restored cluster, unless its ledger came with some.
+    /// Sets the limits in a restored cluster, unless the restored ledger already has default
+    /// limits.
     pub(super) async fn set_after_restore(&self, admins: &Servers) -> Result<(), Failure> {
         if self.is_empty() {
             return Ok(());
@@ -108,8 +110,9 @@ impl FirstQuotas {
         self.set(admins).await
     }
 
-    /// Adds to the refusal of a repeated `init` that the limits are missing, as they are after an
-    /// interruption. It does not set them, because the cluster may be an old one that has none.
+    /// Adds advice to the refusal of a repeated `init` if the cluster has no limits, as happens
+    /// when the first `init` was interrupted. The limits are not set here, because this may be an
+    /// old cluster that is meant to have none.
     pub(super) async fn explain_repeat(&self, admins: &Servers, refusal: Failure) -> Failure {
         if self.is_empty() {
             return refusal;

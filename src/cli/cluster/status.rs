@@ -75,12 +75,13 @@ impl ClusterPoll {
         }
     }
 
-    fn verdict(&self) -> Result<(), Failure> {
+    fn assessment(&self) -> Result<(), Failure> {
         let assessed = || assess(&self.statuses, self.statuses.len() + self.errors.len());
         if self.statuses.iter().any(waiting::has_stores) {
             return assessed();
         }
-        // A node without stores checks no credentials, and knows nothing of the cluster's health.
+        // No node that responded has its log and ledger open. Such a node checks no credentials and
+        // knows nothing about the cluster, so the errors of the other nodes decide the exit code.
         fail_if_denied(self.errors.iter().map(|(_, failure)| failure))?;
         match self.errors.first() {
             Some((_, first)) if self.statuses.is_empty() => {
@@ -94,19 +95,19 @@ impl ClusterPoll {
 /// Prints one row for each `--admin` address.
 pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Failure> {
     let Some(every) = args.watch else {
-        let look = poll_nodes(global, global.timeout).await;
-        output::print_records(global.output, &COLUMNS, look.rows.clone());
-        look.print_problems();
-        return prefix_health_word(look.verdict());
+        let poll = poll_nodes(global, global.timeout).await;
+        output::print_records(global.output, &COLUMNS, poll.rows.clone());
+        poll.print_problems();
+        return prefix_health_word(poll.assessment());
     };
     loop {
         // A short timeout keeps an unresponsive node from delaying the refresh.
-        let look = poll_nodes(global, global.timeout.min(HEALTH_POLL_TIMEOUT)).await;
-        if output::print_refresh(global.output, &COLUMNS, look.rows.clone()).is_err() {
+        let poll = poll_nodes(global, global.timeout.min(HEALTH_POLL_TIMEOUT)).await;
+        if output::print_refresh(global.output, &COLUMNS, poll.rows.clone()).is_err() {
             return Ok(());
         }
-        look.print_problems();
-        if let Err(failure) = prefix_health_word(look.verdict()) {
+        poll.print_problems();
+        if let Err(failure) = prefix_health_word(poll.assessment()) {
             note!("{}", failure.message);
         }
         sleep(every).await;
@@ -118,20 +119,21 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
     let deadline = Instant::now() + global.timeout;
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
-        let look =
+        let poll =
             poll_nodes(global, if args.wait { left.min(HEALTH_POLL_TIMEOUT) } else { left }).await;
-        let verdict = look.verdict();
-        let is_good = match &verdict {
+        let assessment = poll.assessment();
+        let is_good = match &assessment {
             Ok(()) => true,
             Err(failure) => args.allow_degraded && failure.code == Code::Degraded,
         };
         let waits =
-            args.wait && !verdict.as_ref().is_err_and(|failure| failure.code == Code::Denied);
-        // A last poll without time would report every node as silent.
+            args.wait && !assessment.as_ref().is_err_and(|failure| failure.code == Code::Denied);
+        // Stop shortly before the deadline. A poll with no time left would report every node as
+        // unreachable.
         if is_good || !waits || Instant::now() + 2 * HEALTH_POLL_INTERVAL >= deadline {
-            output::print_record(global.output, verdict_record(&look, &verdict));
-            look.print_problems();
-            return match verdict {
+            output::print_record(global.output, health_record(&poll, &assessment));
+            poll.print_problems();
+            return match assessment {
                 Err(failure) if !is_good && waits => Err(Failure::new(
                     Code::TimedOut,
                     format!(
@@ -149,17 +151,17 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
     }
 }
 
-fn verdict_record(look: &ClusterPoll, verdict: &Result<(), Failure>) -> Record {
-    let voters = voters(&look.statuses).len();
+fn health_record(poll: &ClusterPoll, assessment: &Result<(), Failure>) -> Record {
+    let voters = voters(&poll.statuses).len();
     let leader =
-        look.statuses.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
+        poll.statuses.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
     vec![
-        ("verdict", json!(health_word(verdict))),
-        ("reason", json!(verdict.as_ref().err().map(|failure| &failure.message))),
+        ("verdict", json!(health_word(assessment))),
+        ("reason", json!(assessment.as_ref().err().map(|failure| &failure.message))),
         ("leader", json!(leader)),
         ("voters", json!(voters)),
-        ("asked", json!(look.statuses.len() + look.errors.len())),
-        ("hear_leader", json!(look.statuses.iter().filter(|status| status.hears_leader).count())),
+        ("asked", json!(poll.statuses.len() + poll.errors.len())),
+        ("hear_leader", json!(poll.statuses.iter().filter(|status| status.hears_leader).count())),
     ]
 }
 
@@ -174,7 +176,8 @@ async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
     for status in
         statuses.iter().filter(|status| waiting::has_stores(status) && !is_uninitialized(status))
     {
-        // The cluster may have been initialised from elsewhere. A reader need not be able to write.
+        // Remember the cluster, which may have been initialised from another machine. An error is
+        // ignored, because reading the status must not require a writable folder.
         let _optional =
             global.known_clusters.remember(&status.serial_key_checks, &status.cluster_id);
     }
@@ -238,7 +241,7 @@ fn describe(
         leader.members.iter().find(|member| member.node_id == status.node_id).cloned()
     };
     let lag = leader.and_then(known_to).and_then(|member| member.known_lag());
-    let is_misfit = status.problems.iter().any(|problem| problem.cause == TIMING);
+    let has_timing_problem = status.problems.iter().any(|problem| problem.cause == TIMING);
     vec![
         ("admin", json!(address)),
         ("node", json!(status.node_id)),
@@ -257,7 +260,7 @@ fn describe(
         ("drained", json!(status.draining)),
         (
             "timing",
-            json!((status.round_trip_us > 0).then_some(if is_misfit { "too_short" } else { "ok" })),
+            json!((status.round_trip_us > 0).then_some(if has_timing_problem { "too_short" } else { "ok" })),
         ),
         ("repair", json!(repair_state(status))),
     ]
@@ -296,7 +299,8 @@ fn repair_notes(status: &GetStatusResponse, now_ms: u64) -> Vec<String> {
         )
     });
     let current = status.repair.iter().map(|repair| {
-        // A repair that only a restart caused is not recorded.
+        // A node does not record a repair whose only cause is a restart, so the start time may be
+        // missing.
         let recorded = status.repairs.last().filter(|last| last.finished_at_ms == 0);
         let since =
             recorded.map_or_else(|| "its start".to_owned(), |last| date(last.started_at_ms));
@@ -337,7 +341,8 @@ pub(crate) async fn status_of(
     status_within(global, address, global.timeout).await
 }
 
-/// Fails at once for a node without stores, as for one that is down.
+/// Returns the node's status. A node that has not opened its log and ledger is reported at once as
+/// unreachable.
 pub(crate) async fn status_within(
     global: &Global,
     address: &str,
@@ -352,7 +357,8 @@ pub(crate) async fn status_within(
     }
 }
 
-/// Returns the node's status, or the one that stands for a node without stores.
+/// Returns the node's status. A node that has not opened its log and ledger refuses the call, so a
+/// substitute status is built from its refusal.
 async fn poll_node(
     global: &Global,
     address: &str,

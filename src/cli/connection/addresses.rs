@@ -36,7 +36,8 @@ impl AddressFlag {
         Ok(self.resolve(values)?.into_iter().map(with_scheme).collect())
     }
 
-    /// Like [`Self::resolve`], but gives a bare host the default port. A URL implies its own.
+    /// Like [`Self::resolve`], but adds the default port to a host that has none. If any value is a
+    /// URL, no port is added, because a URL's scheme implies the port.
     pub(crate) fn resolve_hosts(&self, values: &[String]) -> Result<Vec<String>, Failure> {
         let has_urls = values.iter().any(|value| value.contains("://"));
         let with_port = |address: String| {
@@ -59,7 +60,7 @@ impl AddressFlag {
     }
 
     /// Returns the addresses of `hosts` at the default port.
-    pub(crate) fn of_hosts(&self, hosts: &[String]) -> Vec<String> {
+    pub(crate) fn at_default_port(&self, hosts: &[String]) -> Vec<String> {
         let port = self.default_port();
         let address = |host: &String| {
             if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
@@ -76,7 +77,8 @@ impl AddressFlag {
         match input::addresses(&given) {
             addresses if !addresses.is_empty() => Ok(addresses),
             _ if values.is_empty() || variable == Some(given.as_str()) => Ok(Vec::new()),
-            // An empty flag is a script's mistake, and the default may be another cluster.
+            // An empty flag is probably a mistake in a script. Falling back to the default could
+            // send the command to another cluster.
             _ => Err(Failure::new(
                 Code::Usage,
                 format!("{} lists no address", self.name),

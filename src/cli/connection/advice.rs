@@ -5,7 +5,7 @@ use tonic::Code as GrpcCode;
 
 pub(super) const ALREADY_INITIALIZED: &str = "ALREADY_INITIALIZED";
 pub(super) const MEMBERS_INVALID: &str = "MEMBERS_INVALID";
-/// The next step for empty nodes in the place of an earlier cluster.
+/// The next step when `init` would replace an earlier cluster with empty nodes.
 pub(super) const RESTORE_INSTEAD: &str = "nothing was changed; if that cluster's disks are lost, use `stampede backup restore` \
      (docs/operate/disaster-recovery.md); a separate cluster needs both a new serial key and an \
      empty target (docs/operate/new-cluster.md)";
@@ -123,7 +123,8 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
     }
 }
 
-/// Advice on a sealer's own refusals, and on those of a node that have another remedy there.
+/// Advice on a sealer's own refusals. It also covers the refusals of a node that need a different
+/// remedy when they come through a sealer.
 pub(super) fn about_sealing(reason: &str) -> Option<(Code, &'static str)> {
     Some(match reason {
         "CREDENTIALS_INVALID" => {

@@ -25,7 +25,7 @@ use crate::limits::CLI_CONNECT_TIMEOUT;
 const LOCAL_SOCKET: &str = "unix:";
 const HTTPS: &str = "https://";
 
-/// The default is plaintext without a key.
+/// The TLS settings and the API key of a command. The default is plaintext without a key.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Credentials {
     dialer: Dialer,
@@ -33,7 +33,7 @@ pub(crate) struct Credentials {
     authorities: Option<Vec<CertificateDer<'static>>>,
     key: Option<SecretKey>,
     certificate: Option<security::Certificate>,
-    /// Reported only by a call that needs the files.
+    /// The error from reading the credential files. It is reported only when a call needs them.
     unusable: Option<Failure>,
 }
 
@@ -65,7 +65,7 @@ impl Credentials {
     }
 
     /// # Errors
-    /// The files are unusable.
+    /// Fails if the credential files could not be read or are invalid.
     pub(crate) fn dialer(&self) -> Result<&Dialer, Failure> {
         self.unusable.clone().map_or(Ok(&self.dialer), Err)
     }
@@ -74,7 +74,8 @@ impl Credentials {
         self.key.as_ref().map(|key| key.id)
     }
 
-    /// The certificate that names the caller. An API key outranks it.
+    /// Returns the certificate that identifies the caller. Returns `None` if there is an API key,
+    /// because the key then identifies the caller.
     pub(crate) fn certificate(&self) -> Option<&security::Certificate> {
         self.certificate.as_ref().filter(|_| self.key.is_none())
     }
@@ -110,7 +111,8 @@ impl Credentials {
         Some(value)
     }
 
-    /// Returns the URL of an HTTP server. An address without a scheme has TLS if the nodes do.
+    /// Returns the URL of an HTTP server. An address without a scheme uses HTTPS if `--tls-dir` is
+    /// set, and HTTP otherwise.
     pub(crate) fn url_of(&self, address: &str) -> Result<Url, Failure> {
         self.dialer()?;
         let scheme = if self.authorities.is_some() { "https" } else { "http" };
@@ -157,7 +159,8 @@ impl Credentials {
                 .flatten()
                 .map(|der| Certificate::from_der(der))
                 .collect::<Result<Vec<_>, _>>()?;
-            // Plaintext must work on a machine without any CA.
+            // Do not load the system's CAs for plaintext, which must work on a machine that has
+            // none.
             if is_plaintext { builder.tls_certs_only([]) } else { builder.tls_certs_merge(own) }
                 .build()
         };

@@ -1,8 +1,9 @@
 //! Record of the clusters that were initialised, kept on the administrator's machine.
 //!
-//! Nodes on empty disks cannot know that their cluster has sold before, but the folder from
-//! `generate cluster` and the contexts outlive those disks. Each has one file for each serial key
-//! that a cluster has held, because the key decides which codes a new cluster would issue.
+//! Nodes on empty disks cannot know that their cluster has sold stamps before. The folder from
+//! `generate cluster` and the file of contexts outlive those disks, so the record is kept with
+//! both. The record has one file for each serial key that a cluster has held, because a new cluster
+//! with the same key would issue the same codes.
 
 use std::path::{Path, PathBuf};
 
@@ -11,7 +12,8 @@ use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
 use super::advice::RESTORE_INSTEAD;
 
-/// Name of the folder of records, and its extension beside the file of contexts.
+/// Name of the folder of records inside a cluster's folder. Beside the file of contexts, the folder
+/// has that file's name with this extension.
 const RECORDS: &str = "initialised";
 
 #[derive(Debug, Clone, Default)]
@@ -28,12 +30,12 @@ impl KnownClusters {
     }
 
     fn folders(&self) -> impl Iterator<Item = PathBuf> {
-        let of_cluster = self.cluster_dir.as_ref().map(|dir| dir.join(RECORDS));
-        let of_contexts = self.contexts_file.as_ref().map(|file| file.with_extension(RECORDS));
-        of_cluster.into_iter().chain(of_contexts)
+        let in_cluster_dir = self.cluster_dir.as_ref().map(|dir| dir.join(RECORDS));
+        let beside_contexts = self.contexts_file.as_ref().map(|file| file.with_extension(RECORDS));
+        in_cluster_dir.into_iter().chain(beside_contexts)
     }
 
-    /// Records an initialised cluster. A folder that cannot be written does not stop the other.
+    /// Records an initialised cluster in each folder, even if an earlier folder cannot be written.
     pub(crate) fn remember(&self, key_checks: &[Vec<u8>], cluster: &str) -> Result<(), Failure> {
         let mut result = Ok(());
         for folder in self.folders() {
@@ -74,7 +76,8 @@ pub(crate) fn record(
     write_records(&cluster_dir.join(RECORDS), key_checks, cluster)
 }
 
-/// `cluster` is an id or a name, for a person who opens the file.
+/// Writes a file for each serial key that has none yet. The file contains `cluster`, an id or a
+/// name, only to inform a person who opens it.
 fn write_records(
     folder: &Path,
     key_checks: &[impl AsRef<[u8]>],

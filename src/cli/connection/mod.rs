@@ -205,8 +205,8 @@ impl Servers {
                 }
             }
             attempts.is_unimplemented &= connected;
-            let is_hopeless =
-                attempts.is_unimplemented || !connected && attempts.last_error.is_none();
+            let never_connected = !connected && attempts.last_error.is_none();
+            let is_hopeless = attempts.is_unimplemented || never_connected;
             if is_hopeless || Instant::now() + CLI_RETRY_DELAY >= deadline {
                 return Err(self.give_up(call, attempts));
             }
@@ -274,7 +274,8 @@ impl Servers {
     }
 }
 
-/// A local socket leads to one node, so waiting is useless while another one leads.
+/// Fails if the node is a follower that knows the leader. A local socket reaches only this one
+/// node, so retrying would not help.
 fn refuse_at_follower(call: &Call, status: &Status) -> Result<(), Failure> {
     let Some(leader) = detail(status, "leader_id").filter(|_| reason_of(status) == "NOT_LEADER")
     else {
@@ -296,15 +297,16 @@ fn detail(status: &Status, key: &str) -> Option<String> {
     status.get_details_error_info()?.metadata.remove(key)
 }
 
-/// Reports a denial as such, for a command that asks several nodes and cannot go on.
+/// Returns the first denial among `failures` as an error. Commands that ask several nodes use this
+/// so that they do not report wrong credentials as unreachable nodes.
 pub(super) fn fail_if_denied<'a>(
     failures: impl IntoIterator<Item = &'a Failure>,
 ) -> Result<(), Failure> {
     failures.into_iter().find(|failure| failure.code == Code::Denied).cloned().map_or(Ok(()), Err)
 }
 
-/// Whether the refusal does not reveal what an earlier attempt did. That may have formed the
-/// cluster, or have run before the credentials were revoked.
+/// Whether this refusal can follow an earlier attempt that succeeded. For example, the earlier
+/// attempt may have formed the cluster, or may have run before the credentials were revoked.
 fn hides_earlier_attempt(reason: &str) -> bool {
     [ALREADY_INITIALIZED, MEMBERS_INVALID, "CREDENTIALS_INVALID", "TLS_REQUIRED"].contains(&reason)
 }

@@ -29,14 +29,14 @@ const CHECK_THE_ADDRESS: &str =
     "check that --sealer is the address of `stampede sealer`, and any proxy before it";
 const SAFE_TO_REPEAT: &str =
     "repeat the same command, with a longer --timeout on a slow link: it never uses a second stamp";
-/// Refusals that another sealer, or the same one with less load, may not have made. The empty one
-/// is a proxy's.
+/// Refusals that another sealer, or the same sealer under less load, might not have given. The
+/// empty reason stands for a response from a proxy.
 const REFUSALS_OF_ONE_SEALER: [&str; 5] =
     ["", "UNSUPPORTED", "FILE_TOO_LARGE", "RESULT_TOO_LARGE", "PDF_TOO_COMPLEX"];
 
 pub(crate) struct Sealers {
     pub(crate) addresses: Vec<String>,
-    /// `None` chooses one that suits the file's size.
+    /// If this is `None`, the timeout is computed from the file's size.
     pub(crate) timeout: Option<Duration>,
     pub(crate) credentials: Credentials,
 }
@@ -66,7 +66,7 @@ impl Upload {
     fn url(&self, mut sealer: Url) -> Url {
         let (collection, id) = match &self.source {
             Source::Order(id) => ("orders", id.to_string()),
-            // A URL would lose these two segments.
+            // URL normalisation removes the segments `.` and `..`, so they are escaped with `~`.
             Source::Account(id) if id == "." || id == ".." => ("accounts", format!("~{id}")),
             Source::Account(id) => ("accounts", id.clone()),
         };
@@ -115,7 +115,7 @@ struct Problem {
 }
 
 impl Problem {
-    /// For a failure that no sealer has explained.
+    /// Builds the problem for a failure that came without a problem document, such as a timeout.
     fn unexplained(detail: impl Into<String>, effect: &str) -> Self {
         Self {
             detail: detail.into(),
@@ -169,9 +169,9 @@ impl Sealers {
         let transfer =
             Duration::from_secs(upload.original.len() as u64 / CLI_UPLOAD_BYTES_PER_SECOND_MIN);
         let within = self.timeout.unwrap_or(CLI_SEALER_TIMEOUT + transfer);
-        // A sealer that hangs must leave time for another.
         let deadline = Instant::now() + within;
-        let share = if requests.len() > 1 { within / 2 } else { within };
+        // With several sealers, one that hangs must leave time to try another.
+        let attempt_timeout = if requests.len() > 1 { within / 2 } else { within };
         let mut attempts = Attempts::default();
         let mut delay = CLI_RETRY_DELAY;
         loop {
@@ -181,7 +181,7 @@ impl Sealers {
                 if left.is_zero() {
                     break;
                 }
-                let reply = timeout(share.min(left), exchange(request, upload)).await;
+                let reply = timeout(attempt_timeout.min(left), exchange(request, upload)).await;
                 match reply.unwrap_or_else(|_| {
                     Reply::Problem(Problem::unexplained("no response in time", "unknown"))
                 }) {
@@ -223,7 +223,8 @@ impl Attempts {
             let message = format!("{}: {}", upload.action(), problem.text());
             let reason = &problem.reason;
             let (mut code, next) = problem.advice();
-            // Without --additional, every stamped file has one exit code, whatever its state.
+            // Without --additional, a file that is already stamped always gets the same exit code,
+            // even if its stamp is broken or it has too many stamps.
             let is_stamped = ["EARLIER_STAMP_BROKEN", "TOO_MANY_STAMPS"].contains(&reason.as_str());
             if is_stamped && !upload.is_additional() {
                 code = Code::RefusedForSafety;
@@ -322,7 +323,8 @@ async fn exchange(request: RequestBuilder, upload: &Upload) -> Reply {
     Reply::Problem(serde_json::from_slice(&body).unwrap_or_else(foreign))
 }
 
-/// Stops after `bytes_max`, so that a longer body fails the check of its digest.
+/// Reads the body, but stops once it exceeds `bytes_max`. A body that was cut short then fails the
+/// check of its digest.
 async fn read_body(response: &mut Response, bytes_max: usize) -> reqwest::Result<Vec<u8>> {
     let mut body = Vec::new();
     while body.len() <= bytes_max

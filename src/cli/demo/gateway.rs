@@ -28,7 +28,7 @@ const CONFIRMATION_DELAY: Duration = Duration::from_secs(2);
 struct Gateway {
     /// The nodes' client addresses.
     nodes: Vec<String>,
-    /// By payment id, oldest first.
+    /// The refunds of each payment id, oldest first, with the time of each request.
     refunds: Mutex<BTreeMap<String, Vec<(RefundRequest, Instant)>>>,
 }
 
@@ -77,7 +77,7 @@ fn sum(refunds: &[(RefundRequest, Instant)]) -> i64 {
 
 impl Gateway {
     /// # Errors
-    /// Midtrans' status code.
+    /// Fails with Midtrans' status code for an unknown payment or an unavailable service.
     async fn payment(&self, id: &str) -> Result<Payment, &'static str> {
         let request = GetPaymentRequest {
             gateway: GATEWAY.to_owned(),
@@ -128,7 +128,8 @@ impl Gateway {
         })
     }
 
-    /// Returns Midtrans' status code.
+    /// Records the refund unless its key is known or its amount is invalid. Returns Midtrans'
+    /// status code.
     fn refund(&self, payment: &Payment, request: RefundRequest) -> &'static str {
         let mut all = self.refunds.lock();
         let refunds = all.entry(id_of(payment).to_owned()).or_default();

@@ -113,7 +113,7 @@ impl Demo {
 
     fn admins(&self) -> Servers {
         let addresses = (1..=NODES)
-            .map(|id| format!("127.0.0.1:{}", Ports::of(id, self.port_base).admin))
+            .map(|id| format!("127.0.0.1:{}", Ports::new(id, self.port_base).admin))
             .collect();
         Servers {
             addresses,
@@ -125,7 +125,7 @@ impl Demo {
 
     fn clients(&self) -> Servers {
         let addresses = (1..=NODES)
-            .map(|id| format!("127.0.0.1:{}", Ports::of(id, self.port_base).client))
+            .map(|id| format!("127.0.0.1:{}", Ports::new(id, self.port_base).client))
             .collect();
         Servers { addresses, flag: "--server", ..self.admins() }
     }
@@ -137,8 +137,8 @@ impl Demo {
         let first = Servers { addresses: self.admins().addresses[..1].to_vec(), ..self.admins() };
         let init = InitRequest { cluster_name: "demo".to_owned() };
         match first.send(&call, Client::init, &init).await {
-            // On a busy machine, a retry meets the cluster that a slow attempt has formed. The next
-            // call fails if there is none.
+            // An unknown outcome is accepted: on a busy machine, a retry is refused because a slow
+            // first attempt has formed the cluster. If no cluster was formed, the next call fails.
             Err(failure) if failure.code != Code::OutcomeUnknown => return Err(failure),
             _ => {}
         }
@@ -156,7 +156,7 @@ impl Demo {
         quotas::SAMPLE.set(&self.admins()).await?;
         self.start_sealer().await?;
         print_line(&instructions(&self.folder, self.port_base));
-        // The user may already have killed nodes.
+        // A failure is only a warning, because the user may already have killed nodes.
         if let Err(Failure { message, next, .. }) = refund::show(&self.clients(), &payment).await {
             note!("warning: {message}: {next}");
         }
@@ -166,7 +166,7 @@ impl Demo {
     async fn wait_for_nodes(&mut self) -> Result<(), Failure> {
         let deadline = Instant::now() + START_TIMEOUT;
         for id in 1..=NODES {
-            let address = format!("http://127.0.0.1:{}", Ports::of(id, self.port_base).admin);
+            let address = format!("http://127.0.0.1:{}", Ports::new(id, self.port_base).admin);
             loop {
                 if let Ok(mut client) = Client::connect(address.clone()).await
                     && client.get_status(GetStatusRequest {}).await.is_ok()
@@ -184,7 +184,7 @@ impl Demo {
     }
 
     async fn start_sealer(&mut self) -> Result<(), Failure> {
-        let ports = sealer::Ports::of(self.port_base);
+        let ports = sealer::Ports::new(self.port_base);
         let deadline = Instant::now() + START_TIMEOUT;
         let process = sealer::start(&self.folder, ports, &self.clients().addresses)?;
         let process = self.sealer.insert(process);
@@ -232,16 +232,16 @@ struct Ports {
 }
 
 impl Ports {
-    const fn of(id: u16, base: u16) -> Self {
+    const fn new(id: u16, base: u16) -> Self {
         let first = base + (id - 1) * PORT_STEP;
         Self { client: first, peer: first + 1, admin: first + 3, metrics: first + 4 }
     }
 }
 
 fn check_ports(base: u16) -> Result<(), Failure> {
-    let sealer = sealer::Ports::of(base);
+    let sealer = sealer::Ports::new(base);
     let nodes = (1..=NODES)
-        .map(|id| Ports::of(id, base))
+        .map(|id| Ports::new(id, base))
         .flat_map(|node| [node.client, node.peer, node.admin, node.metrics]);
     for port in nodes.chain([sealer.documents, sealer.metrics]) {
         TcpListener::bind(("127.0.0.1", port)).map_err(|error| {
@@ -255,18 +255,19 @@ fn check_ports(base: u16) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A gateway's key opens the webhook port. Nothing calls it, so it takes any free one.
+/// Returns the configuration of one node. Configuring a gateway's key makes the node open a webhook
+/// port. The demo sends no notifications, so any free port will do.
 fn config_text(id: u16, base: u16, gateway: SocketAddr) -> String {
     let members: Vec<String> = (1..=NODES)
         .map(|id| {
-            let Ports { client, peer, admin, .. } = Ports::of(id, base);
+            let Ports { client, peer, admin, .. } = Ports::new(id, base);
             format!(
                 "    {{ id = {id}, client = \"127.0.0.1:{client}\", peer = \"127.0.0.1:{peer}\", \
                  admin = \"127.0.0.1:{admin}\" }},\n"
             )
         })
         .collect();
-    let Ports { client, peer, admin, metrics } = Ports::of(id, base);
+    let Ports { client, peer, admin, metrics } = Ports::new(id, base);
     format!(
         "[node]\nid = {id}\ndata_dir = \"node-{id}\"\n\n[cluster]\nname = \"demo\"\nmembers = \
          [\n{}]\n\n[listen]\nclient = \"127.0.0.1:{client}\"\npeer = \"127.0.0.1:{peer}\"\nadmin \
@@ -281,13 +282,13 @@ fn config_text(id: u16, base: u16, gateway: SocketAddr) -> String {
 fn instructions(folder: &Path, base: u16) -> String {
     let list = |port: fn(Ports) -> u16| {
         let all: Vec<String> =
-            (1..=NODES).map(|id| format!("127.0.0.1:{}", port(Ports::of(id, base)))).collect();
+            (1..=NODES).map(|id| format!("127.0.0.1:{}", port(Ports::new(id, base)))).collect();
         all.join(",")
     };
     let binary = std::env::current_exe().unwrap_or_default();
     let binaries = binary.parent().unwrap_or(Path::new("."));
-    let Ports { client, admin, metrics, .. } = Ports::of(1, base);
-    let sealer = sealer::Ports::of(base).documents;
+    let Ports { client, admin, metrics, .. } = Ports::new(1, base);
+    let sealer = sealer::Ports::new(base).documents;
     let letter = folder.join(sealer::LETTER_FILE);
     format!(
         "Three nodes and a sealer are running. Their data and logs are in {} until the demo exits.\n\n\

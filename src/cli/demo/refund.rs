@@ -65,8 +65,8 @@ pub(super) async fn prepare(
     })
 }
 
-/// On a busy machine, `Init` responds before the new cluster has raised its level. After the
-/// timeout, the refusal of the next call names the cause.
+/// Waits for feature level 2, because on a busy machine `Init` responds before the new cluster has
+/// raised its level. A timeout is not an error here: the next call is then refused with the cause.
 async fn wait_for_feature_level(admins: &Servers) -> Result<(), Failure> {
     let call = Call::read("reading the feature level");
     let deadline = Instant::now() + START_TIMEOUT;

@@ -23,8 +23,9 @@ pub(super) struct Ports {
 }
 
 impl Ports {
-    /// With the default base, the commands find the sealer without `--sealer`.
-    pub(super) const fn of(base: u16) -> Self {
+    /// Returns the sealer's ports. With the default `base`, commands find the sealer without
+    /// `--sealer`.
+    pub(super) const fn new(base: u16) -> Self {
         Self { documents: base + 5, metrics: base + 6 }
     }
 }

@@ -59,14 +59,14 @@ pub(crate) async fn run(global: &Global, command: &LogLevelCommand) -> Result<()
         }
     }
     output::print_records(global.output, &["admin", "filter", "configured", "back_in"], rows);
-    if let Some(first) = failures.pop() {
+    if let Some(last) = failures.pop() {
         let message = format!(
             "{} of {}: {}",
             failures.len() + 1,
             counted(global.admin.len(), "node"),
-            first.message
+            last.message
         );
-        return Err(Failure { message, ..first });
+        return Err(Failure { message, ..last });
     }
     Ok(())
 }

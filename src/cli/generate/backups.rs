@@ -65,7 +65,8 @@ impl BackupArgs {
     }
 }
 
-/// Rewrites assignments so that systemd and a shell read them alike. An error repeats no value.
+/// Rewrites assignments so that systemd and a shell read them alike. Errors never quote a value,
+/// because the values are secrets.
 fn environment_file(text: &str) -> Result<String, &'static str> {
     let mut variables = String::new();
     for line in input::content_lines(text) {
@@ -110,7 +111,8 @@ pub(super) fn turn_on(dir: &Path, shared: &str, saved: &Backup) -> Result<String
     Ok(settings::set(&shared, "backup", "recipients", &format!("[{recipient}]")))
 }
 
-/// Creates the key pair, unless a flag or an interrupted run has left one.
+/// Returns the public key of the backups. The key pair is created, unless `--backup-identity` or an
+/// interrupted run has already provided it.
 fn public_key(identity: &Path) -> Result<String, Failure> {
     if !identity.exists() {
         return encryption::generate(identity, false);

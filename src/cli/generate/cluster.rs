@@ -1,7 +1,8 @@
 //! `generate cluster`: the secrets of a new cluster, a context, and a folder for each machine.
 //!
-//! A repeat creates only what is missing. `shared.toml` is written after the CA and the serial key,
-//! so where it exists, a missing secret was lost and is never replaced by a new one.
+//! Repeating the command creates only what is missing. `shared.toml` is written after the CA and
+//! the serial key. So if that file exists, a missing secret must have been lost, and the command
+//! does not generate a new one.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -59,7 +60,7 @@ pub(crate) struct ClusterArgs {
     shared: SharedArgs,
 }
 
-/// Accepts what suits both the nodes and the sealers.
+/// Parses a public URL, which must be valid for both the nodes and the sealers.
 fn parse_url(text: &str) -> Result<String, String> {
     sealer::public_url(&https_url(input::unquote(text))?)
 }
@@ -193,7 +194,8 @@ fn print_steps(dir: &Path, hosts: &[String], backup_host: Option<&String>) {
     note!("after these commands, save {} away from the nodes: it holds all keys", dir.display());
     let install = installer::command(dir);
     if known_clusters::was_initialized(dir) {
-        // A cluster is degraded while only some of its nodes have new backup settings.
+        // The nodes are updated one at a time. The cluster is degraded while only some of them have
+        // the new backup settings, so the wait must allow that.
         for host in hosts {
             print_line(&format!("{install} {host}\nstampede health --wait --allow-degraded"));
         }
@@ -263,7 +265,7 @@ fn check_authority(certs: &Path, name: &str) -> Result<(), Failure> {
     Err(refused(format!("{} is not the CA of a cluster named {name}", file.display())))
 }
 
-/// Also completes a run that was interrupted.
+/// Creates the CA, the serial key and `shared.toml`. Secrets from an interrupted run are kept.
 fn create(dir: &Path, args: &ClusterArgs) -> Result<(), Failure> {
     private_folder(dir)?;
     if !dir.join(CERTS).join(AUTHORITIES).exists() {
@@ -283,7 +285,7 @@ fn create(dir: &Path, args: &ClusterArgs) -> Result<(), Failure> {
     write_file(&dir.join(SHARED), &shared_toml(args), PRIVATE, false)
 }
 
-/// Fills in the sample.
+/// Returns the sample `shared.toml` with this cluster's name, public URL and members.
 fn shared_toml(args: &ClusterArgs) -> String {
     let public_url = args.public_url.as_deref().expect("only a restore needs no --public-url");
     let shared = settings::set(TEMPLATE, "cluster", "name", &settings::quoted(&args.name));
@@ -305,7 +307,8 @@ fn with_members(shared: &str, hosts: &[String], ports: [u16; 3]) -> String {
     if has_ipv6 { shared.replace("\"0.0.0.0:", "\"[::]:") } else { shared }
 }
 
-/// An existing `shared.toml` may have been edited, so it is kept, and the arguments must fit it.
+/// Checks that the arguments agree with the existing `shared.toml`. The file is never regenerated,
+/// because the operator may have edited it.
 fn check_agreement(dir: &Path, config: &Config, args: &ClusterArgs) -> Result<(), Failure> {
     let peers: Vec<_> = config.cluster.members.iter().map(|member| member.peer.as_str()).collect();
     let is_listed =

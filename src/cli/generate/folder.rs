@@ -1,4 +1,4 @@
-//! The cluster's own folder: the names of its files, and their reading.
+//! The cluster's own folder: the names of its files, and functions that read them.
 
 use std::path::{Path, PathBuf};
 

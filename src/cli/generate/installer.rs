@@ -17,7 +17,7 @@ const EXECUTABLE: u32 = 0o700;
 /// The installer of one kind of machine.
 pub(super) struct Installer {
     pub(super) script: &'static str,
-    /// Names in [`SYSTEMD`].
+    /// The names of the files in [`SYSTEMD`] that this kind of machine needs.
     pub(super) service_files: &'static [&'static str],
 }
 
@@ -35,7 +35,7 @@ impl Installer {
             write(name, text)?;
         }
         if backup_target.starts_with('/') && is_plain_path(backup_target) {
-            // The dash lets the service start while the volume is away.
+            // The dash before the path lets the service start even if the volume is not mounted.
             let drop_in = format!(
                 "[Unit]\nAfter=remote-fs.target\n\n[Service]\nReadWritePaths=-{backup_target}\n"
             );
@@ -61,7 +61,8 @@ pub(super) fn command(dir: &Path) -> String {
     format!("sh {}", shell_word(&dir.join(SCRIPT).display().to_string()))
 }
 
-/// The copy is renamed into place, because it may replace the very program that is running.
+/// Copies the program into `folder`. The copy is renamed into place, because it may replace the
+/// running program, whose file cannot be overwritten.
 fn copy_program(program: &Path, folder: &Path) -> Result<(), Failure> {
     let copy = || -> io::Result<()> {
         let mut file = tempfile::NamedTempFile::new_in(folder)?;

@@ -22,6 +22,7 @@ use super::installer::{self, Installer};
 use super::{backup_host, cannot_write, private_folder, restore};
 use crate::limits::GENERATED_CERTIFICATE_LIFETIME;
 use crate::output::print_line;
+use crate::security::cert::LOOPBACK;
 use crate::security::parse_host;
 
 pub(super) const CERTS: &str = "certs";
@@ -38,8 +39,6 @@ const INSTALLER: Installer = Installer {
     ],
 };
 const REHEARSAL: &str = carried!("systemd/rehearsal.toml");
-/// Names in every node's certificate, for probes and commands on its own machine.
-const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
 #[derive(Debug, Args)]
 pub(crate) struct MachineArgs {
@@ -148,7 +147,7 @@ pub(super) struct Machines<'a> {
     also: &'a [String],
     /// Names and contents of the files for `/etc/stampede`.
     files: Vec<(String, String)>,
-    /// The names of those that are serial keys, one on each line.
+    /// The names of the serial key files among `files`, one on each line.
     serial_keys: String,
 }
 
@@ -176,7 +175,8 @@ impl<'a> Machines<'a> {
         Ok(Self { config, dir, program, also, files, serial_keys })
     }
 
-    /// Writes or refreshes the folder of `host`. One that was made with a token keeps it.
+    /// Writes or refreshes the folder of `host`. If no `token` is given, the folder keeps any join
+    /// token that it already has.
     pub(super) fn write(&self, host: &str, token: Option<&str>) -> Result<(), Failure> {
         let folder = self.dir.join(MACHINES).join(host);
         let saved = input::read_file(&folder.join(JOIN)).ok();
@@ -256,11 +256,11 @@ impl<'a> Machines<'a> {
         })
     }
 
-    /// Returns the folder of the host's certificate, which is issued if there is none. A new member
-    /// always gets a new key, because that of the member which it replaces is locked out.
+    /// Returns the folder of the host's certificate, and issues the certificate if there is none. A
+    /// new member always gets a new key, because the cluster refuses the key of a removed member.
     fn certificate(&self, host: &str, is_new_member: bool) -> Result<PathBuf, Failure> {
         let certs = self.dir.join(CERTS);
-        let folder = self.dir.join(CERTS).join(host);
+        let folder = certs.join(host);
         let read = || tls_dir::key_pair(&folder)?.certificate();
         let existing = folder
             .join(CERTIFICATE)
@@ -312,8 +312,8 @@ fn unusable_certificate(problem: String) -> Failure {
     )
 }
 
-/// Returns the section and the name of each file that the configuration names beside itself. An
-/// absolute path is that of a file which the machine already has.
+/// Returns the section and the name of each file that the configuration names by a relative path.
+/// Absolute paths are skipped, because they name files that the machine already has.
 fn named_files(shared: &str) -> Result<Vec<(String, String)>, String> {
     let sections: toml::Table =
         shared.parse().map_err(|error: toml::de::Error| error.message().to_owned())?;

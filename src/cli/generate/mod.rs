@@ -240,7 +240,7 @@ fn write(dir: &Path, name: &str, text: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Creates a folder for secrets. One that exists keeps its mode.
+/// Creates a folder that only its owner can open. An existing folder keeps its permissions.
 fn private_folder(path: &Path) -> Result<(), Failure> {
     DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(|error| {
         Failure::new(
@@ -292,7 +292,7 @@ mod tests {
     #[test]
     fn rules_merge_into_one_list_and_use_the_runbook_url() {
         let plain = rules(None);
-        let count = |text: &str, line: &str| text.lines().filter(|of| of.starts_with(line)).count();
+        let count = |text: &str, line: &str| text.lines().filter(|found| found.starts_with(line)).count();
         assert_eq!(count(&plain, "groups:"), 1);
         assert_eq!(
             count(&plain, "  - name: "),

@@ -1,7 +1,8 @@
 //! `generate cluster --restore`: the changes that a lost cluster's folder needs for new machines.
 //!
 //! The old `shared.toml` is kept until `cluster-config/systemd/install-cluster.sh` has restored the
-//! backup. So a repeat knows the old target, and chooses no further new one.
+//! backup. So a repeated command still knows the old target, and keeps the new target that the
+//! first run chose.
 
 use std::path::Path;
 
@@ -17,7 +18,7 @@ use crate::connection::known_clusters;
 use crate::output;
 
 const BEFORE_RESTORE: &str = "shared.toml.before-restore";
-/// Separates a target's first name from the time of its restore.
+/// Separates a target's original name from the time of the restore.
 const RESTORED: &str = "-restored-";
 
 pub(super) fn check_none_pending(dir: &Path) -> Result<(), Failure> {
@@ -42,7 +43,8 @@ pub(super) fn new_target(old: &str, saved: &str, given: Option<&str>) -> Result<
     if chosen.trim_end_matches('/') != old.trim_end_matches('/') {
         return Ok(chosen.to_owned());
     }
-    // Beside a folder there may be another volume, and beside a whole bucket there is nothing.
+    // A new target can be derived only from an S3 prefix. A sibling of a folder may be on another
+    // volume, and a whole bucket has no sibling.
     let has_prefix =
         matches!(old.parse::<Location>(), Ok(Location::S3 { prefix, .. }) if !prefix.is_empty());
     if given.is_some() || !has_prefix {
@@ -54,13 +56,15 @@ pub(super) fn new_target(old: &str, saved: &str, given: Option<&str>) -> Result<
         Some((name, time)) if !time.contains('/') => name,
         _ => old,
     };
-    // A count would not do: an outdated copy of the folder would choose a target that is in use.
+    // The suffix is a time. With a counter, an outdated copy of the folder would choose a target
+    // that is already in use.
     let time = output::date(clock::unix_ms()).unwrap_or_default().replace(['-', ':'], "");
     Ok(format!("{first_name}{RESTORED}{time}"))
 }
 
-/// Marks the folder before its configuration changes. The new target is empty, so from then on only
-/// the folder can make `init` refuse nodes that were not restored.
+/// Records that the cluster was initialised, and saves `shared.toml` before it changes. The new
+/// backup target is empty, so from then on only this record can make `init` refuse nodes that were
+/// not restored.
 pub(super) fn begin(dir: &Path, config: &Config) -> Result<(), Failure> {
     let keys = node::read_keys(config)?;
     known_clusters::record(dir, &keys.checks(), &config.cluster.name)?;

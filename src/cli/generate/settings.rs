@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use toml::{Spanned, Table, Value};
 
-/// Returns the valid configuration `text` with one key set to `value`, which is written in TOML.
-/// A file in an unusual layout is written again from its values.
+/// Returns `text`, which must be a valid configuration, with one key set to the TOML value `value`.
+/// If the layout is too unusual to edit, the text is regenerated and loses its comments.
 pub(super) fn set(text: &str, section: &str, key: &str, value: &str) -> String {
     let line = format!("{key} = {value}");
     let assignment: Table = line.parse().expect("the value is TOML");

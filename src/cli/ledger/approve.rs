@@ -1,5 +1,5 @@
-//! `--approve`: a second clerk runs the first clerk's command, and consents to its entry instead of
-//! making it.
+//! `--approve`: a second clerk runs the first clerk's command with this flag, which approves the
+//! manual entry instead of recording it.
 
 use clap::Args;
 use serde_json::json;
@@ -12,7 +12,7 @@ use stampede_proto::admin::{
 };
 use stampede_proto::v1::{Receipt, RecordPaymentRequest};
 
-use super::describe_receipt;
+use super::describe_commit_info;
 use crate::Global;
 use crate::connection::Call;
 use crate::output::{self, Record, note};
@@ -44,7 +44,8 @@ pub(super) fn reversal(request: &ReversePaymentRequest) -> Entry {
     })
 }
 
-/// Approves one entry. It must name its payment by the same gateway and id.
+/// Approves one entry. The clerk who then records the entry must name the payment by the same
+/// gateway and id.
 pub(super) async fn send(
     global: &Global,
     (gateway, payment_id): (&str, &str),
@@ -65,7 +66,7 @@ pub(super) async fn send(
 pub(super) async fn run(global: &Global, name: (&str, &str), entry: Entry) -> Result<(), Failure> {
     let mut record = vec![("payment", json!(format!("{}/{}", name.0, name.1)))];
     record.extend(describe(&entry));
-    record.extend(describe_receipt(send(global, name, entry).await?));
+    record.extend(describe_commit_info(send(global, name, entry).await?));
     output::print_record(global.output, record);
     note!(
         "approved, and not yet recorded: another clerk now runs the same command without --approve"

@@ -115,7 +115,7 @@ pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
                 Client::new(to.channel()).list_orders(to.request(request.clone())).await
             })
             .await?;
-        list.mark = page.mark;
+        list.read_position = page.mark;
         let records = page.orders.into_iter().map(describe_order).collect();
         Ok(ListPage { records, next_page_token: page.next_page_token })
     };
@@ -152,13 +152,13 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
                 Client::new(to.channel()).list_payments(to.request(request.clone())).await
             })
             .await?;
-        list.mark = page.mark;
+        list.read_position = page.mark;
         for refund in page.payments.iter().flat_map(|payment| &payment.refund) {
             is_any_due |= refund.settled.is_none();
             is_any_taken |= payment::status::is_not_for_a_clerk(refund);
             is_any_taken |= payment::status::is_in_doubt(refund);
         }
-        // A node of an earlier release ignores this filter.
+        // Filter by order here too, because a node of an earlier release ignores `order_id`.
         let wanted = page
             .payments
             .into_iter()
@@ -180,7 +180,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
     Ok(())
 }
 
-/// Passes on every payment that matches, as of the log index that it returns.
+/// Calls `take` for every payment that matches. Returns the log index at which they were read.
 pub(super) async fn each_payment(
     global: &Global,
     filter: ListPaymentsRequest,
@@ -206,32 +206,32 @@ pub(super) async fn each_payment(
 struct List {
     servers: Servers,
     call: Call,
-    mark: Option<ReadMark>,
+    read_position: Option<ReadMark>,
 }
 
 impl List {
     fn new(global: &Global, doing: &'static str) -> Self {
-        Self { servers: global.admins(), call: Call::read(doing), mark: None }
+        Self { servers: global.admins(), call: Call::read(doing), read_position: None }
     }
 
     async fn fetch_page<T>(
         &mut self,
         send: impl AsyncFn(&Attempt) -> Result<Response<T>, Status>,
     ) -> Result<T, Failure> {
-        let keeper = RefCell::default();
+        let serving_node = RefCell::default();
         let page = self.servers.call(&self.call, async |to| {
-            keeper.replace(vec![to.address().to_owned()]);
+            serving_node.replace(vec![to.address().to_owned()]);
             send(&to).await
         });
         let page = page.await?;
-        self.servers.addresses = keeper.into_inner();
+        self.servers.addresses = serving_node.into_inner();
         Ok(page)
     }
 
     fn print_summary(&self, what: &str, printed: Option<&Printed>) {
-        let (Some(printed), Some(mark)) = (printed, self.mark) else { return };
+        let (Some(printed), Some(position)) = (printed, self.read_position) else { return };
         let more = if printed.has_more { "; there are more" } else { "" };
-        note!("{} as of log index {}{more}", counted(printed.records, what), mark.read_index);
+        note!("{} as of log index {}{more}", counted(printed.records, what), position.read_index);
     }
 }
 

@@ -30,8 +30,8 @@ use super::Global;
 use super::connection::Call;
 use super::output::{Record, short_name};
 
-/// Returns the fields with which the output of every write ends.
-fn describe_receipt(receipt: Option<Receipt>) -> Record {
+/// Returns the commit info of a write as output fields.
+fn describe_commit_info(receipt: Option<Receipt>) -> Record {
     let receipt = receipt.unwrap_or_default();
     let position = receipt.position.unwrap_or_default();
     vec![
@@ -42,7 +42,8 @@ fn describe_receipt(receipt: Option<Receipt>) -> Record {
     ]
 }
 
-/// Returns the state of what a write is about, as far as the response tells it.
+/// Returns the present state of the order, payment and stamp as output fields. Parts that the
+/// response lacks are left out.
 fn describe_present(present: Option<PresentState>) -> Record {
     let PresentState { order, payment, stamp, .. } = present.unwrap_or_default();
     let mut record = Record::new();

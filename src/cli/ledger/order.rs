@@ -17,7 +17,7 @@ use stampede_proto::v1::{
 use uuid::Uuid;
 
 use super::approve::{self, ApproveArgs};
-use super::{describe_receipt, describe_recovery_receipt, list, payment, void};
+use super::{describe_commit_info, describe_recovery_receipt, list, payment, void};
 use crate::Global;
 use crate::connection::Call;
 use crate::help::examples;
@@ -160,12 +160,10 @@ async fn place(global: &Global, args: PlaceArgs) -> Result<Record, Failure> {
         ("amount_idr", json!(placed.amount_idr)),
         ("expires_at_ms", json!(placed.expires_at_ms)),
     ];
-    record.extend(describe_receipt(placed.receipt));
+    record.extend(describe_commit_info(placed.receipt));
     record.extend(super::describe_present(placed.present));
-    if placed
-        .present
-        .and_then(|present| present.order)
-        .is_some_and(|order| order.state() != OrderState::AwaitingPayment)
+    let present_order = placed.present.and_then(|present| present.order);
+    if present_order.is_some_and(|order| order.state() != OrderState::AwaitingPayment)
     {
         note!(
             "this order was placed earlier and is no longer awaiting payment: do not charge for it"
@@ -259,7 +257,7 @@ async fn record_payment(
         ("outcome", short_name(outcome.as_str_name(), "PAYMENT_OUTCOME_")),
     ];
     record.extend(describe_serials(recorded.serials));
-    record.extend(describe_receipt(recorded.receipt));
+    record.extend(describe_commit_info(recorded.receipt));
     record.push(describe_recovery_receipt(recorded.recovery_receipt));
     record.extend(super::describe_present(recorded.present));
     Ok(record)
@@ -343,12 +341,13 @@ async fn cancel(global: &Global, order_id: Uuid) -> Result<Record, Failure> {
     let message = CancelOrderRequest { order_id: order_id.to_string() };
     let cancelled = global.servers().send(&call, Client::cancel_order, &message).await?;
     let mut record = vec![("order_id", json!(order_id.to_string())), ("state", json!("cancelled"))];
-    record.extend(describe_receipt(cancelled.receipt));
+    record.extend(describe_commit_info(cancelled.receipt));
     record.extend(super::describe_present(cancelled.present));
     Ok(record)
 }
 
-/// Prints an order and its payments: in a table below it, by name in CSV, and otherwise nested.
+/// Prints an order and its payments. Table format lists the payments below the order, CSV has only
+/// their names, and JSON and YAML nest them in the order.
 fn show(format: Format, found: GetOrderResponse) {
     let mut record = describe(found.order.unwrap_or_default());
     let details: Vec<_> = found.payments.iter().map(payment::status::details).collect();
@@ -385,7 +384,7 @@ fn show(format: Format, found: GetOrderResponse) {
     output::print_record(format, record);
 }
 
-/// Prints a table of the payments, and below it those details of each that have a value.
+/// Prints a table of the payments, followed by each payment's non-empty details.
 fn print_payments(mut payments: Vec<Record>, details: Vec<Record>) {
     if payments.is_empty() {
         return;

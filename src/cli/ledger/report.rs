@@ -65,16 +65,16 @@ pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure
     };
     let mut rows = BTreeMap::<_, Sums>::new();
     let mut total = Sums::default();
-    let mut taken = 0_i64;
+    let mut not_for_clerks_idr = 0_i64;
     let add = |mut payment: Payment| {
         let gateway = payment.name.take().unwrap_or_default().gateway;
         rows.entry((args.period.zone.day_of(payment.recorded_at_ms), gateway))
             .or_default()
             .add(&payment);
         total.add(&payment);
-        taken = taken.saturating_add(
-            payment.refund.filter(is_not_for_a_clerk).map_or(0, |refund| refund.amount_idr),
-        );
+        if let Some(refund) = payment.refund.filter(is_not_for_a_clerk) {
+            not_for_clerks_idr = not_for_clerks_idr.saturating_add(refund.amount_idr);
+        }
     };
     let log_index = each_payment(global, filter, add).await?;
     let records = rows
@@ -94,11 +94,11 @@ pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure
          `stampede books`",
         args.period.zone
     );
-    if taken > 0 {
+    if not_for_clerks_idr > 0 {
         note!(
             "{} of what is due back is claimed, held or paid automatically: see `stampede refund \
              list --all`",
-            rupiah(taken)
+            rupiah(not_for_clerks_idr)
         );
     }
     if total.refund_due > 0 {

@@ -9,7 +9,7 @@ use stampede_proto::admin::{
 };
 use stampede_transport::wire::validate;
 
-use super::describe_receipt;
+use super::describe_commit_info;
 use crate::Global;
 use crate::connection::Call;
 use crate::output::{self, Record, note};
@@ -77,7 +77,8 @@ fn rows(GetSerialKeysResponse { keys, members, .. }: &GetSerialKeysResponse) -> 
 }
 
 async fn rotate(global: &Global, typed: &str) -> Result<(), Failure> {
-    // The argument may be the key itself, so it is neither sent nor repeated.
+    // An invalid argument may be the secret key itself, so it is neither sent nor quoted in the
+    // error.
     let key_check = validate::key_check(typed.trim()).map(hex::encode).map_err(|_| {
         let next =
             "pass the key_check that `stampede serial-key status` shows, not the key or its file";
@@ -93,7 +94,7 @@ async fn rotate(global: &Global, typed: &str) -> Result<(), Failure> {
         ("from_key_check", json!(rotation.from_key_check)),
         ("to_key_check", json!(rotation.to_key_check)),
     ];
-    record.extend(describe_receipt(rotated.receipt));
+    record.extend(describe_commit_info(rotated.receipt));
     output::print_record(global.output, record);
     note!(
         "new series use this key; keep every earlier key on all nodes, and a copy of each away \

@@ -14,7 +14,7 @@ use stampede_proto::admin::{
     GetUpgradeStatusRequest, ListSeriesRequest, OpenSeriesRequest, Series,
 };
 
-use super::describe_receipt;
+use super::describe_commit_info;
 use crate::connection::Call;
 use crate::help::examples;
 use crate::limits::PAYMENT_WINDOW_USUAL_MIN;
@@ -58,12 +58,14 @@ pub(crate) struct OpenArgs {
 
 const STATUTORY_FACE_VALUE_IDR: i64 = 10_000;
 
-/// Does not read O as 0: a code is permanent, so the node's refusal is better than a guess.
+/// Parses the code of a new series. Unlike the parser of existing codes, this does not read O as 0.
+/// A code is permanent, so a refusal by the node is better than a guess.
 fn parse_new_code(text: &str) -> Result<String, &'static str> {
     Ok(input::unquote(text).to_ascii_uppercase())
 }
 
-/// Asks at a terminal, because a series can be neither changed nor closed.
+/// Asks at a terminal before opening a series with unusual terms, because a series can be neither
+/// changed nor closed.
 fn confirm_unusual_terms(args: &OpenArgs) -> Result<(), Failure> {
     let is_usual = args.face_value == STATUTORY_FACE_VALUE_IDR
         && args.payment_window >= PAYMENT_WINDOW_USUAL_MIN;
@@ -118,12 +120,12 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
     }
     let opened = global.admins().send(&call, Client::open_series, &message).await?;
     let mut record = vec![("series", json!(args.code)), ("capacity", json!(args.capacity))];
-    record.extend(describe_receipt(opened.receipt));
+    record.extend(describe_commit_info(opened.receipt));
     output::print_record(global.output, record);
-    let is_sealed =
-        |series: &Series| series.series_code == args.code && Stock::of(series).is_sealed;
+    let is_retired =
+        |series: &Series| series.series_code == args.code && Stock::from_series(series).is_retired;
     if opened.receipt.is_some_and(|receipt| receipt.replayed)
-        && fetch(global).await.is_ok_and(|all| all.iter().any(is_sealed))
+        && fetch(global).await.is_ok_and(|all| all.iter().any(is_retired))
     {
         note!(
             "warning: series {} was retired by a restore, and sells nothing: open one with a new \
@@ -150,26 +152,26 @@ pub(super) async fn fetch(global: &Global) -> Result<Vec<Series>, Failure> {
     Ok(global.admins().send(&call, Client::list_series, &ListSeriesRequest {}).await?.series)
 }
 
-/// The counts that follow from those of a series.
+/// The stock of a series, derived from its counters and gaps.
 pub(super) struct Stock {
     skipped: u64,
     pub(super) free: u64,
-    /// A gap reaches its end.
-    pub(super) is_sealed: bool,
+    /// Whether a gap reaches the end of the series. The output calls this `sealed`.
+    pub(super) is_retired: bool,
 }
 
 impl Stock {
-    pub(super) fn of(series: &Series) -> Self {
+    pub(super) fn from_series(series: &Series) -> Self {
         let skipped: u64 =
             series.gaps.iter().map(|gap| gap.end_number.saturating_sub(gap.first_number)).sum();
         let parts = [series.issued, series.voided, skipped, series.replacements, series.reserved];
-        // A restored serial counts both as skipped and as issued or voided.
+        // A restored serial counts both as skipped and as issued or voided, so subtract it once.
         let taken = parts.into_iter().fold(0, u64::saturating_add).saturating_sub(series.restored);
         let end = series.first_number.saturating_add(series.capacity);
         Self {
             skipped,
             free: series.capacity.saturating_sub(taken),
-            is_sealed: series.gaps.iter().any(|gap| gap.end_number == end),
+            is_retired: series.gaps.iter().any(|gap| gap.end_number == end),
         }
     }
 }
@@ -193,7 +195,7 @@ const COLUMNS: [&str; 14] = [
 
 async fn list(global: &Global) -> Result<(), Failure> {
     let rows = fetch(global).await?.into_iter().map(|series| {
-        let stock = Stock::of(&series);
+        let stock = Stock::from_series(&series);
         let values = [
             json!(series.series_code),
             json!(series.first_number),
@@ -205,7 +207,7 @@ async fn list(global: &Global) -> Result<(), Failure> {
             json!(series.face_value_idr),
             json!(series.payment_window_ms),
             json!(stock.skipped),
-            json!(stock.is_sealed),
+            json!(stock.is_retired),
             json!((series.ceiling > 0).then_some(series.ceiling)),
             json!(series.replacements),
             json!(series.restored),

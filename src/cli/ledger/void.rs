@@ -16,7 +16,7 @@ use stampede_reconciliation::sums::withdrawn_idr;
 use stampede_transport::errors;
 use uuid::Uuid;
 
-use super::{describe_receipt, order, payment, settings};
+use super::{describe_commit_info, order, payment, settings};
 use crate::Global;
 use crate::connection::{self, Call};
 use crate::output::{self, Record, date, rupiah};
@@ -57,7 +57,7 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
         };
         let recovery = in_force.and_then(|it| it.recovery);
         let loss =
-            VoidPreview::of(&order, &paid, policy.as_ref(), recovery, now).map_err(|refusal| {
+            VoidPreview::new(&order, &paid, policy.as_ref(), recovery, now).map_err(|refusal| {
                 let refused = errors::Failure::refused(refusal, None).status();
                 connection::refusal(&call, &refused)
             })?;
@@ -85,7 +85,7 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
         ("state", json!("voided")),
         ("refund_idr", json!(voided.refund_idr)),
     ];
-    record.extend(describe_receipt(voided.receipt));
+    record.extend(describe_commit_info(voided.receipt));
     record.extend(super::describe_present(voided.present));
     Ok(record)
 }
@@ -130,16 +130,17 @@ struct VoidPreview {
     series: String,
     first_number: u64,
     stamps: u32,
-    /// End of the void window, in Unix milliseconds. The seller has none.
+    /// End of the void window, in Unix milliseconds. A void for the seller's fault has no window.
     until_ms: Option<u64>,
 }
 
 impl VoidPreview {
-    /// `policy` and `recovery` are `None` for the seller's fault.
+    /// Computes the consequences. `policy` and `recovery` are `None` in a void for the seller's
+    /// fault, to which neither applies.
     ///
     /// # Errors
     /// Returns the refusal that the ledger would give at `now_ms`.
-    fn of(
+    fn new(
         order: &Order,
         paid: &Payment,
         policy: Option<&PolicyTerms>,
@@ -267,7 +268,7 @@ mod tests {
 
     #[test]
     fn preview_shows_refund_loss_and_serials() {
-        let preview = VoidPreview::of(
+        let preview = VoidPreview::new(
             &issued(),
             &Payment::default(),
             Some(&policy()),
@@ -289,23 +290,23 @@ mod tests {
 
     #[test]
     fn predicts_the_ledgers_refusals() {
-        let of = |order: Order, at| {
-            VoidPreview::of(&order, &Payment::default(), Some(&policy()), None, at).unwrap_err()
+        let predict = |order: Order, at| {
+            VoidPreview::new(&order, &Payment::default(), Some(&policy()), None, at).unwrap_err()
         };
         let waits = Order { state: OrderState::AwaitingPayment.into(), serials: None, ..issued() };
-        assert_eq!(of(waits, ISSUED_AT_MS), Refusal::OrderNotIssued);
-        assert_eq!(of(Order { stamped: 1, ..issued() }, ISSUED_AT_MS), Refusal::OrderStamped);
-        assert_eq!(of(issued(), ISSUED_AT_MS + HOUR_MS + 1), Refusal::VoidWindowClosed);
+        assert_eq!(predict(waits, ISSUED_AT_MS), Refusal::OrderNotIssued);
+        assert_eq!(predict(Order { stamped: 1, ..issued() }, ISSUED_AT_MS), Refusal::OrderStamped);
+        assert_eq!(predict(issued(), ISSUED_AT_MS + HOUR_MS + 1), Refusal::VoidWindowClosed);
     }
 
     #[test]
     fn recovery_suspends_a_void_and_extends_its_window() {
-        let of = |state, at| {
-            VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), Some(state), at)
+        let predict = |state, at| {
+            VoidPreview::new(&issued(), &Payment::default(), Some(&policy()), Some(state), at)
                 .map(drop)
         };
         assert_eq!(
-            of(RecoveryState { open: true, ..RecoveryState::default() }, ISSUED_AT_MS),
+            predict(RecoveryState { open: true, ..RecoveryState::default() }, ISSUED_AT_MS),
             Err(Refusal::RecoveryOpen)
         );
         let finished = RecoveryState {
@@ -314,7 +315,7 @@ mod tests {
             ..RecoveryState::default()
         };
         assert_eq!(
-            [10, 11].map(|late| of(finished, ISSUED_AT_MS + HOUR_MS + late)),
+            [10, 11].map(|late| predict(finished, ISSUED_AT_MS + HOUR_MS + late)),
             [Ok(()), Err(Refusal::VoidWindowClosed)]
         );
     }

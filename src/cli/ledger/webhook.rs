@@ -67,7 +67,8 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
     let mut retry_for = global.timeout;
     for notification in &notifications {
         let sent = send(&webhook, dialer, notification, retry_for).await;
-        // After a line that is stuck, each gets one attempt at every node until one is answered.
+        // After a notification that no node took, stop retrying, so that each line does not wait
+        // for the whole timeout. Retries resume once a node takes a notification.
         retry_for = if sent.is_ok() { global.timeout } else { Duration::ZERO };
         match sent {
             Ok(answer) => {

@@ -84,7 +84,8 @@ pub(super) fn print_refresh(
         Format::Table => format!("{clear}{}\n", table(columns, &records)),
         Format::Json => format!("{}\n", escape(&array(records).to_string())),
         Format::Csv => {
-            csv((!HAS_REFRESHED.swap(true, Ordering::Relaxed)).then_some(columns), &records)
+            let is_first = !HAS_REFRESHED.swap(true, Ordering::Relaxed);
+            csv(is_first.then_some(columns), &records)
         }
         Format::Yaml => format!("---\n{}", yaml(&array(records))),
     };
@@ -131,7 +132,7 @@ fn cell(name: &str, value: &Value) -> String {
     }
 }
 
-/// Formats a value as tables and CSV have it in common.
+/// Formats a value as text. Tables and CSV share this step, and then escape the text differently.
 fn text(name: &str, value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
@@ -217,22 +218,23 @@ pub(super) fn note_line(line: &str) {
     note_lines(&escape(line));
 }
 
-/// Prints a message whose line breaks are this program's own on standard error.
+/// Prints several lines on standard error. Line breaks are not escaped, so they must come from this
+/// program and not from untrusted text.
 #[expect(clippy::print_stderr, reason = "the text is escaped")]
 pub(super) fn note_lines(lines: &str) {
     eprintln!("{}", escape_lines(lines));
 }
 
 pub(super) fn note_failure(Failure { code, message, next }: Failure) {
-    // An invalid configuration has a line for each problem.
+    // Keep the line breaks of a configuration error, which has one line for each problem.
     let message = if code == Code::Configuration { message } else { escape(&message).into_owned() };
     let text = Failure::new(code, message, escape(&next)).to_string();
     // The write may fail if the log volume is full. A supervisor still gets the exit code.
     let _unwritten = writeln!(io::stderr(), "{}", escape_lines(&text));
 }
 
-/// Whether a person is there to answer. A script that was started at a terminal may hide a
-/// question.
+/// Whether a person can see and answer a question. All three streams must be terminals, because a
+/// script that was started at a terminal may redirect its output and so hide the question.
 pub(super) fn is_interactive() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal() && io::stderr().is_terminal()
 }

@@ -13,14 +13,14 @@ pub(crate) enum Progress {
 }
 
 impl Progress {
-    pub(crate) fn of_entries(what: &'static str, entries: u64) -> Self {
+    pub(crate) fn for_entries(what: &'static str, entries: u64) -> Self {
         let template = "{msg} {wide_bar} {human_pos} of {human_len} entries, {eta} left";
         Self::new(what, entries, template, |done, all| {
             format!("{} of {} entries", HumanCount(done), HumanCount(all))
         })
     }
 
-    pub(crate) fn of_bytes(what: &'static str, bytes: u64) -> Self {
+    pub(crate) fn for_bytes(what: &'static str, bytes: u64) -> Self {
         let template = "{msg} {wide_bar} {bytes} of {total_bytes}, {eta} left";
         Self::new(what, bytes, template, |done, all| {
             format!("{} of {}", HumanBytes(done), HumanBytes(all))
@@ -28,18 +28,18 @@ impl Progress {
     }
 
     /// Reports on standard error, in the form that suits it.
-    fn new(what: &'static str, of: u64, template: &str, shown: fn(u64, u64) -> String) -> Self {
+    fn new(what: &'static str, total: u64, template: &str, shown: fn(u64, u64) -> String) -> Self {
         if !std::io::stderr().is_terminal() {
             return Self::Lines(ProgressLines {
                 label: what,
-                total: of,
+                total,
                 format: shown,
                 done: Cell::default(),
                 tenths_reported: Cell::default(),
             });
         }
         let style = ProgressStyle::with_template(template).expect("the progress template is valid");
-        Self::Bar(ProgressBar::new(of).with_style(style).with_message(what))
+        Self::Bar(ProgressBar::new(total).with_style(style).with_message(what))
     }
 
     pub(crate) fn advance(&self, by: u64) {
@@ -81,11 +81,11 @@ impl ProgressLines {
 mod tests {
     use super::*;
 
-    fn lines(of: u64) -> ProgressLines {
+    fn lines(total: u64) -> ProgressLines {
         let shown = |done: u64, all: u64| format!("{done} of {all}");
         ProgressLines {
             label: "exporting",
-            total: of,
+            total,
             format: shown,
             done: Cell::default(),
             tenths_reported: Cell::default(),

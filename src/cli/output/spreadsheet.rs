@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::{Record, TIMESTAMP_SUFFIX, text};
 
-/// Renders records as rows. With `columns`, a header comes first: the names in the first record, or
-/// else these.
+/// Renders records as rows, after a header if `columns` is given. The header has the names in the
+/// first record, or `columns` if there are no records.
 pub(crate) fn csv(columns: Option<&[&str]>, records: &[Record]) -> String {
     let mut writer = csv::WriterBuilder::new().flexible(true).from_writer(Vec::new());
     let mut write = |row: Vec<String>| writer.write_record(row).expect("a vector takes any row");
@@ -38,10 +38,10 @@ fn field(name: &str, value: &Value) -> String {
     }
 }
 
-/// Marks text with an apostrophe, as a spreadsheet itself does, if it would be read as something
-/// else.
+/// Puts an apostrophe before text that a spreadsheet would read as a formula or a number.
 fn as_text(text: &str) -> String {
-    // A spreadsheet may split a row at a semicolon or a tab, inside quotes too.
+    // A spreadsheet may split a row at a semicolon or a tab even inside quotes, so each part is
+    // checked separately.
     let mut marked = String::new();
     for part in text.split_inclusive([';', '\t', '\r', '\n']) {
         if part.trim_start().starts_with(['=', '+', '-', '@', '"']) || part.parse::<f64>().is_ok() {

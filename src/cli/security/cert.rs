@@ -24,7 +24,7 @@ use crate::output::{self, Format, Record, note};
 use crate::{Global, values};
 
 /// Names in every node's certificate, for probes and commands on its own machine.
-const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
+pub(crate) const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 const COLUMNS: [&str; 6] = ["file", "identity", "hosts", "issuer", "expires_at_ms", "key_hash"];
 
 #[derive(Debug, Subcommand)]
@@ -152,7 +152,8 @@ pub(crate) fn run(global: &Global, command: &CertCommand) -> Result<(), Failure>
             )?
         }
         CertCommand::CreateClient { role, name, hosts, issue } => {
-            // Clients would take any other holder of these names for a server of the cluster.
+            // A certificate with host names lets its holder act as a server of the cluster. Among
+            // the clients, only a sealer may do that.
             if !hosts.is_empty() && *role != Role::Sealer {
                 return Err(Failure::new(
                     Code::Usage,
@@ -327,7 +328,7 @@ fn inspect(format: Format, paths: &[PathBuf]) -> Result<(), Failure> {
     if findings.mistakes.is_empty() { Ok(()) } else { Err(refused(findings.mistakes.join("\n"))) }
 }
 
-/// Loads a folder as the program that it is meant for would.
+/// Checks a folder by loading it as the node, client or sealer that uses it would.
 fn check_folder(folder: &Path) -> Result<Findings, String> {
     let has = |name| folder.join(name).exists();
     if has(signing::CERTIFICATE) {

@@ -92,11 +92,11 @@ impl Context {
         };
         let tls_dir = path(&flags.tls_dir);
         let api_key_file = path(&flags.api_key_file);
-        // A key outranks a certificate, so the context's key would hide a certificate that is
-        // given.
-        let saved_key = self
-            .api_key_file
-            .filter(|_| !tls_dir.as_ref().is_some_and(|folder| folder.join("tls.crt").exists()));
+        // A node prefers an API key to a certificate. So if the flags give a certificate, drop the
+        // context's key, which would override it.
+        let has_certificate =
+            || tls_dir.as_ref().is_some_and(|folder| folder.join("tls.crt").exists());
+        let saved_key = self.api_key_file.filter(|_| !has_certificate());
         Ok(Self {
             server: or(SERVER.resolve(&flags.server)?, self.server),
             admin: or(ADMIN.resolve_hosts(&flags.admin)?, self.admin),
@@ -124,7 +124,8 @@ pub(crate) fn file() -> Option<PathBuf> {
 
 impl Contexts {
     fn read() -> Result<Self, Failure> {
-        // A service's user may not be allowed into the home folder that it inherits.
+        // Treat an inaccessible default file as missing, because a service's user may inherit a
+        // home folder that it cannot open. A file that the variable names gets no such exception.
         let is_named = std::env::var_os(FILE_VARIABLE).is_some_and(|value| !value.is_empty());
         let Some(file) = file().filter(|file| is_named || file.exists()) else {
             return Ok(Self::default());
@@ -203,13 +204,13 @@ pub(crate) fn selected(name: Option<&str>) -> Result<Option<Context>, Failure> {
     name.or(all.current.clone()).map(|name| all.get(&name)).transpose()
 }
 
-/// Checks that [`select`] would not take the name from a context of another cluster, whose
-/// certificate is not in `certs`.
+/// Checks that [`select`] would not overwrite another cluster's context. A context belongs to
+/// another cluster if its certificate is not in `certs`.
 pub(crate) fn check_free(name: &str, certs: &Path) -> Result<(), Failure> {
     check_name(name)?;
     let Some(saved) = Contexts::read()?.contexts.remove(name) else { return Ok(()) };
     let is_free = saved.tls_dir.is_some_and(|folder| {
-        // The certificate is gone if its folder was moved or discarded.
+        // A context whose certificate folder was moved or deleted is unusable, so its name is free.
         folder.canonicalize().map_or(true, |folder| {
             certs.canonicalize().is_ok_and(|certs| folder.starts_with(certs))
         })
@@ -228,15 +229,15 @@ pub(crate) fn check_free(name: &str, certs: &Path) -> Result<(), Failure> {
     ))
 }
 
-/// Saves a context and makes it the current one. One that is in use keeps its addresses, because
-/// the members may have changed.
+/// Saves a context and makes it the current one. An existing context whose certificate folder still
+/// exists keeps its addresses, because the members may have changed.
 pub(crate) fn select(name: &str, hosts: &[String], tls_dir: &Path) -> Result<(), Failure> {
     let mut all = Contexts::read()?;
     let in_use = all
         .contexts
         .remove(name)
         .filter(|saved| saved.tls_dir.as_deref().is_some_and(Path::exists));
-    let [server, admin, webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.of_hosts(hosts));
+    let [server, admin, webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.at_default_port(hosts));
     let context =
         in_use.unwrap_or_else(|| Context { server, admin, webhook, ..Context::default() });
     let tls_dir = Some(std::path::absolute(tls_dir).unwrap_or_else(|_| tls_dir.to_owned()));
@@ -249,7 +250,7 @@ pub(crate) fn select(name: &str, hosts: &[String], tls_dir: &Path) -> Result<(),
 /// Points a context at the nodes on `hosts`.
 pub(crate) fn set_hosts(name: &str, hosts: &[String]) -> Result<(), Failure> {
     let mut all = Contexts::read()?;
-    let [server, admin, webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.of_hosts(hosts));
+    let [server, admin, webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.at_default_port(hosts));
     let context = Context { server, admin, webhook, ..all.get(name)? };
     all.contexts.insert(name.to_owned(), context);
     all.write()
@@ -320,7 +321,7 @@ fn updated(
     let mut context = context.overridden_by(flags)?;
     if !hosts.is_empty() {
         [context.server, context.admin, context.webhook] =
-            [SERVER, ADMIN, WEBHOOK].map(|flag| flag.of_hosts(hosts));
+            [SERVER, ADMIN, WEBHOOK].map(|flag| flag.at_default_port(hosts));
     }
     if !webhook.is_empty() {
         context.webhook = WEBHOOK.resolve(webhook)?;

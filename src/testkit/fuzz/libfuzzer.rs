@@ -44,8 +44,8 @@ libfuzzer_sys::fuzz_target!(init: report_panics(), |input: &[u8]| {
     PROPERTY.wait()(input);
 });
 
-/// Standard error is closed, because the parsers print notes. On an abort, libFuzzer saves the
-/// input.
+/// Makes a panic print to standard output and abort, so that libFuzzer saves the input. Standard
+/// error is closed during fuzzing, to silence the notes that the parsers print.
 fn report_panics() {
     panic::set_hook(Box::new(|panic| {
         println!("{panic}");

@@ -41,7 +41,8 @@ pub(super) async fn run(global: &Global, args: &GiveUpArgs) -> Result<(), Failur
         note!("permanently giving up node {named}: voters {voters} go on with all that they hold");
         note!("{RISK}");
     }
-    // A repeat goes on even after the removal, because an interrupted run has left no audit record.
+    // A repeated command continues even if the members are already removed, because an interrupted
+    // run may not have written the audit record.
     if args.confirmation.dry_run {
         print(global, args, &plan);
         return Ok(());

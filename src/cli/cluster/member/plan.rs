@@ -72,21 +72,22 @@ impl FromStr for NodeOrAddress {
     }
 }
 
-pub(super) fn describe_quorum(of: Option<&Quorum>) -> String {
-    quorum_text(of, |voters| output::counted(voters, "voter"))
+pub(super) fn describe_quorum(quorum: Option<&Quorum>) -> String {
+    quorum_text(quorum, |voters| output::counted(voters, "voter"))
 }
 
-/// A value of the JSON output, which scripts may match on: its plural is fixed.
-fn quorum_value(of: Option<&Quorum>) -> String {
-    quorum_text(of, |voters| format!("{voters} voters"))
+/// Describes a quorum for the output record. It says "voters" even for one voter, because scripts
+/// may match on the text.
+fn quorum_value(quorum: Option<&Quorum>) -> String {
+    quorum_text(quorum, |voters| format!("{voters} voters"))
 }
 
-fn quorum_text(of: Option<&Quorum>, voters: fn(usize) -> String) -> String {
-    let Some(of) = of else { return "unknown".to_owned() };
-    let voters = voters(of.voter_ids.len());
-    let heard = of.heard_ids.len();
-    let more = heard.saturating_sub(of.size as usize);
-    format!("{voters}, quorum {}, {heard} reachable: {more} more may be lost", of.size)
+fn quorum_text(quorum: Option<&Quorum>, voters: fn(usize) -> String) -> String {
+    let Some(quorum) = quorum else { return "unknown".to_owned() };
+    let voters = voters(quorum.voter_ids.len());
+    let heard = quorum.heard_ids.len();
+    let more = heard.saturating_sub(quorum.size as usize);
+    format!("{voters}, quorum {}, {heard} reachable: {more} more may be lost", quorum.size)
 }
 
 pub(super) fn describe_change(change: &str, plan: Option<&MemberPlan>) -> String {
@@ -113,7 +114,7 @@ fn record(node_id: u64, plan: Option<&MemberPlan>, dry_run: bool) -> Record {
         Some(plan) if plan.was_begun => "done, what was left half done",
         _ => "done",
     };
-    let ids = |of: Option<&Quorum>| json!(of.map(|of| of.voter_ids.clone()));
+    let ids = |quorum: Option<&Quorum>| json!(quorum.map(|quorum| quorum.voter_ids.clone()));
     let before = plan.and_then(|plan| plan.before.as_ref());
     let after = plan.and_then(|plan| plan.after.as_ref());
     vec![

@@ -50,7 +50,7 @@ pub(crate) struct TopArgs {
 }
 
 pub(crate) async fn run(global: &Global, args: &TopArgs) -> Result<(), Failure> {
-    // Nodes that deny the caller would be shown as unreachable.
+    // Check the credentials first, or nodes that deny the caller would be shown as unreachable.
     let within = global.timeout.min(HEALTH_POLL_TIMEOUT);
     let pages = join_all(global.admin.iter().map(|address| metrics(global, address, within))).await;
     if pages.iter().all(Result::is_err) {

@@ -135,8 +135,8 @@ fn cluster(before: &[Sample], now: &[Sample]) -> ClusterStats {
 /// Returns the increase per second. A decrease counts as 0: it means that the node restarted, or
 /// that the sample comes from a lagging node.
 fn rate(before: &MetricsPage, now: &MetricsPage, name: &str, seconds: f64) -> Option<f64> {
-    let came = now.sum(name)? - before.sum(name).unwrap_or(0.0);
-    (seconds > 0.0).then_some(came.max(0.0) / seconds)
+    let increase = now.sum(name)? - before.sum(name).unwrap_or(0.0);
+    (seconds > 0.0).then_some(increase.max(0.0) / seconds)
 }
 
 #[expect(

@@ -84,7 +84,7 @@ struct Row {
 }
 
 impl Row {
-    /// The columns before the amounts. `title` is that of the name.
+    /// Returns the columns before the amounts. `title` is the heading of the name column.
     fn labels(&self, title: &'static str) -> Record {
         vec![
             (title, json!(self.name)),

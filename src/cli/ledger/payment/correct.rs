@@ -11,7 +11,7 @@ use super::{PaymentArgs, confirm, entry, fetch};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
-use crate::ledger::{describe_present, describe_receipt};
+use crate::ledger::{describe_present, describe_commit_info};
 use crate::output::{self, Record, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -79,14 +79,15 @@ pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failur
         CorrectEntryRequest { gateway, payment_id, entry: Some(wrong), reason: args.reason };
     let response = global.admins().send(&call, Client::correct_entry, &message).await?;
     let mut record = describe(response.correction.unwrap_or_default());
-    record.extend(describe_receipt(response.receipt));
+    record.extend(describe_commit_info(response.receipt));
     record.extend(describe_present(response.present));
     output::print_record(global.output, record);
     Ok(())
 }
 
-/// With `--settlement`, a mistaken `--entry` must not undo the payment. The entry need not exist,
-/// because a repeated command finds it undone.
+/// Refuses `--settlement` with an `--entry` that names the payment, which would undo the payment by
+/// mistake. An unknown entry is accepted, because a repeated command finds the settlement already
+/// undone.
 fn check_kind(payment: &Payment, args: &CorrectArgs) -> Result<(), Failure> {
     if args.settlement && args.entry.is_some() && args.entry == payment.recorded {
         return Err(Failure::new(
@@ -98,7 +99,7 @@ fn check_kind(payment: &Payment, args: &CorrectArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the entry to undo, and what undoing it does.
+/// Returns the entry to undo, and a sentence that describes the effect for the confirmation prompt.
 fn choose_entry(payment: &Payment, args: &CorrectArgs) -> Result<(Position, String), Failure> {
     let settled = payment
         .refund

@@ -68,7 +68,7 @@ impl PaymentArgs {
         (input::trim(gateway).to_ascii_lowercase(), input::trim(payment_id).to_owned())
     }
 
-    /// For a command that may be given no payment.
+    /// Like [`Self::name`], but returns `None` if the command was given no payment.
     pub(super) fn optional_name(&self) -> Option<(String, String)> {
         (!self.payment.is_empty()).then(|| self.name())
     }
@@ -100,7 +100,8 @@ fn entry(position: Position) -> String {
     format!("{}.{}", position.log_index, position.offset)
 }
 
-/// Asks at the terminal before a step that cannot be undone. `flags` skip the question.
+/// Asks at the terminal before a step that cannot be undone. `flags` are the flags that skip the
+/// question, which the error suggests.
 pub(super) fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
     let message = match output::prompt(&format!("{question} Type yes to record this:")).as_deref() {
         Some("yes") => return Ok(()),

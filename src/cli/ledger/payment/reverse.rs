@@ -13,7 +13,7 @@ use super::{PaymentArgs, confirm, fetch};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs};
-use crate::ledger::{describe_present, describe_receipt};
+use crate::ledger::{describe_present, describe_commit_info};
 use crate::output::{self, Record, rupiah};
 
 #[derive(Debug, Args)]
@@ -54,12 +54,10 @@ pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failur
     if !args.yes && !args.approval.approve {
         let payment = fetch(global, args.payment.name()).await?;
         let earlier: i64 = payment.reversals.iter().map(|reversal| reversal.amount_idr).sum();
-        let [paid, earlier, now] = [
-            payment.amount_idr,
-            earlier,
-            args.amount_idr.unwrap_or((payment.amount_idr - earlier).max(0)),
-        ]
-        .map(rupiah);
+        let remaining_idr = (payment.amount_idr - earlier).max(0);
+        let paid = rupiah(payment.amount_idr);
+        let earlier = rupiah(earlier);
+        let now = rupiah(args.amount_idr.unwrap_or(remaining_idr));
         let order = payment.order_id;
         confirm(
             &format!(
@@ -92,7 +90,7 @@ pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failur
     }
     let response = global.admins().send(&call, Client::reverse_payment, &message).await?;
     let mut record = describe(response.reversed.unwrap_or_default());
-    record.extend(describe_receipt(response.receipt));
+    record.extend(describe_commit_info(response.receipt));
     record.extend(describe_present(response.present));
     output::print_record(global.output, record);
     Ok(())

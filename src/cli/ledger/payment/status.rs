@@ -1,5 +1,5 @@
-//! The output fields that say where a payment's refund is. A node of an earlier release leaves
-//! them empty.
+//! The output fields that show the progress of a payment's refund. A node of an earlier release
+//! leaves them empty.
 
 use serde_json::{Value, json};
 use stampede_domain::refund::obstacle::Obstacle;
@@ -25,18 +25,20 @@ pub(crate) fn payer_name(refund: &Refund) -> Value {
     }
 }
 
-/// Whether the refund is unpaid, but a clerk must not take it up.
+/// Whether the refund is unpaid, but a clerk must not start to pay it: it is held, has another
+/// payer, or is already in flight.
 pub(crate) fn is_not_for_a_clerk(refund: &Refund) -> bool {
     let has_other_payer = !matches!(refund.payer(), RefundPayer::Unspecified | RefundPayer::Clerk);
     refund.settled.is_none() && (has_other_payer || refund.state() == RefundState::InFlight)
 }
 
-/// Whether the gateway may have paid the refund. An obstacle of a later release may mean that too.
+/// Whether the gateway may have paid the refund. An obstacle that this release does not know counts
+/// as a doubt, to avoid a second payout.
 pub(crate) fn is_in_doubt(refund: &Refund) -> bool {
     !refund.obstacle.is_empty() && Obstacle::named(&refund.obstacle).is_none_or(Obstacle::is_doubt)
 }
 
-/// The fields that a list of payments has.
+/// Returns the refund's fields for a row in a list of payments.
 pub(crate) fn summary(refund: Option<&Refund>) -> Record {
     vec![
         ("refund_state", json!(refund.map(state_name))),
@@ -45,18 +47,18 @@ pub(crate) fn summary(refund: Option<&Refund>) -> Record {
     ]
 }
 
-/// The further fields of one payment.
+/// Returns the additional fields that `payment get` and `order get` show for a payment.
 pub(crate) fn details(payment: &Payment) -> Record {
     let refund = payment.refund.as_ref();
-    let attempt = refund.and_then(|it| it.attempt.as_ref());
-    let claim = refund.and_then(|it| it.claim.as_ref());
+    let attempt = refund.and_then(|refund| refund.attempt.as_ref());
+    let claim = refund.and_then(|refund| refund.claim.as_ref());
     let failed = |transfer: &FailedTransfer| match transfer.amount_idr {
         0 => transfer.reference.clone(),
         idr => format!("{} of {}", transfer.reference, rupiah(idr)),
     };
     let deadline = refund
-        .filter(|it| it.settled.is_none() && it.refundable_until_ms > 0)
-        .map(|it| it.refundable_until_ms);
+        .filter(|refund| refund.settled.is_none() && refund.refundable_until_ms > 0)
+        .map(|refund| refund.refundable_until_ms);
     vec![
         ("explanation", json!(refund.map(|refund| non_empty(&refund.explanation)))),
         ("window_closes_at_ms", json!(deadline)),

@@ -1,8 +1,9 @@
-//! `payment reinstate` and `refund bounce`, which record that money came back, and `payment
-//! dispute`, which records that it may be taken.
+//! `payment reinstate` and `refund bounce`, which record that money came back to the seller, and
+//! `payment dispute`, which records that the buyer's bank may take money back.
 //!
-//! The ledger accepts the failure of any reference, and then refuses its success for good. So these
-//! commands send only a reference that the payment has.
+//! The ledger records a failed transfer under any reference, and never again accepts a successful
+//! transfer with that reference. To guard against typing errors, `reinstate` and `bounce` send only
+//! a reference that the payment already has.
 
 use clap::Args;
 use serde_json::json;
@@ -16,7 +17,7 @@ use super::{PaymentArgs, confirm, fetch, reverse};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
-use crate::ledger::{describe_present, describe_receipt};
+use crate::ledger::{describe_present, describe_commit_info};
 use crate::output::{self, Record, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -85,7 +86,8 @@ impl Undo {
                         })
                     },
                 );
-                // A reversal that pays a refund is its settlement too.
+                // A reversal that pays a refund also appears as the refund's settlement. List such
+                // a transfer only once.
                 found.extend(settlements.filter(|it| {
                     payment.reversals.iter().all(|other| other.reference != it.reference)
                 }));
@@ -152,10 +154,11 @@ pub(crate) async fn run(global: &Global, args: UndoArgs, undo: Undo) -> Result<(
     let (gateway, payment_id) = args.payment.name();
     let payment = fetch(global, args.payment.name()).await?;
     let typed = args.reference.as_deref();
-    // A repeat gets its first result.
-    let reference = match typed
-        .filter(|typed| payment.failed_transfers.iter().any(|it| it.reference == *typed))
-    {
+    // If the transfer is already recorded as failed, this command is a repeat. It needs no
+    // confirmation, because the ledger only replays the first result.
+    let already_failed = typed
+        .filter(|typed| payment.failed_transfers.iter().any(|failed| failed.reference == *typed));
+    let reference = match already_failed {
         Some(known) => known,
         None => {
             let chosen = undo.choose(&payment, typed)?;
@@ -192,7 +195,7 @@ pub(crate) async fn run(global: &Global, args: UndoArgs, undo: Undo) -> Result<(
     }
     output::print_record(
         global.output,
-        [describe(failed), describe_receipt(response.receipt), describe_present(response.present)]
+        [describe(failed), describe_commit_info(response.receipt), describe_present(response.present)]
             .concat(),
     );
     Ok(())
@@ -252,7 +255,7 @@ pub(super) async fn dispute(global: &Global, args: DisputeArgs) -> Result<(), Fa
         ("reference", json!(message.reference)),
         ("open", json!(is_open)),
     ];
-    output::print_record(global.output, [record, describe_receipt(receipt)].concat());
+    output::print_record(global.output, [record, describe_commit_info(receipt)].concat());
     Ok(())
 }
 

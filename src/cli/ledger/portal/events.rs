@@ -56,11 +56,11 @@ pub(super) async fn run(global: &Global, args: &EventsArgs) -> Result<(), Failur
             .await?;
         for (nth, event) in (1..).zip(&page.events) {
             let mut line = to_json(event);
-            // Only a page has a cursor. Before its last line, resuming repeats the page.
-            line["cursor"] = json!(
-                Some(if nth == page.events.len() { &page.next_cursor } else { &request.cursor })
-                    .filter(|it| !it.is_empty())
-            );
+            // The node gives one cursor for a whole page. Only the last line gets the next cursor,
+            // so resuming from an earlier line repeats the page and misses nothing.
+            let is_last = nth == page.events.len();
+            let cursor = if is_last { &page.next_cursor } else { &request.cursor };
+            line["cursor"] = json!(Some(cursor).filter(|cursor| !cursor.is_empty()));
             if output::write_line(&escape(&line.to_string())).is_err() {
                 // The reader has closed the pipe (`| head`), which is not an error.
                 return Ok(());

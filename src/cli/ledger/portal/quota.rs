@@ -18,7 +18,7 @@ use super::portal_name;
 use crate::Global;
 use crate::connection::Call;
 use crate::help::examples;
-use crate::ledger::describe_receipt;
+use crate::ledger::describe_commit_info;
 use crate::output::{self, Record, note};
 
 /// Stands for the default quota in a list. No portal can have this name.
@@ -110,9 +110,9 @@ async fn set(global: &Global, args: &SetArgs) -> Result<(), Failure> {
         portal_limit: args.portal_limit.map_or(old.portal_limit, quota_limit),
         account_limit: args.account_limit.map_or(old.account_limit, quota_limit),
     };
-    // Unchanged limits are sent with their version, which makes the call a replay.
-    let new =
-        QuotaTerms { version: old.version.saturating_add(u32::from(new != old)).max(1), ..new };
+    // Unchanged limits keep their current version, so the ledger treats the call as a replay.
+    let version = if new == old { old.version } else { old.version.saturating_add(1) };
+    let new = QuotaTerms { version: version.max(1), ..new };
     let request = SetQuotaRequest {
         portal: own.as_ref().map(|own| own.portal.clone()).unwrap_or_default(),
         terms: Some(new),
@@ -140,7 +140,7 @@ async fn set(global: &Global, args: &SetArgs) -> Result<(), Failure> {
             })
         }
     };
-    output::print_record(global.output, [record, describe_receipt(set.receipt)].concat());
+    output::print_record(global.output, [record, describe_commit_info(set.receipt)].concat());
     Ok(())
 }
 

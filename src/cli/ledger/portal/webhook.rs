@@ -21,7 +21,7 @@ use stampede_proto::admin::{
 use super::{portal_name, unix_ms};
 use crate::connection::Call;
 use crate::help::examples;
-use crate::ledger::{describe_receipt, feature_level};
+use crate::ledger::{describe_commit_info, feature_level};
 use crate::output::{self, Format, Record, note, short_name};
 use crate::security::key::compare_with_keys;
 use crate::{Global, values};
@@ -184,7 +184,7 @@ async fn secret(global: &Global, portal: PortalName) -> Result<(), Failure> {
         .await?
         .secret;
     match global.output {
-        // Alone, so that it can be redirected into a file.
+        // Print only the secret, so that the output can be redirected into a file.
         Format::Table => output::print_line(&secret),
         format => output::print_record(
             format,
@@ -274,7 +274,8 @@ async fn set(global: &Global, args: SetArgs) -> Result<(), Failure> {
     submit(global, &known, Change::Set(target)).await
 }
 
-/// An older node would ignore the types, and send every event.
+/// Refuses `--types` below feature level 3, because an older node would ignore the types and send
+/// every event.
 async fn check_types_are_supported(global: &Global) -> Result<(), Failure> {
     feature_level(global).await?.require(FeatureLevel::THREE).map_err(|too_low| {
         Failure::new(
@@ -308,7 +309,7 @@ async fn submit(global: &Global, known: &WebhookEndpoint, change: Change) -> Res
         ..failure
     })?;
     let endpoint = endpoint.into_iter().next().unwrap_or_default();
-    output::print_record(global.output, [describe(&endpoint), describe_receipt(receipt)].concat());
+    output::print_record(global.output, [describe(&endpoint), describe_commit_info(receipt)].concat());
     if sets_target && let Some(target) = &endpoint.target {
         compare_with_keys(global, portal, target.account_prefix()).await;
     }

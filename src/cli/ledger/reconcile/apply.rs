@@ -92,11 +92,11 @@ pub(super) async fn consent(
     reconciliation: &Reconciliation,
     count: u64,
 ) -> Result<u64, Failure> {
-    let send = async |it: RecordPaymentRequest| {
-        approve::send(global, (&it.gateway, &it.payment_id), approve::payment(&it)).await
+    let send = async |request: RecordPaymentRequest| {
+        approve::send(global, (&request.gateway, &request.payment_id), approve::payment(&request)).await
     };
     let mut approved = 0;
-    send_each(reconciliation, Progress::of_entries("approving", count), send, |_| approved += 1)
+    send_each(reconciliation, Progress::for_entries("approving", count), send, |_| approved += 1)
         .await?;
     note!(
         "approved {}: another clerk now runs the same command without --approve",
@@ -115,9 +115,11 @@ pub(super) async fn run(
     let mut issued = 0;
     let mut due = 0;
     let send = async |request| record(global, request, fee_max_idr).await;
-    let tally =
-        |outcome| *if outcome == PaymentOutcome::Applied { &mut issued } else { &mut due } += 1;
-    send_each(reconciliation, Progress::of_entries("recording", count), send, tally).await?;
+    let tally = |outcome: PaymentOutcome| match outcome {
+        PaymentOutcome::Applied => issued += 1,
+        _ => due += 1,
+    };
+    send_each(reconciliation, Progress::for_entries("recording", count), send, tally).await?;
     note!(
         "recorded {}: {issued} issued stamps, and {due} left a refund due",
         counted(issued + due, "payment")

@@ -168,7 +168,7 @@ fn read_statement(args: &ReconcileArgs) -> Result<Intake, Failure> {
     let times = (args.period.zone, args.date_order);
     let statement = Statement::open(&args.file, args.gateway, times, &args.layout.columns, notify)
         .map_err(refused)?;
-    let progress = Progress::of_bytes(
+    let progress = Progress::for_bytes(
         "reading the statement",
         args.file.metadata().map_or(0, |stat| stat.len()),
     );
@@ -210,7 +210,8 @@ async fn compare(
         };
         pages::print(format, &COLUMNS, None, page).await?;
     }
-    // The totals also cover what is left if the reader has closed the pipe.
+    // Consume the comparisons that were not printed, so that the totals cover them too. Some remain
+    // if the list was not requested, or if the reader closed the pipe.
     differences.try_for_each(|comparison| comparison.map(drop)).map_err(no_room)?;
     drop(differences);
     Ok(totals)

@@ -3,8 +3,8 @@
 //! A refund that is released although it was paid out is paid a second time. So the recovery stays
 //! open unless every transfer in the files is either in the ledger or known to have failed.
 //!
-//! With `--keep-open` it only records. That is a flag, and does not follow from a hold on traffic,
-//! because an operator may end the hold while a clerk types the command.
+//! With `--keep-open`, the command only records the payouts. It does not infer this mode from a
+//! hold on traffic, because an operator may end the hold while a clerk types the command.
 
 use std::path::{Path, PathBuf};
 
@@ -70,15 +70,15 @@ const PLACE_THE_ORDERS: &str = "have the portals place the orders that `stampede
 const FOLLOW_THE_ROWS: &str = "follow each row's message, and run the command again; \
                                docs/operate/after-a-restore.md has the details";
 
-/// The file of a row.
+/// The file that a row came from, and whether that file lists refunds made at a gateway.
 #[derive(Clone, Copy)]
 struct RowSource<'a> {
     file: &'a Path,
     is_at_gateway: bool,
 }
 
-const fn outcome(verdict: &RowOutcome) -> &'static str {
-    match verdict {
+const fn outcome_name(outcome: &RowOutcome) -> &'static str {
+    match outcome {
         RowOutcome::Recorded { effect: PayoutEffect::VoidedAndSettled, .. } => "voided_and_settled",
         RowOutcome::Recorded { effect: PayoutEffect::Reversed, .. } => "reversed",
         RowOutcome::Recorded { .. } => "settled",
@@ -95,8 +95,8 @@ const fn outcome(verdict: &RowOutcome) -> &'static str {
 }
 
 /// Says what to do, if the row keeps the recovery open.
-fn obstacle(verdict: &RowOutcome) -> Option<&str> {
-    match verdict {
+fn obstacle(outcome: &RowOutcome) -> Option<&str> {
+    match outcome {
         RowOutcome::Pending => {
             Some("wait until the transfer has succeeded or failed, and export the file again")
         }
@@ -112,9 +112,10 @@ fn obstacle(verdict: &RowOutcome) -> Option<&str> {
 }
 
 pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failure> {
-    let (payouts, origins) = read(args)?;
+    let (payouts, sources) = read(args)?;
     let recovery = super::fetch(global).await?;
-    // Before any payout: one for a payment that lacks its order would be taken for that refund.
+    // Check this before recording any payout. A payment whose order is still missing has a refund
+    // due, and the ledger would mistake a payout of that payment for this refund.
     check_ready(&recovery, args)?;
     let mode = match (args.dry_run, args.approval.approve) {
         (true, _) => Mode::DryRun,
@@ -125,21 +126,21 @@ pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failur
     if args.keep_open && recovery.state.is_some_and(|state| state.traffic_held) {
         recorder = recorder.during_hold();
     }
-    let (verdicts, stopped) = recorder.run(&payouts, |index| origins[index].is_at_gateway).await;
-    let left = verdicts.values().filter_map(obstacle).count();
-    let outcome = match stopped {
+    let (outcomes, stopped) = recorder.run(&payouts, |index| sources[index].is_at_gateway).await;
+    let left = outcomes.values().filter_map(obstacle).count();
+    let completion = match stopped {
         Some((_, failure)) => Err(Failure {
             next: format!("the command is safe to repeat; {}", failure.next),
             ..failure
         }),
-        None if args.keep_open => check_none_refused(verdicts.values()),
+        None if args.keep_open => check_none_refused(outcomes.values()),
         None => finish(global, args, left, mode).await,
     };
-    let rows: Vec<Record> = verdicts
+    let rows: Vec<Record> = outcomes
         .iter()
-        .map(|(index, verdict)| describe(origins[*index], &payouts[*index], verdict))
+        .map(|(index, outcome)| describe(sources[*index], &payouts[*index], outcome))
         .collect();
-    let is_finished = outcome.is_ok() && mode == Mode::Record && !args.keep_open;
+    let is_finished = completion.is_ok() && mode == Mode::Record && !args.keep_open;
     if matches!(global.output, Format::Json | Format::Yaml) {
         let record = vec![
             ("finished", json!(is_finished)),
@@ -150,7 +151,7 @@ pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failur
     } else if !args.no_payouts {
         output::print_records(global.output, &COLUMNS, rows);
     }
-    outcome?;
+    completion?;
     if left > 0 {
         note!(
             "warning: {} cannot be recorded yet, and no stamp is voided for such a row",
@@ -190,7 +191,7 @@ fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<RowSource<'_>>), Failure>
         .map(|file| (file, false))
         .chain(args.gateway_payouts.iter().map(|file| (file, true)));
     let mut all = Vec::new();
-    let mut origins = Vec::new();
+    let mut sources = Vec::new();
     for (file, is_at_gateway) in files {
         let next = "nothing was changed; correct the file, or pass --no-payouts if there were none";
         let unusable = |why| Failure::new(Code::Usage, format!("{}: {why}", file.display()), next);
@@ -198,11 +199,11 @@ fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<RowSource<'_>>), Failure>
             payouts::read(file, &args.layout.columns, true, |remark| note!("note: {remark}"))
                 .map_err(unusable)?,
         );
-        origins.resize(all.len(), RowSource { file, is_at_gateway });
+        sources.resize(all.len(), RowSource { file, is_at_gateway });
     }
     payouts::relate(&mut all).map_err(|rows| {
         let [first, second] =
-            rows.map(|at| format!("{} of {}", all[at].location, origins[at].file.display()));
+            rows.map(|at| format!("{} of {}", all[at].location, sources[at].file.display()));
         let message = format!("{first} and {second} {}", payouts::UNCLEAR);
         Failure::new(
             Code::Usage,
@@ -210,11 +211,12 @@ fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<RowSource<'_>>), Failure>
             "nothing was changed; give the oldest file first, and each transfer its own reference",
         )
     })?;
-    Ok((all, origins))
+    Ok((all, sources))
 }
 
-/// `FinishRecovery` refuses the same, but only after the payouts are recorded, and not on a node of
-/// 0.3.0.
+/// Refuses if the recovery is not ready for this command. `FinishRecovery` makes the same checks,
+/// but it is called only after the payouts are recorded, and a node of release 0.3.0 omits some of
+/// them.
 fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), Failure> {
     let refuse = |message: &str, next| Err(Failure::new(Code::RefusedForSafety, message, next));
     match recovery.state {
@@ -245,9 +247,10 @@ fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), 
     }
 }
 
-/// A refused row needs a clerk now. Any other row that is left waits for a later step.
-fn check_none_refused<'a>(verdicts: impl Iterator<Item = &'a RowOutcome>) -> Result<(), Failure> {
-    let refused = verdicts.filter(|verdict| matches!(verdict, RowOutcome::Refused(_))).count();
+/// With `--keep-open`, fails only if the ledger refused a row, because a clerk must act on that
+/// now. Other unrecorded rows can wait for a later step of the recovery.
+fn check_none_refused<'a>(outcomes: impl Iterator<Item = &'a RowOutcome>) -> Result<(), Failure> {
+    let refused = outcomes.filter(|outcome| matches!(outcome, RowOutcome::Refused(_))).count();
     if refused == 0 {
         return Ok(());
     }
@@ -255,7 +258,7 @@ fn check_none_refused<'a>(verdicts: impl Iterator<Item = &'a RowOutcome>) -> Res
     Err(Failure::new(Code::VerificationFailed, message, FOLLOW_THE_ROWS))
 }
 
-/// Finishes the recovery unless some transfers are `left`.
+/// Finishes the recovery. Fails if `left`, the number of unaccounted transfers, is not 0.
 async fn finish(
     global: &Global,
     args: &FinishArgs,
@@ -272,7 +275,7 @@ async fn finish(
     if mode != Mode::Record {
         return Ok(());
     }
-    // A gateway may have delivered another payment meanwhile.
+    // Check again, because a gateway may meanwhile have reported a payment whose order is missing.
     check_ready(&super::fetch(global).await?, args)?;
     let call =
         Call::write("finishing the recovery", "stampede recover status", "repeat the command");
@@ -287,23 +290,18 @@ async fn finish(
     }
 }
 
-fn describe(origin: RowSource<'_>, payout: &Payout, verdict: &RowOutcome) -> Record {
+fn describe(source: RowSource<'_>, payout: &Payout, outcome: &RowOutcome) -> Record {
+    let loss_idr = match outcome {
+        RowOutcome::Recorded { loss_idr, .. } => Some(loss_idr),
+        _ => None,
+    };
+    let message = obstacle(outcome).map(str::to_owned).or_else(|| outcome.message(payout));
     let result = vec![
-        ("outcome", json!(outcome(verdict))),
-        (
-            "loss_idr",
-            json!(if let RowOutcome::Recorded { loss_idr, .. } = verdict {
-                Some(loss_idr)
-            } else {
-                None
-            }),
-        ),
-        (
-            "message",
-            json!(obstacle(verdict).map(str::to_owned).or_else(|| verdict.message(payout))),
-        ),
+        ("outcome", json!(outcome_name(outcome))),
+        ("loss_idr", json!(loss_idr)),
+        ("message", json!(message)),
         ("sheet", json!(payout.location.sheet)),
     ];
-    [vec![("file", json!(origin.file.display().to_string()))], transfers::describe(payout), result]
+    [vec![("file", json!(source.file.display().to_string()))], transfers::describe(payout), result]
         .concat()
 }

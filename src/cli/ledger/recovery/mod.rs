@@ -14,7 +14,7 @@ use stampede_proto::admin::{
     GetRecoveryRequest, GetRecoveryResponse, GetStatusRequest, RecoveryState, ResumeTrafficRequest,
 };
 
-use super::describe_receipt;
+use super::describe_commit_info;
 use crate::Global;
 use crate::connection::Call;
 use crate::help::examples;
@@ -67,7 +67,7 @@ async fn resume(global: &Global) -> Result<(), Failure> {
         Call::write("resuming traffic", "stampede recover status", "stampede recover resume");
     let resumed =
         global.admins().send(&call, Client::resume_traffic, &ResumeTrafficRequest {}).await?;
-    output::print_record(global.output, describe_receipt(resumed.receipt));
+    output::print_record(global.output, describe_commit_info(resumed.receipt));
     note!("traffic is not held; `stampede recover status` shows what is left to do");
     Ok(())
 }
@@ -79,7 +79,8 @@ async fn fetch(global: &Global) -> Result<GetRecoveryResponse, Failure> {
         .await
 }
 
-/// Returns the state for a command that works without it: `None` also if it cannot be read.
+/// Returns the recovery state, or `None` if the cluster was never restored or the call fails.
+/// Callers need the state only for a warning.
 pub(super) async fn state(global: &Global) -> Option<RecoveryState> {
     let call = Call::read("reading the status");
     global
@@ -90,11 +91,11 @@ pub(super) async fn state(global: &Global) -> Option<RecoveryState> {
         .recovery
 }
 
-/// Says why refunds are held, after "they are held".
+/// The reason for holding refunds, worded to follow "They are held," in a message.
 pub(super) const WHY_HELD: &str =
     "because the history that a restore lost may have paid them out: see `stampede recover status`";
 
-/// Warns below an output that shows refunds as due.
+/// Warns the clerk not to pay while refunds are held. Call this after printing refunds as due.
 pub(super) async fn warn_if_refunds_are_held(global: &Global) {
     if state(global).await.is_some_and(|state| state.open || state.rehearsal) {
         note!("warning: pay out no refunds. They are held, {WHY_HELD}");

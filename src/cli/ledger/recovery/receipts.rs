@@ -74,7 +74,7 @@ async fn redeem_all(
     saved: &[SavedReceipt],
     results: &mut Vec<Redeemed>,
 ) -> Result<(), Failure> {
-    let progress = Progress::of_entries("redeeming", saved.len() as u64);
+    let progress = Progress::for_entries("redeeming", saved.len() as u64);
     let mut first_pass =
         stream::iter(saved).map(|saved| redeem(global, saved)).buffered(ROWS_IN_FLIGHT);
     while let Some(result) = first_pass.next().await {
@@ -82,7 +82,8 @@ async fn redeem_all(
         progress.advance(1);
     }
     progress.finish();
-    // A payment's receipt lacks the account, but another line may have put its order back since.
+    // Retry the receipts whose order was unknown. A payment's receipt does not name the account, so
+    // it cannot restore the order by itself, but another line may have restored the order since.
     let early = results
         .iter_mut()
         .zip(saved)
@@ -95,7 +96,8 @@ async fn redeem_all(
     Ok(())
 }
 
-/// The inner error concerns only this receipt.
+/// Redeems one receipt. The inner error is a refusal of this receipt alone, while the outer error
+/// stops the command.
 async fn redeem(global: &Global, saved: &SavedReceipt) -> Result<Redeemed, Failure> {
     let message = RedeemReceiptRequest {
         recovery_receipt: saved.receipt.clone(),

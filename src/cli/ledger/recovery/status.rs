@@ -116,7 +116,7 @@ fn describe(recovery: &GetRecoveryResponse) -> Record {
 }
 
 /// Returns the sums that value every skipped serial as a sold stamp. A restore skips a whole lease,
-/// so a person would take them for a vast loss, and only scripts get them.
+/// so a person would mistake these sums for a vast loss. Table format therefore omits them.
 fn gaps_at_face_value(recovery: &GetRecoveryResponse) -> Record {
     vec![
         ("gap_idr", json!(recovery.gap_idr)),
@@ -141,7 +141,8 @@ fn explain_loss(recovery: &GetRecoveryResponse) -> String {
 fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series]) -> Vec<Step> {
     use Progress::{Check, Done, Todo};
     let todo_if = |is_left: bool, otherwise| if is_left { Todo } else { otherwise };
-    // Finishing is the operator's word that the steps before it are complete.
+    // The ledger cannot check the manual steps. They count as done once the operator has finished
+    // the recovery.
     let manual = if state.open { Check } else { Done };
     let since = output::date(state.recovery_point_ms.unsigned_abs()).filter(|_| state.open);
     let since = format!("since {}", since.as_deref().unwrap_or("the recovery point"));
@@ -212,30 +213,31 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
     ]
 }
 
-/// Asks for a series of each face value that has no stock to sell, or to replace unconfirmed
-/// stamps.
+/// Returns the step that opens new series. A face value needs one if it has no stock left for new
+/// orders, or for the replacement codes of unconfirmed stamps.
 fn series_step(all: &[Series], unconfirmed: u64, needs_floor: bool) -> Step {
     let lacks_replacements =
-        all.iter().map(|series| Stock::of(series).free).sum::<u64>() < unconfirmed;
+        all.iter().map(|series| Stock::from_series(series).free).sum::<u64>() < unconfirmed;
     let mut progress = Progress::Done;
     let mut commands = Vec::new();
     for face_value in all.iter().map(|series| series.face_value_idr).collect::<BTreeSet<_>>() {
-        let alike = || all.iter().filter(|series| series.face_value_idr == face_value);
-        let is_sold_out = alike().all(|series| Stock::of(series).free == 0);
-        if lacks_replacements || is_sold_out && alike().any(|series| Stock::of(series).is_sealed) {
+        let same_value = || all.iter().filter(|series| series.face_value_idr == face_value);
+        let is_sold_out = same_value().all(|series| Stock::from_series(series).free == 0);
+        if lacks_replacements || is_sold_out && same_value().any(|series| Stock::from_series(series).is_retired) {
             progress = Progress::Todo;
         } else if !is_sold_out || unconfirmed == 0 {
             continue;
         } else if progress == Progress::Done {
-            // The ledger does not count unconfirmed stamps by face value.
+            // This face value is sold out, but the ledger does not count unconfirmed stamps by face
+            // value. So the operator must check whether replacements are needed.
             progress = Progress::Check;
         }
-        let Some(model) = alike().max_by_key(|series| series.capacity) else { continue };
+        let Some(largest) = same_value().max_by_key(|series| series.capacity) else { continue };
         commands.push(format!(
             "stampede series open NEW_CODE --capacity {} --face-value {face_value} \
              --payment-window {}{}",
-            model.capacity.max(unconfirmed),
-            output::duration(model.payment_window_ms.unsigned_abs()).replace(' ', ""),
+            largest.capacity.max(unconfirmed),
+            output::duration(largest.payment_window_ms.unsigned_abs()).replace(' ', ""),
             if needs_floor { " --floor 0" } else { "" }
         ));
     }

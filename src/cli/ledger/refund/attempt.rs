@@ -13,7 +13,7 @@ use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
 use crate::ledger::payment::{self, PaymentArgs, confirm, status};
-use crate::ledger::{describe_present, describe_receipt};
+use crate::ledger::{describe_present, describe_commit_info};
 use crate::output::{self, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -43,8 +43,9 @@ pub(super) async fn retry(global: &Global, args: &PaymentArgs) -> Result<(), Fai
         .send(&call, Client::retry_refund, &RetryRefundRequest { gateway, payment_id })
         .await?;
     let refund = payment::fetch(global, args.name()).await?.refund;
-    if let Some(refund) =
-        refund.as_ref().filter(|it| it.settled.is_none() && it.payer() != RefundPayer::Automatic)
+    if let Some(refund) = &refund
+        && refund.settled.is_none()
+        && refund.payer() != RefundPayer::Automatic
     {
         note!(
             "the leader does not pay it now: {}",
@@ -57,7 +58,7 @@ pub(super) async fn retry(global: &Global, args: &PaymentArgs) -> Result<(), Fai
     let record = [
         vec![("payment", json!(name))],
         status::summary(refund.as_ref()),
-        describe_receipt(retried.receipt),
+        describe_commit_info(retried.receipt),
     ];
     output::print_record(global.output, record.concat());
     Ok(())
@@ -65,8 +66,8 @@ pub(super) async fn retry(global: &Global, args: &PaymentArgs) -> Result<(), Fai
 
 async fn open_attempt(global: &Global, args: &AbandonArgs) -> Result<RefundAttempt, Failure> {
     let refund = payment::fetch(global, args.payment.name()).await?.refund.unwrap_or_default();
-    let is_meant = |it: &RefundAttempt| {
-        it.state == AttemptState::Open.name() && args.attempt.is_none_or(|asked| asked == it.number)
+    let is_meant = |attempt: &RefundAttempt| {
+        attempt.state == AttemptState::Open.name() && args.attempt.is_none_or(|asked| asked == attempt.number)
     };
     let Some(attempt) = refund.attempt.filter(is_meant) else {
         let message = "the refund has no such open attempt: nothing was changed";
@@ -117,7 +118,7 @@ pub(super) async fn abandon(global: &Global, args: AbandonArgs) -> Result<(), Fa
     let record = vec![("payment", json!(name)), ("attempt", json!(number))];
     output::print_record(
         global.output,
-        [record, describe_receipt(abandoned.receipt), describe_present(abandoned.present)].concat(),
+        [record, describe_commit_info(abandoned.receipt), describe_present(abandoned.present)].concat(),
     );
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! `refund claim|unclaim`: reserves refunds for one clerk's batch of transfers, and releases them.
 //!
-//! The output of `claim` is an instruction to pay. So it has only refunds that the ledger shows as
-//! this batch's, and nothing is printed unless every claim has a known outcome.
+//! The output of `claim` is an instruction to pay. So it lists only refunds that the ledger shows
+//! as claimed by this batch, and nothing is printed unless every claim has a known outcome.
 
 use clap::Args;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
@@ -48,7 +48,8 @@ pub(crate) struct UnclaimArgs {
 
 const COLUMNS: [&str; 7] =
     ["payment", "order_id", "amount_idr", "due_at_ms", "reason", "method", "batch"];
-/// The refusals of a refund that another payer or a dispute has taken since it was listed.
+/// Refusals which mean that a refund was settled, corrected, claimed, disputed or sent to a gateway
+/// after it was listed. Such a refund is left out of the batch.
 const TAKEN: [&str; 5] =
     ["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED", "PAYMENT_DISPUTED"];
 
@@ -97,10 +98,9 @@ async fn send_claim(
         let message = "claiming the refund: it has changed meanwhile (REFUND_CLAIMED)";
         Failure::new(Code::RefusedForSafety, message, "do not pay it: see `stampede payment get`")
     };
-    Ok((
-        claimed.refund.filter(is_ours).ok_or_else(lost)?,
-        claimed.receipt.is_some_and(|receipt| receipt.replayed),
-    ))
+    let refund = claimed.refund.filter(is_ours).ok_or_else(lost)?;
+    let is_repeat = claimed.receipt.is_some_and(|receipt| receipt.replayed);
+    Ok((refund, is_repeat))
 }
 
 async fn claim_many(
@@ -110,12 +110,12 @@ async fn claim_many(
 ) -> Result<Vec<(Refund, bool)>, Failure> {
     let filter = args.resolve(global).await?;
     let mut wanted = Vec::new();
-    let of_clerks = ListRefundsRequest {
+    let paid_by_clerks = ListRefundsRequest {
         payers: vec![RefundPayer::Clerk.into()],
         ..ListRefundsRequest::default()
     };
     let take = |refund: Refund| {
-        // The leader tried to check these at the gateway, and could not.
+        // These obstacles mean that the leader could not check the refund at its gateway.
         let is_unchecked = ["not_traceable", "look_up_failing"].contains(&refund.obstacle.as_str());
         if filter.matches(&refund) && (is_unchecked || payment::status::is_in_doubt(&refund)) {
             let name = refund.payment.unwrap_or_default();
@@ -131,8 +131,9 @@ async fn claim_many(
             wanted.push((refund.claim.is_none(), request(&refund, batch)));
         }
     };
-    each_refund(global, of_clerks, take).await?;
-    // The batch's own come first, so that a repeat with a limit claims no others.
+    each_refund(global, paid_by_clerks, take).await?;
+    // Refunds that this batch has already claimed come first. Repeating the command with the same
+    // limit then claims no additional refunds.
     wanted.sort_by_key(|(is_new, _)| *is_new);
     wanted.truncate(args.limit.map_or(usize::MAX, |limit| limit as usize));
     if wanted.is_empty() {
@@ -175,7 +176,8 @@ pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failur
         total(&refunds)
     );
     let repeats = repeats.into_iter().filter(|is_repeat| *is_repeat).count();
-    // In a new batch, only this command's own retries can be repeats.
+    // Warn only if `--batch` was given. No earlier run can have used a generated name, so in that
+    // case a replay comes from this command's own retry.
     if repeats > 0 && args.batch.is_some() {
         note!(
             "warning: an earlier run may have claimed {}: check at the bank that none was paid",

@@ -42,7 +42,8 @@ fn interrupted(row: Location, failure: Failure) -> Failure {
     Failure::new(failure.code, format!("{row}: {}", failure.message), next)
 }
 
-/// Goes on after a row that the ledger refuses, and stops when the cluster does not answer.
+/// Records the payouts in `file`. Continues after a row that the ledger refuses, but stops if the
+/// cluster does not respond.
 pub(super) async fn run(
     global: &Global,
     file: &Path,
@@ -61,28 +62,28 @@ pub(super) async fn run(
             .map_err(unusable)?;
     let mode = if approval.approve { Mode::Approve } else { Mode::Record };
     let recorder = Recorder::new(RemoteLedger::new(global), mode, false);
-    let (verdicts, stopped) = recorder.run(&payouts, |_| args.at_gateway).await;
-    let rows = || verdicts.iter().map(|(index, verdict)| (&payouts[*index], verdict));
+    let (outcomes, stopped) = recorder.run(&payouts, |_| args.at_gateway).await;
+    let rows = || outcomes.iter().map(|(index, outcome)| (&payouts[*index], outcome));
     output::print_records(global.output, &COLUMNS, rows().map(describe).collect());
 
-    let with = |wanted| {
-        rows().filter(move |(_, verdict)| outcome(verdict) == wanted).map(|(payout, _)| payout)
+    let payouts_with = |wanted| {
+        rows().filter(move |(_, outcome)| outcome_name(outcome) == wanted).map(|(payout, _)| payout)
     };
     let sum = |wanted| {
-        rupiah(with(wanted).filter_map(|payout| payout.amount_idr).fold(0, i64::saturating_add))
+        rupiah(payouts_with(wanted).filter_map(|payout| payout.amount_idr).fold(0, i64::saturating_add))
     };
     let all = counted(payouts.len(), "row");
     if approval.approve {
-        let count = with("approved").count();
+        let count = payouts_with("approved").count();
         let sum = sum("approved");
         note!(
             "{count} of {all} approved, total {sum}: another clerk now runs the same command \
              without --approve"
         );
     } else {
-        note!("{} of {all} settled now, total {}", with("settled").count(), sum("settled"));
+        note!("{} of {all} settled now, total {}", payouts_with("settled").count(), sum("settled"));
     }
-    if let bounced @ 1.. = with("bounced").count() {
+    if let bounced @ 1.. = payouts_with("bounced").count() {
         note!(
             "warning: {} came back: `stampede refund list` shows what is due again",
             counted(bounced, "transfer")
@@ -93,7 +94,7 @@ pub(super) async fn run(
     }
     let next = "follow each row's message, and pay none of those refunds again until then: its \
                 money may have left";
-    match with("refused").count() {
+    match payouts_with("refused").count() {
         0 => Ok(()),
         refused => Err(Failure::new(
             Code::VerificationFailed,
@@ -103,8 +104,8 @@ pub(super) async fn run(
     }
 }
 
-const fn outcome(verdict: &RowOutcome) -> &'static str {
-    match verdict {
+const fn outcome_name(outcome: &RowOutcome) -> &'static str {
+    match outcome {
         RowOutcome::Recorded { .. } => "settled",
         RowOutcome::AlreadyRecorded => "already_settled",
         RowOutcome::Bounced(_) => "bounced",
@@ -118,13 +119,13 @@ const fn outcome(verdict: &RowOutcome) -> &'static str {
     }
 }
 
-fn describe((payout, verdict): (&Payout, &RowOutcome)) -> Record {
-    let pending = matches!(verdict, RowOutcome::Pending)
+fn describe((payout, outcome): (&Payout, &RowOutcome)) -> Record {
+    let pending = matches!(outcome, RowOutcome::Pending)
         .then(|| "it has no result yet, so its refund is still due".to_owned());
-    let message = pending.or_else(|| verdict.message(payout));
+    let message = pending.or_else(|| outcome.message(payout));
     let sheet = payout.location.sheet;
     let result = vec![
-        ("outcome", json!(outcome(verdict))),
+        ("outcome", json!(outcome_name(outcome))),
         ("message", json!(message)),
         ("sheet", json!(sheet)),
     ];

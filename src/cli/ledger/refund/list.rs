@@ -77,7 +77,7 @@ const STATES: [(StateArg, RefundState); 4] = [
     (StateArg::Bounced, RefundState::Bounced),
 ];
 
-/// The last two are only in a list that has every payer.
+/// The last two columns, `payer` and `batch`, are shown only with `--all` or `--state`.
 const COLUMNS: [&str; 10] = [
     "payment",
     "order_id",
@@ -91,22 +91,22 @@ const COLUMNS: [&str; 10] = [
     "batch",
 ];
 
-/// The conditions that the nodes do not check.
+/// The filters that the command applies itself, because the nodes do not support them.
 pub(super) struct Filter {
     gateway: Option<String>,
-    of_account: Option<HashSet<PaymentName>>,
+    account_payments: Option<HashSet<PaymentName>>,
     period: [i64; 2],
 }
 
 impl FilterArgs {
     pub(super) async fn resolve(&self, global: &Global) -> Result<Filter, Failure> {
         let period = self.period.bounds()?;
-        let of_account =
+        let account_payments =
             OptionFuture::from(self.account.clone().map(|account| due_to_account(global, account)))
                 .await;
         Ok(Filter {
             gateway: self.gateway.clone().filter(|name| !name.is_empty()),
-            of_account: of_account.transpose()?,
+            account_payments: account_payments.transpose()?,
             period,
         })
     }
@@ -117,13 +117,13 @@ impl Filter {
         let name = refund.payment.clone().unwrap_or_default();
         let [from, until] = self.period;
         self.gateway.as_ref().is_none_or(|gateway| *gateway == name.gateway)
-            && self.of_account.as_ref().is_none_or(|names| names.contains(&name))
+            && self.account_payments.as_ref().is_none_or(|names| names.contains(&name))
             && refund.due_at_ms >= from
             && (until == 0 || refund.due_at_ms < until)
     }
 
     fn matches_all(&self) -> bool {
-        self.gateway.is_none() && self.of_account.is_none() && self.period == [0, 0]
+        self.gateway.is_none() && self.account_payments.is_none() && self.period == [0, 0]
     }
 }
 
@@ -139,7 +139,7 @@ async fn due_to_account(
     Ok(names)
 }
 
-/// Passes on every unpaid refund that matches, oldest first.
+/// Calls `take` for every unpaid refund that matches, oldest first.
 pub(crate) async fn each_refund(
     global: &Global,
     filter: ListRefundsRequest,
@@ -200,7 +200,8 @@ impl ListArgs {
 pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> {
     let filter = args.filter.resolve(global).await?;
     let limit = args.filter.limit;
-    let columns = &COLUMNS[..COLUMNS.len() - if args.has_every_payer() { 0 } else { 2 }];
+    let hidden_columns = if args.has_every_payer() { 0 } else { 2 };
+    let columns = &COLUMNS[..COLUMNS.len() - hidden_columns];
     let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
     let mut sum = 0_i64;
     let mut withheld = 0;
@@ -254,7 +255,7 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
     Ok(())
 }
 
-/// Builds the record with these of the [`COLUMNS`].
+/// Builds a refund's record with only the given `columns`, which are a subset of [`COLUMNS`].
 pub(super) fn describe(format: Format, refund: &Refund, columns: &[&str]) -> Record {
     let payment = refund.payment.clone().unwrap_or_default();
     let values = [

@@ -15,7 +15,7 @@ use stampede_reconciliation::payouts::settlement_entry;
 
 pub(super) use self::list::each_refund;
 use super::approve::{self, ApproveArgs};
-use super::describe_receipt;
+use super::describe_commit_info;
 use super::payment::PaymentArgs;
 use super::payment::undo::{self, Undo, UndoArgs};
 use crate::Global;
@@ -153,7 +153,7 @@ async fn settle(global: &Global, args: SettleArgs) -> Result<(), Failure> {
     let mut record = describe_payout(&message);
     let settled = send(global, &message).await?;
     record.extend(
-        [describe_receipt(settled.receipt), super::describe_present(settled.present)].concat(),
+        [describe_commit_info(settled.receipt), super::describe_present(settled.present)].concat(),
     );
     output::print_record(global.output, record);
     Ok(())

@@ -12,7 +12,7 @@ use stampede_input::typed;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{GetPolicyRequest, GetPolicyResponse, Policy, SetPolicyRequest};
 
-use super::describe_receipt;
+use super::describe_commit_info;
 use crate::connection::Call;
 use crate::help::examples;
 use crate::output::{self, Format, note};
@@ -89,7 +89,8 @@ async fn get(global: &Global) -> Result<Policy, Failure> {
     Ok(fetch(global).await?.policy.unwrap_or_default())
 }
 
-/// A portal may not read this policy, and a node of an earlier release has none.
+/// Returns the refund policy as output fields, or no fields if the policy is unavailable: a portal
+/// is not allowed to read it, and a node of an earlier release has none.
 async fn get_refund_policy(global: &Global) -> Result<output::Record, Failure> {
     match refunds::fetch(global).await {
         Ok(found) => {
@@ -126,7 +127,7 @@ async fn set(global: &Global, args: SetArgs) -> Result<output::Record, Failure> 
         ("void_refund_percent", json!(message.void_refund_percent)),
         ("void_window", json!(describe_window(global, message.void_window_ms))),
     ];
-    record.extend(describe_receipt(set.receipt));
+    record.extend(describe_commit_info(set.receipt));
     Ok(record)
 }
 

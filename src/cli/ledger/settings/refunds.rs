@@ -1,5 +1,5 @@
-//! The refund policy in `settings get|set`. A change that lets more money leave by itself first
-//! shows how much.
+//! The refund policy in `settings get|set`. Before a change that pays more refunds automatically,
+//! the command shows their sum and asks for confirmation.
 
 use std::collections::HashSet;
 
@@ -17,7 +17,7 @@ use stampede_proto::v1::RefundPayer;
 
 use crate::Global;
 use crate::connection::Call;
-use crate::ledger::describe_receipt;
+use crate::ledger::describe_commit_info;
 use crate::ledger::refund::each_refund;
 use crate::output::{self, Record, counted, note, rupiah};
 
@@ -76,7 +76,7 @@ fn parse_threshold(text: &str) -> Result<Threshold, &'static str> {
 }
 
 impl RefundArgs {
-    /// Returns `old` with these changes, and with the next version if that differs from `old`.
+    /// Returns `old` with these flags applied. The version rises only if a value changes.
     fn applied_to(&self, old: RefundPolicy) -> RefundPolicy {
         let gateways = self
             .automatic_refunds
@@ -90,7 +90,7 @@ impl RefundArgs {
             daily_cap_idr: self.daily_refund_cap_idr.unwrap_or(old.daily_cap_idr),
             second_clerk_above_idr: self
                 .second_clerk_above_idr
-                .map_or(old.second_clerk_above_idr, |it| it.0),
+                .map_or(old.second_clerk_above_idr, |Threshold(idr)| idr),
         };
         RefundPolicy { version: old.version.saturating_add(u32::from(new != old)), ..new }
     }
@@ -98,12 +98,13 @@ impl RefundArgs {
 
 fn pays_more(old: &RefundPolicy, new: &RefundPolicy) -> bool {
     let is_paying = (new.midtrans || new.xendit) && !new.dry_run;
-    let switches = |it: &RefundPolicy| [it.midtrans, it.xendit, it.payout_links, !it.dry_run];
+    let switches = |policy: &RefundPolicy| [policy.midtrans, policy.xendit, policy.payout_links, !policy.dry_run];
     let turns_on = switches(old).into_iter().zip(switches(new)).any(|(was, is)| is && !was);
     is_paying && (turns_on || new.daily_cap_idr > old.daily_cap_idr)
 }
 
-/// Returns the number and the sum of the refunds that only `new` pays without a clerk.
+/// Returns the number and the sum of the refunds that `new` would pay without a clerk, but the
+/// current policy does not.
 async fn newly_automatic(global: &Global, new: RefundPolicy) -> Result<(usize, i64), Failure> {
     let payers = vec![RefundPayer::Automatic.into(), RefundPayer::Portal.into()];
     let filter = ListRefundsRequest { payers, ..ListRefundsRequest::default() };
@@ -171,7 +172,7 @@ pub(super) async fn set(
         .admins()
         .send(&call, Client::set_refund_policy, &SetRefundPolicyRequest { policy: Some(new) })
         .await?;
-    Ok([describe(&new), describe_receipt(set.receipt)].concat())
+    Ok([describe(&new), describe_commit_info(set.receipt)].concat())
 }
 
 pub(crate) fn describe(policy: &RefundPolicy) -> Record {

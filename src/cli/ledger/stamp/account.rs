@@ -46,11 +46,11 @@ pub(super) async fn balance(global: &Global, account_id: String) -> Result<(), F
     let call = Call::read("reading the balance");
     let message = GetBalanceRequest { account_id, ..GetBalanceRequest::default() };
     let found = global.servers().send(&call, IssuanceServiceClient::get_balance, &message).await?;
-    let of_series = |SeriesBalance { series_code, unused }| match global.output {
+    let describe_series = |SeriesBalance { series_code, unused }| match global.output {
         Format::Json | Format::Yaml => json!({"series": series_code, "unused": unused}),
         Format::Table | Format::Csv => json!(format!("{series_code}={unused}")),
     };
-    let by_series = found.series.into_iter().map(of_series).collect();
+    let by_series = found.series.into_iter().map(describe_series).collect();
     let record = vec![
         ("account_id", json!(message.account_id)),
         ("unused", json!(found.unused)),
@@ -68,7 +68,8 @@ pub(super) async fn list(global: &Global, args: ListArgs) -> Result<(), Failure>
         .map(|stamp| stamp.code)
         .collect();
     let sha256 = document.map(|document| document.sha256.to_vec()).unwrap_or_default();
-    // The node indexes only originals, so a stamped file is searched for among all stamps.
+    // The node can filter only by the digest of an original. For a stamped file, the command lists
+    // all of the account's stamps and filters them itself.
     let is_stamped = !named.is_empty();
     let mut request = ListAccountStampsRequest {
         account_id: args.account,
@@ -113,7 +114,7 @@ pub(super) async fn list(global: &Global, args: ListArgs) -> Result<(), Failure>
 
 fn describe(format: Format, stamp: UsedStamp) -> Record {
     let if_set = |text: String| json!(Some(text).filter(|text| !text.is_empty()));
-    // The role of a clerk gets no digests.
+    // The node omits the digests if the caller is a clerk.
     let has_digests = !stamp.document_sha256.is_empty();
     vec![
         ("code", if_set(stamp.code)),

@@ -17,7 +17,7 @@ use super::seal::{self, SealArgs};
 use crate::Global;
 use crate::connection::Call;
 use crate::connection::sealer::Source;
-use crate::ledger::{describe_present, describe_receipt, describe_recovery_receipt};
+use crate::ledger::{describe_present, describe_commit_info, describe_recovery_receipt};
 use crate::output::{self, note};
 
 #[derive(Debug, Args)]
@@ -80,7 +80,7 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
         ("number", json!(stamped.number)),
         ("code", json!(stamped.code)),
     ];
-    record.extend(describe_receipt(stamped.receipt));
+    record.extend(describe_commit_info(stamped.receipt));
     record.push(describe_recovery_receipt(stamped.recovery_receipt));
     record.extend(describe_present(stamped.present));
     output::print_record(global.output, record);
@@ -107,10 +107,11 @@ fn doubt_about(document: &Document) -> Option<(&'static str, &'static str)> {
     })
 }
 
-/// A person has probably forgotten `--out`. Scripts stamp the digests of PDFs on purpose, so they
-/// are stopped only if the label could not be added later.
+/// Asks before stamping a PDF without a label, because a person has probably forgotten `--out`.
+/// Scripts do this on purpose, so a script is stopped only if a sealer could not add the label
+/// later.
 fn confirm_without_label(file: &[u8]) -> Result<(), Failure> {
-    // Another page or position may have room for the label.
+    // Ignore an invalid placement, because another page or position may have room for the label.
     if let Err(rejection) = pdf::plan(file, &pdf::Request::default())
         && rejection.kind != pdf::RejectionKind::PlacementInvalid
     {
@@ -136,8 +137,8 @@ fn confirm(cause: &str, next: &str) -> Result<(), Failure> {
     Err(Failure::new(Code::RefusedForSafety, format!("the {cause}: no stamp was used"), next))
 }
 
-/// A node of an earlier release would ignore the reference, and use a stamp. No such node is left
-/// once the cluster can record seals.
+/// Checks that the cluster supports `--ref`. A node of an earlier release would ignore the
+/// reference and use a stamp. A cluster that can record seals has no such node.
 async fn check_references_work(global: &Global) -> Result<(), Failure> {
     let servers = global.servers();
     let call = Call::read("checking that the cluster supports --ref");
@@ -154,7 +155,8 @@ async fn check_references_work(global: &Global) -> Result<(), Failure> {
     })
 }
 
-/// A placeholder has been confirmed by now.
+/// Puts a stamp on the document's digest. A placeholder digest is allowed, because the user has
+/// already confirmed it.
 async fn stamp_digest(
     global: &Global,
     args: &ApplyArgs,

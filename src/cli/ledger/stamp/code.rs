@@ -72,8 +72,8 @@ fn why_not_issued(answer: &VerifySerialResponse) -> Option<Problem> {
     })
 }
 
-/// Returns `None` if the stamp is on a document, whichever that is, or if it is unused and
-/// `must_be_used` is not set.
+/// Returns why the stamp is invalid. A stamp on any document counts as valid here, and an unused
+/// stamp is valid unless `must_be_used` is set.
 pub(super) fn why_invalid(answer: &VerifySerialResponse, must_be_used: bool) -> Option<Problem> {
     Some(match answer.status() {
         SerialStatus::Issued if must_be_used && answer.unconfirmed => (
@@ -93,7 +93,7 @@ pub(super) fn why_invalid(answer: &VerifySerialResponse, must_be_used: bool) -> 
     })
 }
 
-/// Returns the printed spelling of a genuine code, and any other as it was typed.
+/// Returns the printed spelling if the code is genuine, and otherwise the text as it was typed.
 pub(super) fn spelling<'a>(answer: &'a VerifySerialResponse, typed: &'a str) -> &'a str {
     if answer.code.is_empty() { typed } else { &answer.code }
 }
@@ -113,7 +113,8 @@ pub(super) fn describe(answer: &VerifySerialResponse) -> Record {
     ]
 }
 
-/// Also warns, because the status alone would say that the stamp is on no document.
+/// Returns the `unconfirmed` field, and prints a warning if it is set. The status alone would
+/// suggest that the stamp is on no document.
 pub(super) fn describe_unconfirmed(answer: &VerifySerialResponse) -> (&'static str, Value) {
     if answer.unconfirmed {
         note!(

@@ -14,17 +14,19 @@ use crate::limits::{CLI_PDF_GROWTH_BYTES_MAX, CLI_PDF_SPARE_BYTES};
 const NEW_FILE: u32 = 0o666;
 
 pub(super) struct Destination {
-    /// With links resolved, if the file exists.
+    /// The path to write. If the file exists, symbolic links are resolved.
     path: PathBuf,
-    /// Those of the file that is replaced.
+    /// The permissions of the file that will be replaced, or `None` for a new file.
     permissions: Option<Permissions>,
-    /// Holds the disk space. It has no name, so an interrupted command leaves nothing behind.
+    /// A temporary file that reserves the disk space. It has no name, so an interrupted command
+    /// leaves nothing behind.
     reserved: File,
 }
 
 impl Destination {
-    /// Checks that a little more than `bytes` can be written to `path`, which `flag` names and
-    /// which is not `input`. `check_existing` gets the start of a file that would be replaced.
+    /// Checks that `path` is writable and is not the file `input`, and reserves a little more than
+    /// `bytes` of disk space. If the file exists, `check_existing` gets its first bytes and may
+    /// refuse to replace it. `flag` names the option in error messages.
     pub(super) fn reserve(
         flag: &str,
         path: &Path,
@@ -59,7 +61,8 @@ impl Destination {
         };
         let mut path = path.to_owned();
         if existing.is_some() {
-            // A rename would replace a read-only file too.
+            // Open the file for writing to check its permissions, because the final rename would
+            // replace even a read-only file.
             let file = OpenOptions::new().read(true).write(true).open(&path).map_err(unwritable)?;
             let mut start = Vec::new();
             file.take((bytes + CLI_PDF_GROWTH_BYTES_MAX) as u64)
@@ -86,7 +89,7 @@ impl Destination {
             }
             file.write_all(bytes)?;
             file.as_file().sync_all()?;
-            // A file that has appeared since the check belongs to another program.
+            // Do not replace a file that has appeared since the check: another program made it.
             if permissions.is_some() {
                 file.persist(&path)
             } else {
@@ -111,7 +114,7 @@ fn unwritable(path: &Path, error: &io::Error) -> Failure {
         ErrorKind::NotFound if !folder_of(path).exists() => {
             ("its folder does not exist".to_owned(), "create the folder")
         }
-        // Unlike the error, its kind does not name the temporary file.
+        // Show only the kind of error, because the full message would name the temporary file.
         kind => (
             kind.to_string(),
             "check the permissions and the free disk space, or choose another file",

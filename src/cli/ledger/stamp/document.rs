@@ -31,9 +31,10 @@ pub(super) struct DocumentArgs {
 impl DocumentArgs {
     /// Returns `None` if no document was given.
     pub(super) fn read(&self) -> Result<Option<Document>, Failure> {
-        let of_digest =
-            || Ok(self.sha256.map(|sha256| Document { sha256, contents: Contents::Other }));
-        self.file.as_deref().map_or_else(of_digest, |path| Document::read(path).map(Some))
+        match &self.file {
+            Some(path) => Document::read(path).map(Some),
+            None => Ok(self.sha256.map(|sha256| Document { sha256, contents: Contents::Other })),
+        }
     }
 }
 
@@ -79,7 +80,7 @@ impl Document {
         })
     }
 
-    /// Returns the bytes of a PDF, and none for another document.
+    /// Returns the bytes of a PDF that is held in memory, and otherwise an empty slice.
     pub(super) fn pdf(&self) -> &[u8] {
         match &self.contents {
             Contents::Pdf(bytes) => bytes,

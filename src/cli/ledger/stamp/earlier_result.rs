@@ -15,8 +15,8 @@ use crate::Global;
 use crate::connection::Call;
 use crate::connection::sealer::Source;
 
-/// Checks that `existing` is the original and one update by a sealer. Returns the code of its
-/// stamp, unless it is a preview.
+/// Checks that `existing` consists of the original and one update that a sealer appended. Returns
+/// the code of the stamp in that update, or `None` if `existing` is a preview.
 pub(super) fn check(
     out: &Path,
     original: &[u8],
@@ -54,12 +54,8 @@ pub(super) async fn would_repeat(
         Source::Order(id) => {
             let request =
                 GetOrderRequest { order_id: id.to_string(), ..GetOrderRequest::default() };
-            servers
-                .send(&call, IssuanceServiceClient::get_order, &request)
-                .await
-                .ok()?
-                .order?
-                .account_id
+            let found = servers.send(&call, IssuanceServiceClient::get_order, &request).await.ok()?;
+            found.order?.account_id
         }
     };
     let request = ListAccountStampsRequest {
@@ -76,10 +72,12 @@ pub(super) async fn would_repeat(
         .then(|| repeated(&page.stamps, source).is_some_and(|stamp| stamp.code == code))
 }
 
-/// Returns the stamp that the ledger would repeat, among a document's stamps, earliest first.
+/// Returns the stamp that the ledger would replay for a request from `source`. `stamps` are the
+/// stamps on the document, earliest first.
 fn repeated<'a>(stamps: &'a [UsedStamp], source: &Source) -> Option<&'a UsedStamp> {
     let Source::Order(id) = source else { return stamps.first() };
-    // An order repeats its own stamping without a reference, or else its own earliest.
+    // Only this order's stampings count. The ledger prefers the one without a reference, and
+    // otherwise takes the earliest.
     let id = id.to_string();
     stamps
         .iter()
@@ -87,7 +85,8 @@ fn repeated<'a>(stamps: &'a [UsedStamp], source: &Source) -> Option<&'a UsedStam
         .min_by_key(|stamp| !stamp.document_ref.is_empty())
 }
 
-/// `outcome` says what has happened to the stamp of this request.
+/// Returns the refusal to replace `out`, which has a different stamp. `outcome` tells the user
+/// whether this request has used a stamp.
 pub(super) fn has_other_stamp(out: &Path, code: &str, outcome: &str) -> Failure {
     Failure::new(
         Code::RefusedForSafety,

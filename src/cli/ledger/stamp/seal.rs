@@ -69,7 +69,7 @@ fn parse_page(text: &str) -> Result<u32, &'static str> {
         .ok_or("must be a page number, from 1; omit it for the last page")
 }
 
-/// Returns the spelling that the sealer is sent.
+/// Parses a length, and returns it in the standard spelling for the request to the sealer.
 fn parse_length(text: &str) -> Result<String, String> {
     input::unquote(text).parse::<Length>().map(|length| length.to_string())
 }
@@ -97,7 +97,7 @@ pub(super) async fn run(
     (file, document): (&Path, Document),
     out: &Path,
 ) -> Result<(), Failure> {
-    // A URL would drop such a segment, and name another route.
+    // URL normalisation removes the segments `.` and `..`, which would change the route.
     if matches!(&source, Source::Account(id) if id == "." || id == "..") {
         return Err(Failure::new(
             Code::Usage,

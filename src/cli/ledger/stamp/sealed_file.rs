@@ -1,4 +1,4 @@
-//! Verdicts on the stamps in a PDF, from the public `CheckStamp` call. The verification page
+//! Verification of the stamps in a PDF, through the public `CheckStamp` call. The verification page
 //! follows the same rules.
 //!
 //! An appended update can replace any page, so a stamp is valid only if nothing follows it but
@@ -26,7 +26,7 @@ enum VerificationResult {
     /// A sealer made the file up to the stamp's end, and something else follows.
     Changed,
     NotThisDocument,
-    /// Like `NotThisDocument`, but a restore may be the cause.
+    /// The ledger does not know this file, but a restore may have lost the record of its seal.
     SealMayBeLost,
     /// The stamp is on no document, and its status says why.
     NotStamped,
@@ -36,18 +36,19 @@ pub(super) struct Stamp {
     code: String,
     /// Length of the file as it was when this stamp was added.
     end: Option<usize>,
-    verdict: VerificationResult,
+    result: VerificationResult,
     answer: VerifySerialResponse,
 }
 
 impl Stamp {
     pub(super) fn is_valid(&self) -> bool {
-        self.verdict == VerificationResult::Valid
+        self.result == VerificationResult::Valid
     }
 
-    /// Proof of a false stamp outranks what a restore may explain, and that outranks a change.
+    /// Ranks the results, with the worst highest. A stamp that is certainly false is worse than a
+    /// problem that a restore may explain. A change after stamping is the mildest problem.
     fn severity(&self) -> u8 {
-        match (self.verdict, self.answer.status()) {
+        match (self.result, self.answer.status()) {
             (VerificationResult::Valid, _) => 0,
             (VerificationResult::Changed, _) => 1,
             (VerificationResult::SealMayBeLost, _) | (_, SerialStatus::Gap | SerialStatus::Issued) => 2,
@@ -56,8 +57,8 @@ impl Stamp {
         }
     }
 
-    fn verdict_name(&self) -> Value {
-        match self.verdict {
+    fn result_name(&self) -> Value {
+        match self.result {
             VerificationResult::Valid => json!("valid"),
             VerificationResult::Changed => json!("changed_after_stamping"),
             VerificationResult::NotThisDocument | VerificationResult::SealMayBeLost => json!("not_this_document"),
@@ -69,7 +70,7 @@ impl Stamp {
         let if_set = |value: i64| json!((value > 0).then_some(value));
         vec![
             ("code", json!(self.code)),
-            ("verdict", self.verdict_name()),
+            ("verdict", self.result_name()),
             ("face_value_idr", if_set(self.answer.face_value_idr)),
             ("stamped_at_ms", if_set(self.answer.stamped_at_ms)),
         ]
@@ -77,7 +78,7 @@ impl Stamp {
 
     fn problem(&self) -> Option<code::Problem> {
         const AS_STAMPED: &str = "ask the sender for the file exactly as it was stamped";
-        Some(match self.verdict {
+        Some(match self.result {
             VerificationResult::Valid => return None,
             VerificationResult::Changed => (
                 "the file was stamped, and then changed or signed; what was added can replace any \
@@ -110,13 +111,14 @@ impl Stamp {
 }
 
 pub(super) struct SealedFile {
-    /// In the order of the file. Empty if there are too many.
+    /// The stamps in the order of the file. Empty if `has_too_many` is set.
     pub(super) stamps: Vec<Stamp>,
     has_too_many: bool,
 }
 
 impl SealedFile {
-    /// Makes no call for a file without stamps.
+    /// Checks each stamp in `file` with the cluster. The last stamp is checked first, because an
+    /// earlier stamp is valid only if the next one is. A file without stamps needs no call.
     pub(super) async fn verify(global: &Global, file: &[u8]) -> Result<Self, Failure> {
         let found = pdf::find_stamps(file);
         if found.len() > STAMPS_PER_FILE_MAX {
@@ -128,7 +130,7 @@ impl SealedFile {
         for FoundStamp { code, end } in found.into_iter().rev() {
             let revision = end.map(|end| Sha256::digest(&file[..end]).to_vec()).unwrap_or_default();
             let answer = check(&code, &revision).await?;
-            let verdict = match stamps.last() {
+            let result = match stamps.last() {
                 _ if answer.status() != SerialStatus::Stamped => VerificationResult::NotStamped,
                 _ if end.is_some() && answer.seal_may_be_lost => VerificationResult::SealMayBeLost,
                 _ if end.is_none() || !answer.seal_matches => VerificationResult::NotThisDocument,
@@ -140,7 +142,7 @@ impl SealedFile {
                 }
                 _ => VerificationResult::Changed,
             };
-            stamps.push(Stamp { code, end, verdict, answer });
+            stamps.push(Stamp { code, end, result, answer });
         }
         stamps.reverse();
         Ok(Self { stamps, has_too_many: false })
@@ -154,20 +156,20 @@ impl SealedFile {
         self.stamps.iter().find(|stamp| stamp.code == code)
     }
 
-    /// Returns the stamp that decides the file's verdict.
+    /// Returns the stamp with the worst verification result, which is also the file's result.
     fn worst(&self) -> Option<&Stamp> {
         self.stamps.iter().max_by_key(|stamp| stamp.severity())
     }
 
-    pub(super) fn verdict_name(&self) -> Value {
+    pub(super) fn result_name(&self) -> Value {
         let without_stamps = if self.has_too_many { "too_many_stamps" } else { "no_stamp" };
-        self.worst().map_or(json!(without_stamps), Stamp::verdict_name)
+        self.worst().map_or(json!(without_stamps), Stamp::result_name)
     }
 
-    /// Returns the length of the last revision that a sealer made and that was changed afterwards,
-    /// or of the whole file if that is valid.
+    /// Returns the length of the file as it was stamped. For a valid file, this is its whole
+    /// length. For a changed file, it is the end of the last stamp that a change follows.
     pub(super) fn stamped_bytes(&self) -> Option<usize> {
-        let changed = self.stamps.iter().rfind(|stamp| stamp.verdict == VerificationResult::Changed);
+        let changed = self.stamps.iter().rfind(|stamp| stamp.result == VerificationResult::Changed);
         changed.or(self.worst().filter(|stamp| stamp.is_valid()))?.end
     }
 

@@ -33,7 +33,8 @@ pub(crate) struct VerifyArgs {
 pub(super) async fn run(global: &Global, args: VerifyArgs) -> Result<(), Failure> {
     let VerifyArgs { words, mut document, save_stamped, save_original } = args;
     let (typed, files) = tell_apart(words);
-    if files.len() + usize::from(document.file.is_some() || document.sha256.is_some()) > 1 {
+    let has_document_flag = document.file.is_some() || document.sha256.is_some();
+    if files.len() + usize::from(has_document_flag) > 1 {
         let next = "run the command for each one, and put a name with spaces in quotes";
         return Err(Failure::new(Code::Usage, "only one document can be verified at a time", next));
     }
@@ -104,7 +105,7 @@ fn print_stamps(format: Format, file: &SealedFile) {
         Format::Json | Format::Yaml => {
             output::print_record(
                 format,
-                vec![("verdict", file.verdict_name()), ("stamps", output::array(stamps))],
+                vec![("verdict", file.result_name()), ("stamps", output::array(stamps))],
             );
         }
     }
@@ -121,7 +122,8 @@ async fn verify_code(
     let document_matches = in_file.map_or(answer.document_matches, Stamp::is_valid);
     let mut record = vec![("code", json!(code::spelling(&answer, typed)))];
     record.extend(code::describe(&answer));
-    // Scripts match on the status `forged`, but a person would take it for an accusation.
+    // A mistyped code has the status `forged`, on which scripts match. A table shows `mistyped`
+    // instead, because a person would read `forged` as an accusation.
     if global.output != Format::Table {
         record.push(("mistyped", json!(answer.mistyped)));
     } else if answer.mistyped {
@@ -132,11 +134,11 @@ async fn verify_code(
     }
     record.extend(document.map(|_| ("document_matches", json!(document_matches))));
     record.push(code::describe_unconfirmed(&answer));
-    record.extend(file.has_stamps().then(|| ("file_verdict", file.verdict_name())));
+    record.extend(file.has_stamps().then(|| ("file_verdict", file.result_name())));
     output::print_record(global.output, record);
     let (message, next) = match code::why_invalid(&answer, document.is_some()) {
         _ if in_file.is_some() => return file.check(),
-        // A code has digits, so this is more likely the name of a missing file.
+        // A code has digits, so text without any is probably the name of a missing file.
         Some(_) if document.is_none() && !typed.contains(|c: char| c.is_ascii_digit()) => (
             "there is no such file, and as a code it is mistyped",
             "name a stamped PDF, or type all 22 letters and digits",

@@ -1,6 +1,6 @@
 //! Warnings about a prefix that opens other portals' accounts to a key or a webhook endpoint.
 //!
-//! None is a refusal, because two portals may share accounts on purpose.
+//! They are only warnings, because two portals may share accounts on purpose.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,9 @@ fn prefix_of(portal: &KeyHolder) -> String {
     portal.accounts.clone().unwrap_or_else(|| format!("{}.", portal.name))
 }
 
-/// `others` are the holders of all valid keys. Portals that only have certificates are not known.
+/// Returns warnings about the account prefix of `portal`. `others` are the holders of all valid API
+/// keys. Portals that have only certificates cannot be compared, because the cluster keeps no list
+/// of them.
 pub(super) fn warnings(subject: &str, portal: &KeyHolder, others: &[KeyHolder]) -> Vec<String> {
     let prefix = prefix_of(portal);
     let mut warnings = Vec::new();

@@ -1,6 +1,6 @@
 //! Warnings that connect a portal's credentials with its webhook endpoint.
 //!
-//! They follow a change that has taken effect, so a failed look-up is only a warning too.
+//! The checks run after a change has taken effect, so a failed look-up must not fail the command.
 
 use stampede_domain::Role;
 use stampede_proto::admin::endpoint_service_client::EndpointServiceClient as Client;

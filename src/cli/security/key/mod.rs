@@ -137,9 +137,11 @@ async fn create(
         Failure::new(Code::Failed, error.to_string(), "check the operating system")
     })?;
     let id = hex::encode(key.id);
-    // Written first, so that the cluster never has a key that nobody knows.
-    file.map(|file| write_file(file, &format!("{}\n", key.reveal()), PRIVATE, false))
-        .transpose()?;
+    // Write the file first, so that a failed write cannot leave the cluster with a key that nobody
+    // has.
+    if let Some(file) = file {
+        write_file(file, &format!("{}\n", key.reveal()), PRIVATE, false)?;
+    }
     let message = CreateKeyRequest {
         key_id: key.id.to_vec(),
         secret_blake3: key.hash().as_bytes().to_vec(),
@@ -163,7 +165,7 @@ async fn create(
     if let (Err(failure), Some(file)) = (&created, file)
         && failure.code != Code::OutcomeUnknown
     {
-        // The failure of the call is the one to report.
+        // Remove the unused key. An error here is ignored, because the failed call matters more.
         let _ = std::fs::remove_file(file);
     }
     created?;
@@ -235,16 +237,16 @@ async fn list(global: &Global) -> Result<(), Failure> {
             key.revoked_at_ms.is_some(),
         )
     });
-    let certificates = listed.revoked_certificates.into_iter().map(|it| {
-        let record = describe(&hex::encode(it.public_key_blake3), "certificate", it.holder);
-        with_state(record, [None, Some(it.expires_at_ms), None], true)
+    let certificates = listed.revoked_certificates.into_iter().map(|revoked| {
+        let record = describe(&hex::encode(revoked.public_key_blake3), "certificate", revoked.holder);
+        with_state(record, [None, Some(revoked.expires_at_ms), None], true)
     });
-    let names = listed.revoked_names.into_iter().map(|it| {
+    let names = listed.revoked_names.into_iter().map(|revoked| {
         let id = format!(
             "valid from {} or earlier",
-            output::date(it.valid_from_until_ms.unsigned_abs()).unwrap_or_default()
+            output::date(revoked.valid_from_until_ms.unsigned_abs()).unwrap_or_default()
         );
-        with_state(describe(&id, "certificate", it.holder), [None; 3], true)
+        with_state(describe(&id, "certificate", revoked.holder), [None; 3], true)
     });
     let columns = [
         "id",

@@ -26,7 +26,7 @@ use crate::connection::Call;
 use crate::limits::CLI_OPTIONAL_CALL_TIMEOUT;
 use crate::output::{self, note};
 
-/// The error does not repeat `text`, which may be a key.
+/// Revokes an API key. `text` is its id or the key itself, so errors never quote `text`.
 pub(super) async fn key(global: &Global, text: &str, is_confirmed: bool) -> Result<(), Failure> {
     let text = input::unquote(text);
     let id =
@@ -53,7 +53,8 @@ pub(super) async fn key(global: &Global, text: &str, is_confirmed: bool) -> Resu
         global.output,
         vec![("id", json!(hex::encode(id))), ("revoked", json!(true))],
     );
-    // The caller's own key is not a portal's, and no call succeeds without it.
+    // Skip the look-up after revoking the caller's own key. The look-up would be denied, and a
+    // caller who may revoke keys is not a portal.
     if !is_own {
         warn_of_endpoint(global, id).await;
     }
@@ -72,8 +73,9 @@ async fn warn_of_endpoint(global: &Global, id: KeyId) {
     }
 }
 
-/// Asks before callers lock themselves out. Without a terminal, only `needs_answer` refuses,
-/// because scripts have always been able to revoke their own key or certificate.
+/// Asks before callers revoke their own credentials. Without a terminal, this refuses if
+/// `needs_answer` is set. Otherwise it only warns, because existing scripts may revoke their own
+/// key or certificate.
 fn confirm_own(global: &Global, needs_answer: bool) -> Result<(), Failure> {
     const OWN: &str = "this revokes the credentials that you are using";
     if global.admin.iter().all(|address| address.starts_with("unix:")) {
@@ -114,7 +116,8 @@ fn found_in(file: &Path) -> Result<Vec<Found>, String> {
     tls_dir::certificates(file)?.into_iter().map(|der| found(der.to_vec())).collect()
 }
 
-/// Returns the folder's tls.crt first.
+/// Returns the certificates in the folder's tls.crt, followed by the usable ones in its other
+/// files.
 fn found_in_folder(folder: &Path) -> Result<Vec<Found>, String> {
     let current = folder.join(tls_dir::CERTIFICATE);
     let mut found = if current.exists() { found_in(&current)? } else { Vec::new() };
@@ -127,7 +130,8 @@ fn found_in_folder(folder: &Path) -> Result<Vec<Found>, String> {
             Err(problem) if file.extension().is_some_and(|extension| extension == "crt") => {
                 return Err(problem);
             }
-            // A copy may have any name, such as tls.crt.bak, and any other file may lie beside it.
+            // Every file is tried, because a copy of a certificate may have any name, such as
+            // tls.crt.bak. Files that are not certificates are ignored.
             earlier => earlier.unwrap_or_default(),
         };
         let is_usable = |it: &Certificate| {
@@ -138,7 +142,7 @@ fn found_in_folder(folder: &Path) -> Result<Vec<Found>, String> {
     Ok(found)
 }
 
-/// Returns the certificates of one holder, and the CAs that lie with them.
+/// Returns the certificates in `path`, which must all have one holder, and the CAs in `path`.
 fn find(path: &Path) -> Result<(Vec<Found>, Vec<Found>), String> {
     let all = if path.is_dir() { found_in_folder(path) } else { found_in(path) }?;
     let (authorities, found): (Vec<_>, Vec<_>) =
@@ -154,7 +158,7 @@ fn find(path: &Path) -> Result<(Vec<Found>, Vec<Found>), String> {
             other.file.display()
         ));
     }
-    // One of them is the renewal, which the node needs.
+    // If a node has several certificates, one is the renewed certificate that the node still needs.
     if found.len() > 1
         && matches!(first.certificate.identity, Some(Identity { holder: Holder::Node, .. }))
     {
@@ -167,7 +171,8 @@ fn find(path: &Path) -> Result<(Vec<Found>, Vec<Found>), String> {
     Ok((found, authorities))
 }
 
-/// Without its issuer, a certificate's chain is not known, and the cluster cannot judge it.
+/// Builds the request to revoke a certificate. The CAs are sent only if they include its issuer,
+/// because the cluster cannot check an incomplete chain.
 fn request(found: &Found, authorities: &[Found]) -> RevokeCertificateRequest {
     let has_issuer =
         authorities.iter().any(|it| it.certificate.subject == found.certificate.issuer);
@@ -188,7 +193,8 @@ pub(super) async fn certificates(
     if !is_confirmed && found.iter().any(is_own) {
         confirm_own(global, false)?;
     }
-    // No call succeeds after that which revokes the caller's own key, so only one has that key.
+    // Every call fails once the caller's own public key is revoked. So that key is revoked last,
+    // and only once, through its certificate that expires last.
     let current = &found[0];
     let mut in_order = Vec::from_iter(found.iter().filter(|it| !is_own(it)));
     in_order.extend(found.iter().filter(|it| is_own(it)).max_by_key(|it| it.certificate.not_after));
@@ -202,7 +208,8 @@ pub(super) async fn certificates(
             .await
         {
             Ok(_) => files.push(file),
-            // An earlier certificate of a CA that has been replaced is not valid here.
+            // The folder may hold an older certificate from a CA that has been replaced. The
+            // cluster does not accept that certificate anyway, so a warning is enough.
             Err(Failure { code: Code::Usage, message, .. })
                 if it.der != current.der && (!files.is_empty() || is_own(current)) =>
             {
@@ -245,12 +252,13 @@ pub(super) async fn certificates(
 
 /// The time from which `cert create-client` issues certificates that the cluster accepts again.
 fn reusable_at_ms(revoked: &RevokedName) -> u64 {
-    // Validity begins at a whole second.
-    (revoked.valid_from_until_ms.unsigned_abs() / 1_000 + 1 + CERTIFICATE_BACKDATE.as_secs())
-        * 1_000
+    // Round up, because a certificate's validity begins at a whole second. Then add the time by
+    // which new certificates are backdated.
+    let next_second = revoked.valid_from_until_ms.unsigned_abs() / 1_000 + 1;
+    (next_second + CERTIFICATE_BACKDATE.as_secs()) * 1_000
 }
 
-fn is_of(holder: Option<&KeyHolder>, role: Role, name: &str) -> bool {
+fn is_holder(holder: Option<&KeyHolder>, role: Role, name: &str) -> bool {
     holder.is_some_and(|holder| holder.role == role.name() && holder.name == name)
 }
 
@@ -265,7 +273,7 @@ pub(super) async fn name(
     let own_key =
         global.credentials.key_id().and_then(|id| before.keys.iter().find(|key| key.key_id == id));
     let own_identity = global.credentials.certificate().and_then(|own| own.identity.as_ref());
-    let is_own = own_key.is_some_and(|key| is_of(key.holder.as_ref(), role, name))
+    let is_own = own_key.is_some_and(|key| is_holder(key.holder.as_ref(), role, name))
         || matches!(own_identity, Some(Identity { holder: Holder::Client(own), .. }) if own.role_and_name() == (role.name(), name));
     if is_own && !is_confirmed {
         confirm_own(global, true)?;
@@ -274,7 +282,7 @@ pub(super) async fn name(
     let message = RevokeNameRequest { role: role.name().to_owned(), name: name.to_owned() };
     let revoked =
         global.admins().send(&call, CredentialServiceClient::revoke_name, &message).await?;
-    let keys = before.keys.iter().filter(|key| is_of(key.holder.as_ref(), role, name));
+    let keys = before.keys.iter().filter(|key| is_holder(key.holder.as_ref(), role, name));
     let keys: Vec<_> = keys.map(|key| hex::encode(&key.key_id)).collect();
     let reusable_at = reusable_at_ms(&revoked);
     let record = vec![
@@ -322,9 +330,9 @@ pub(in crate::security) fn check_name_is_usable(
     name: &str,
 ) -> Result<(), Failure> {
     let authorities = tls_dir::certificates(&folder.join(tls_dir::AUTHORITIES)).unwrap_or_default();
-    let is_of_ca =
+    let trusts_ca =
         |global: &Global| authorities.iter().any(|authority| global.credentials.trusts(authority));
-    let Some(mut global) = global.clone().in_context().ok().filter(is_of_ca) else { return Ok(()) };
+    let Some(mut global) = global.clone().in_context().ok().filter(trusts_ca) else { return Ok(()) };
     global.timeout = global.timeout.min(CLI_OPTIONAL_CALL_TIMEOUT);
     crate::block_on(async {
         let Ok(listed) = listed(&global).await else {
@@ -334,7 +342,7 @@ pub(in crate::security) fn check_name_is_usable(
             );
             return Ok(());
         };
-        let revoked = listed.revoked_names.iter().find(|it| is_of(it.holder.as_ref(), role, name));
+        let revoked = listed.revoked_names.iter().find(|it| is_holder(it.holder.as_ref(), role, name));
         let Some(reusable_at) = revoked.map(reusable_at_ms).filter(|at| clock::unix_ms() < *at)
         else {
             return Ok(());
