@@ -58,8 +58,9 @@ impl<'a> Schedule<'a> {
                 continue;
             }
             if let Some(statuses) = target::all_statuses(cluster).await
-                && let Some(aimed) = self.fire_condition(&statuses, Instant::now())
+                && let Some(round) = self.fire_condition(&statuses, Instant::now())
             {
+                let aimed = aim_round(round, |fault| target::choose_in(cluster, fault, &statuses));
                 return Some(aimed);
             }
             sleep(limits::CONDITION_INTERVAL).await;
@@ -75,13 +76,12 @@ impl<'a> Schedule<'a> {
         together
     }
 
-    /// Fires the first condition that is true. All targets are chosen at once, so each fault hits
-    /// the node that leads now, even if leadership changes before it fires.
+    /// Fires the first condition that is true, and returns the faults of its next round.
     fn fire_condition(
         &mut self,
         statuses: &[(u16, GetStatusResponse)],
         now: Instant,
-    ) -> Option<Vec<TargetedFault<'a>>> {
+    ) -> Option<&'a [PlannedFault]> {
         let leader = target::leader(statuses)?;
         let is_apart = |apart: Duration| self.undone.is_none_or(|undone| now >= undone + apart);
         let mut open = self.conditional.iter_mut().filter(|one| one.is_open(now));
@@ -92,12 +92,7 @@ impl<'a> Schedule<'a> {
         let round = &fires.rounds[fires.fired];
         fires.fired += 1;
         fires.condition.fire();
-        let aim = |fault: &'a PlannedFault| TargetedFault {
-            fault,
-            fires_after: fault.at(),
-            targets: target::choose(fault, statuses),
-        };
-        Some(round.iter().map(aim).collect())
+        Some(round.as_slice())
     }
 
     /// Records when the last faults were undone.
@@ -113,6 +108,18 @@ impl<'a> Schedule<'a> {
             one.rounds[one.fired..wanted].iter().flatten()
         })
     }
+}
+
+/// Chooses the targets of all faults of a round at once. A fault for the leader therefore hits the
+/// node that leads now, even if leadership changes before the fault fires.
+fn aim_round(
+    round: &[PlannedFault],
+    choose: impl Fn(&PlannedFault) -> Vec<Target>,
+) -> Vec<TargetedFault<'_>> {
+    round
+        .iter()
+        .map(|fault| TargetedFault { fault, fires_after: fault.at(), targets: choose(fault) })
+        .collect()
 }
 
 struct Conditional<'a> {
@@ -202,7 +209,8 @@ mod tests {
         let start = Instant::now();
         let mut schedule = Schedule::new(&plan, start);
         assert!(schedule.fire_condition(&statuses(2, 49), start).is_none());
-        let aimed = schedule.fire_condition(&statuses(2, 50), start).unwrap();
+        let round = schedule.fire_condition(&statuses(2, 50), start).unwrap();
+        let aimed = aim_round(round, |fault| target::choose(fault, &statuses(2, 50)));
         assert_eq!(aimed.iter().map(|one| one.fault.number).collect::<Vec<_>>(), [1, 2]);
         assert!(aimed.iter().all(|one| one.targets.len() == 1 && one.targets[0].node == 2));
         assert!(aimed[1].fires_after >= aimed[0].fires_after);

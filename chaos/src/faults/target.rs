@@ -55,7 +55,7 @@ pub(crate) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
 /// Like [`choose`], with two exceptions. An upgrade or a rollback targets a node that does not run
 /// the wanted program yet, and takes the leader last. In an external cluster, only the leader's
 /// links become lossy, so that a majority keeps healthy links.
-fn choose_in(
+pub(crate) fn choose_in(
     cluster: &Cluster,
     fault: &PlannedFault,
     statuses: &[(u16, GetStatusResponse)],
