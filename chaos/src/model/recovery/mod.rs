@@ -298,17 +298,19 @@ impl Ledger {
         }
         let is_new = !self.has_reversal(&name, &reference);
         let refund = self.refunds.get(&name);
-        let is_refund = refund
-            .is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr)
+        let matches_refund = refund
+            .is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr);
+        let is_refund = matches_refund
             || self.progress(&name).parts.iter().any(|part| part.reference == reference);
         // Assume a lost void only if the payment has no refund. Otherwise more would be due after
         // the void than the transfer paid.
-        let void = self.lost_void(&name, amount_idr).filter(|_| is_new && refund.is_none());
-        let is_released =
-            !self.is_recovery_open() && refund.is_some_and(|refund| refund.settled.is_none());
+        let may_be_lost_void = is_new && refund.is_none();
+        let void = self.lost_void(&name, amount_idr).filter(|_| may_be_lost_void);
+        let is_due = refund.is_some_and(|refund| refund.settled.is_none());
+        let is_due_after_recovery = !self.is_recovery_open() && is_due;
         let is_repeat =
             !is_new || self.repeated_settlement(place, &name, amount_idr, &reference).is_some();
-        if is_released && !is_repeat && self.progress(&name).open_attempt().is_some() {
+        if is_due_after_recovery && !is_repeat && self.progress(&name).open_attempt().is_some() {
             return refused(place, "ATTEMPT_OPEN", vec![]);
         }
         let mut steps = Vec::new();
@@ -320,7 +322,8 @@ impl Ledger {
             };
             steps.push((request, self.void(place, order, reason)));
         }
-        let (reply, request) = if is_new && (is_refund || void.is_some()) {
+        let settles_refund = is_new && (is_refund || void.is_some());
+        let (reply, request) = if settles_refund {
             let reply = self.settle_refund_now(place, &name, amount_idr, &reference);
             (reply, Request::SettleRefund { payment: name, amount_idr, reference })
         } else {

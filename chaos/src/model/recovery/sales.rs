@@ -14,7 +14,8 @@ use crate::reply::{Answer, Reply, executed, refused, replay};
 const REASON: &str = "its order was lost in a restore";
 
 impl Ledger {
-    /// Returns `None` if the command is malformed.
+    /// Puts back a sale that a restore lost: places the order if it is unknown, and then records
+    /// the payment. Returns `None` if the command is malformed.
     pub(super) fn restore_sale(&mut self, place: Place, sale: &LostSale) -> Option<Reply> {
         let report = wire::record_payment(sale.payment.as_ref()?)?;
         let Request::RecordPayment { payment: name, order: id, amount_idr, details } = &report
@@ -40,66 +41,64 @@ impl Ledger {
             _ => {}
         }
         let recorded = self.repeated(name, id, &details);
-        if let Some(issued) = known.and_then(|order| order.issued.as_ref())
-            && (recorded.is_some()
-                || issued.paid_by == *name
-                || self.serials(id) == (code, first, quantity))
-        {
-            return Some(replay(issued.place, done(vec![])));
+        if let Some(issued) = known.and_then(|order| order.issued.as_ref()) {
+            let is_known_payment = recorded.is_some() || issued.paid_by == *name;
+            if is_known_payment || self.serials(id) == (code, first, quantity) {
+                return Some(replay(issued.place, done(vec![])));
+            }
         }
+
+        // The sale must agree with what the ledger knows of its serials and its payment.
         let price_idr = series.face_value_idr * i64::from(quantity);
-        let holders: Option<Vec<_>> = (first..first.checked_add(quantity.into())?)
-            .map(|it| self.lost_holder((code, it)))
-            .collect();
-        let holders =
-            holders.filter(|holders| holders.iter().flatten().all(|holder| *holder == id));
-        let fits = amount_idr - details.fee_idr == price_idr
+        let end = first.checked_add(quantity.into())?;
+        let holders: Option<Vec<_>> =
+            (first..end).map(|number| self.lost_holder((code, number))).collect();
+        let Some(holders) = holders else { return Some(conflict(place)) };
+        let has_other_holder = holders.iter().flatten().any(|holder| *holder != id);
+        let payment_fits = amount_idr - details.fee_idr == price_idr
             && recorded.is_none_or(|(_, payment)| payment.order == id);
-        let Some(holders) = holders.filter(|_| fits && self.has_begun_recovery()) else {
+        if has_other_holder || !payment_fits || !self.has_begun_recovery() {
             return Some(conflict(place));
-        };
+        }
 
         let is_payable = known.is_none_or(|order| {
             matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired)
         });
-        let has_its_terms =
+        let has_same_terms =
             known.is_none_or(|order| (order.series, order.quantity) == (code, quantity));
-        let lost_first =
-            (is_payable && has_its_terms && holders.iter().all(Option::is_none)).then_some(first);
+        let are_serials_free = holders.iter().all(Option::is_none);
+        let regains_serials = is_payable && has_same_terms && are_serials_free;
+        let lost_first = regains_serials.then_some(first);
         // If the payment was recorded from a statement, its amount may lack the fee, or may include
         // a fee that was not stated.
-        let pays_price = |it: &Payment| {
-            it.amount_idr == *amount_idr || [0, it.fee_idr].contains(&(it.amount_idr - price_idr))
+        let pays_price = |payment: &Payment| {
+            payment.amount_idr == *amount_idr
+                || [0, payment.fee_idr].contains(&(payment.amount_idr - price_idr))
         };
         let waiting =
             recorded.filter(|(name, payment)| is_payable && pays_price(payment) && self.is_waiting(name));
-        if lost_first.is_none()
-            && (recorded.is_none() || waiting.is_some())
-            && self.awaits_lease(id, price_idr)
-        {
+        let is_new = recorded.is_none();
+        let needs_new_serials = !regains_serials && (is_new || waiting.is_some());
+        if needs_new_serials && self.awaits_lease(id, price_idr) {
             return Some(refused(place, "LEASE_EXHAUSTED", vec![]));
         }
         let issues = waiting.is_some()
-            && self.payment_outcome(id, price_idr, lost_first.is_some()) == PaymentOutcome::Applied;
+            && self.payment_outcome(id, price_idr, regains_serials) == PaymentOutcome::Applied;
         // The payment is already recorded but cannot issue the order. Its money has been returned
         // or is still owed, so nothing changes.
         if let Some((_, payment)) = recorded.filter(|_| known.is_some() && !issues) {
             return Some(replay(payment.recorded, done(vec![])));
         }
-        let is_new = recorded.is_none();
         let waiting = waiting.map(|(name, payment)| (name.clone(), payment.amount_idr - price_idr));
-        let mut steps = Vec::from_iter(
-            known
-                .is_none()
-                .then(|| self.place_as_expired(place, id, account.into(), code, quantity)),
-        );
+        let mut steps = Vec::new();
+        if known.is_none() {
+            steps.push(self.place_as_expired(place, id, account.into(), code, quantity));
+        }
         if let Some((name, fee_idr)) = waiting {
             steps.extend(self.record_again(place, &name, fee_idr, lost_first));
         } else if is_new {
-            steps.push((
-                report.clone(),
-                self.record_new(place, name, id, *amount_idr, &details, lost_first),
-            ));
+            let answer = self.record_new(place, name, id, *amount_idr, &details, lost_first);
+            steps.push((report.clone(), answer));
         }
         Some(executed(place, done(steps)))
     }

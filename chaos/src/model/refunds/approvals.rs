@@ -118,7 +118,7 @@ impl Ledger {
         let Some(threshold_idr) = self.payouts.policy.second_clerk_above_idr else {
             return execute(self);
         };
-        let (recorded, stated_idr) = match request {
+        let (stated_id, stated_idr) = match request {
             Request::RecordPayment { payment, amount_idr, .. } => (payment, *amount_idr),
             Request::SettleRefund { payment, .. }
             | Request::CorrectEntry { payment, .. }
@@ -138,43 +138,42 @@ impl Ledger {
             | Request::RotateSerialKey { .. }
             | read_requests!() => return execute(self),
         };
-        let found = self.find_payment(recorded);
-        let (whole_idr, reversals) =
-            found.map_or((stated_idr, &[][..]), |(_, it)| (it.amount_idr, &it.reversals));
+        let found = self.find_payment(stated_id);
+        let whole_idr = found.map_or(stated_idr, |(_, payment)| payment.amount_idr);
         // Earlier reversals and failures are added, so that a clerk cannot avoid approval by
         // splitting a large entry.
-        let reversed_idr: i64 = reversals.iter().map(|it| it.effect.amount_idr).sum();
-        let failed_idr: i64 =
-            found.iter().flat_map(|(name, _)| self.failures(name)).map(|it| it.amount_idr).sum();
-        let may_be_large = whole_idr + reversed_idr.max(failed_idr) > threshold_idr;
-        let unapproved = may_be_large.then(|| manual_entry(request)).flatten();
-        let Some((_, entry)) =
-            unapproved.filter(|(id, entry)| self.approved_at(id, entry).is_none())
-        else {
+        let reversals = found.iter().flat_map(|(_, payment)| &payment.reversals);
+        let reversed_idr: i64 = reversals.map(|reversal| reversal.effect.amount_idr).sum();
+        let failures = found.iter().flat_map(|(name, _)| self.failures(name));
+        let failed_idr: i64 = failures.map(|failure| failure.amount_idr).sum();
+        let amount_max_idr = whole_idr + reversed_idr.max(failed_idr);
+        if amount_max_idr <= threshold_idr {
             return execute(self);
-        };
+        }
+        let Some((id, entry)) = manual_entry(request) else { return execute(self) };
+        if self.approved_at(id, &entry).is_some() {
+            return execute(self);
+        }
 
         // Try the command on a copy of the ledger to learn its amount. The copy is cheap, because a
         // drill makes only a few such entries, while the ledger is still small.
         let tried = execute(&mut self.clone());
+        if tried.replayed || !tried.answer.has_effect() {
+            return tried;
+        }
         let amount_idr = match (&tried.answer, entry.entry) {
-            _ if tried.replayed || !tried.answer.has_effect() => return tried,
-            (
-                _,
-                Some(
-                    Entry::Payment(manual_entry::Payment { amount_idr, .. })
-                    | Entry::Settlement(manual_entry::Settlement { amount_idr, .. }),
-                ),
-            ) => amount_idr,
+            (_, Some(Entry::Payment(payment))) => payment.amount_idr,
+            (_, Some(Entry::Settlement(settlement))) => settlement.amount_idr,
             (Answer::Corrected(correction), _) => correction.amount_idr,
             (Answer::Reversed(reversed), _) => reversed_idr + reversed.reversal.effect.amount_idr,
             (Answer::TransferFailed(failed), _) if failed.failure.amount_idr > 0 => {
                 failed_idr + failed.failure.amount_idr
             }
             (Answer::TransferFailed(_), _) => whole_idr,
-            _ => found
-                .and_then(|(name, _)| self.refunds.get(name))
-                .map_or(0, |refund| refund.amount_idr),
+            _ => {
+                let refund = found.and_then(|(name, _)| self.refunds.get(name));
+                refund.map_or(0, |refund| refund.amount_idr)
+            }
         };
         if amount_idr > threshold_idr {
             refused(place, "APPROVAL_REQUIRED", vec![])

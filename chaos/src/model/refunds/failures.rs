@@ -137,24 +137,26 @@ impl Ledger {
     /// Removes the failed transfer from the payment, and makes the money that the buyer now lacks
     /// due.
     fn undo_transfer(&mut self, place: Place, name: &PaymentName, reference: &str) -> FailureSeen {
+        // 1. Remove the transfer, which was recorded as a settlement, as a reversal, or as both.
         let mut settlements = self.settlements(name);
-        let settled_idr = settlements
-            .extract_if(.., |part| part.reference == reference)
-            .next()
-            .map_or(0, |part| part.amount_idr);
+        let settlement = settlements.extract_if(.., |part| part.reference == reference).next();
+        let settled_idr = settlement.map_or(0, |part| part.amount_idr);
         let reversals = &mut self.payments[name].reversals;
         let reversal = reversals.extract_if(.., |reversal| reversal.reference == reference).next();
-        let (reversed_idr, refund_part_idr) = reversal
-            .as_ref()
-            .map_or((0, 0), |it| (it.effect.amount_idr, it.effect.refund_part_idr));
+        let effect = reversal.as_ref().map(|reversal| reversal.effect);
+        let reversed_idr = effect.map_or(0, |effect| effect.amount_idr);
+        let refund_part_idr = effect.map_or(0, |effect| effect.refund_part_idr);
         let by_reversals_idr: i64 =
             reversals.iter().map(|reversal| reversal.effect.refund_part_idr).sum();
         let amount_idr = reversed_idr.max(settled_idr);
         if amount_idr == 0 {
             return self.bare_failure(place, reference);
         }
-        let (total_idr, due_before_idr) =
-            self.refunds.get(name).map_or((0, 0), |it| (it.total_idr(), it.due_idr()));
+
+        // 2. Work out how much of the refund still counts as paid.
+        let refund = self.refunds.get(name);
+        let total_idr = refund.map_or(0, |refund| refund.total_idr());
+        let due_before_idr = refund.map_or(0, |refund| refund.due_idr());
         // A settlement and a reversal with the same reference are one payout, so their amounts are
         // not added.
         let unpaid_again_idr = refund_part_idr.max(settled_idr);
@@ -167,6 +169,7 @@ impl Ledger {
         let was_settled_by_hand =
             settled_idr > 0 && self.paid_links(name).iter().all(|link| link != reference);
         let needs_clerk = was_settled_by_hand || by_hand_idr > paid_idr;
+        // Reduce the newest settlements, so that together they do not exceed what is paid.
         let mut room_idr = paid_idr;
         for part in &mut settlements {
             part.amount_idr = part.amount_idr.min(room_idr);
@@ -178,30 +181,34 @@ impl Ledger {
             }
         }
 
+        // 3. Work out what is now due.
+        let entitlement_idr = self.entitlement_idr(name);
+        let still_withdrawn_idr = withdrawn_idr(&self.payments[name].reversals);
         // The part of the buyer's entitlement that neither the refund nor the other reversals
         // cover. It is negative if they exceed the entitlement.
-        let short_idr =
-            self.entitlement_idr(name) - total_idr - withdrawn_idr(&self.payments[name].reversals);
+        let short_idr = entitlement_idr - total_idr - still_withdrawn_idr;
         let newly_owed_idr = short_idr.clamp(0, reversed_idr - refund_part_idr);
         let unpaid_idr = total_idr + newly_owed_idr - paid_idr;
-        let covered_idr = count_as_refund(
-            &mut self.payments[name].reversals,
-            (-short_idr).min(unpaid_idr).max(0),
-        );
+        // Money that the buyer got back beyond the entitlement pays the refund instead.
+        let excess_idr = -short_idr;
+        let coverable_idr = excess_idr.min(unpaid_idr).max(0);
+        let covered_idr = count_as_refund(&mut self.payments[name].reversals, coverable_idr);
         let due_idr = unpaid_idr - covered_idr;
-        if due_idr > due_before_idr || (unpaid_again_idr > 0 && due_idr > 0) {
+
+        // 4. Make the refund due again, or let the last reversal that paid it settle it.
+        let had_paid_refund = unpaid_again_idr > 0;
+        let pays_refund = |other: &&ReversalSeen| other.effect.refund_part_idr > 0;
+        if due_idr > due_before_idr || (had_paid_refund && due_idr > 0) {
             self.owe_again(place, name, due_idr, paid_idr + covered_idr, settlements);
             self.change_progress(name, |it| {
-                it.has_bounced |= unpaid_again_idr > 0;
+                it.has_bounced |= had_paid_refund;
                 it.note_bounce(reference);
                 if needs_clerk {
                     it.leave_to_clerk();
                 }
             });
-        } else if let Some(last) = self.payments[name]
-            .reversals
-            .iter()
-            .rfind(|it| it.effect.refund_part_idr > 0 && unpaid_again_idr > 0)
+        } else if had_paid_refund
+            && let Some(last) = self.payments[name].reversals.iter().rfind(pays_refund)
         {
             let settled =
                 (last.reference.clone(), Settled { place: last.place, at_ms: last.reversed_at_ms });
