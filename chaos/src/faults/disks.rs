@@ -2,6 +2,7 @@
 
 use anyhow::Context;
 use stampede_chaos_cluster::{Exit, Node};
+use stampede_chaos_history::cluster::STORAGE_IO;
 use stampede_chaos_history::{FaultStage, NodeRole, wire};
 use stampede_chaos_host::disk::Disk;
 use stampede_chaos_host::limits::KILL_DEADLINE;
@@ -13,9 +14,6 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Injection, Target, kill, poll_until};
 use crate::limits;
-
-/// The node's exit code for a failed read, write or sync (`docs/reference/cli.md`).
-pub(crate) const STORAGE_IO: i32 = 20;
 
 /// A leader with low disk space steps down. If all disks are low, new orders are rejected.
 fn reacted_to_low_disk(kind: FaultKind, status: &GetStatusResponse) -> bool {

@@ -6,6 +6,7 @@ use anyhow::{Context, bail, ensure};
 use futures_util::future::join_all;
 use stampede_chaos_cluster::limits::READY_DEADLINE;
 use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
+use stampede_chaos_history::cluster::STORAGE_IO;
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_host::resources::ControlGroup;
@@ -14,7 +15,6 @@ use tokio::net::TcpStream;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::disks::STORAGE_IO;
 use super::{Injection, POLL_INTERVAL, Target, poll_until};
 use crate::limits;
 

@@ -11,6 +11,7 @@ use anyhow::Context;
 use futures_util::future::join_all;
 use nix::sys::signal::Signal;
 use stampede_chaos_cluster::{Cluster, Node};
+use stampede_chaos_history::cluster::STORAGE_IO;
 use stampede_chaos_history::cluster::repair::RepairSample;
 use stampede_chaos_history::final_state::Outage;
 use stampede_chaos_history::{Recorder, RunFolder};
@@ -19,9 +20,6 @@ use stampede_chaos_util::slowdown::Deadline;
 use tokio::sync::watch;
 
 use crate::limits;
-
-/// The exit code of a node whose disk failed. The cause may be the machine's disk and not the node.
-const STORAGE_IO: i32 = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Service {
@@ -142,6 +140,7 @@ fn is_serving(status: &GetStatusResponse) -> bool {
 fn keeps_exiting(node: &Node) -> bool {
     let exits = node.unexpected_exits();
     let own = exits.iter().filter(|ended| {
+        // A disk failure does not count, because the machine's own disk may be the cause.
         ended.exit.signal != Some(Signal::SIGKILL as i32) && ended.exit.code != Some(STORAGE_IO)
     });
     node.ended_by_itself() && own.count() > limits::SUPERVISED_RESTARTS_MAX

@@ -11,6 +11,11 @@ use crate::evidence::{Listed, Page};
 /// The op number that stands for a scan, which is not a call.
 pub(crate) const IN_A_SCAN: u64 = 0;
 
+/// The calls that a violation cites for two observations. An observation in a scan has no call.
+pub(crate) fn op_ids(ops: [u64; 2]) -> Vec<u64> {
+    ops.into_iter().filter(|op| *op != IN_A_SCAN).collect()
+}
+
 /// One observation of a range of serials with its order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sighting {

@@ -8,7 +8,7 @@ use stampede_chaos_model::order_text;
 use stampede_chaos_util::hash::Set;
 use stampede_chaos_util::plain::plain;
 
-use crate::case::{IN_A_SCAN, Transfers};
+use crate::case::{IN_A_SCAN, Transfers, op_ids};
 use crate::evidence::{Listed, Loss, Op, Page};
 use crate::{Case, Finding, Invariant};
 
@@ -41,8 +41,7 @@ pub fn transitions_are_valid(case: &Case) -> Finding {
         if !may_become(before.state, after.state)
             || (before.place == after.place && before.state != after.state)
         {
-            let ops: Vec<u64> =
-                [before.op, after.op].into_iter().filter(|op| *op != IN_A_SCAN).collect();
+            let ops = op_ids([before.op, after.op]);
             finding.violated(&ops, Some(after.place.log_index), || {
                 let order = order_text(after.order);
                 format!(

@@ -59,7 +59,7 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Observed> {
     let missing = |what: &str| io::Error::other(what.to_owned());
     let in_file =
         |name: &'static str| move |cause: io::Error| io::Error::other(format!("{name}: {cause}"));
-    let furthest = evidence.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index);
+    let furthest = evidence.furthest_scan();
     let (node, scan) = furthest.ok_or_else(|| missing("no replica was scanned"))?;
     // In an outdated scan, a stamp that the replica had not yet applied would look lost.
     if evidence.statuses.iter().any(|sample| sample.applied_index > scan.header.applied_index) {

@@ -210,11 +210,16 @@ impl Evidence {
     /// to the furthest scan, that has a command for this ledger. Later entries belong to other
     /// ledgers or hold cluster-level commands, such as the audit record of a scan.
     pub(crate) fn final_index(&self) -> u64 {
-        let furthest = self.scans.values().map(|scan| scan.header.applied_index).max().unwrap_or(0);
+        let furthest = self.furthest_scan().map_or(0, |(_, scan)| scan.header.applied_index);
         let is_foreign = |index: &u64| {
             self.log.entry(*index).is_some_and(|entry| entry.other_commands == entry.commands)
         };
         (0..=furthest).rfind(|index| !is_foreign(index)).unwrap_or(0)
+    }
+
+    /// The scan with the highest applied index, and its node.
+    pub(crate) fn furthest_scan(&self) -> Option<(&u16, &Scan)> {
+        self.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index)
     }
 
     /// When a phase began.

@@ -23,7 +23,7 @@ fn finding() -> Finding {
 pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
     let mut finding = finding();
     let evidence = case.evidence;
-    let furthest = evidence.scans.values().map(|scan| scan.header.applied_index).max().unwrap_or(0);
+    let furthest = evidence.furthest_scan().map_or(0, |(_, scan)| scan.header.applied_index);
     let mut lagging = BTreeSet::new();
     // Identical scans hold the same orders, so each distinct scan is examined once.
     let distinct: Vec<_> = case.scans().collect();

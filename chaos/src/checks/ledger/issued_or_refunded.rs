@@ -11,7 +11,7 @@ use stampede_chaos_util::hash::{Map, Set};
 use stampede_chaos_util::plain::plain;
 
 use super::reversals::{fits_undone_reversal, money_is_given_once};
-use crate::case::{IN_A_SCAN, Mistakes, Transfers};
+use crate::case::{IN_A_SCAN, Mistakes, Transfers, op_ids};
 use crate::evidence::{Listed, Op, Page, Scan, ScanRecords};
 use crate::{Case, Evidence, Finding, Invariant};
 
@@ -347,10 +347,6 @@ pub fn issued_or_refunded(case: &Case) -> Finding {
     seen.conclude(&mut finding);
     case.scans().for_each(|replica| seen.stays_void(&mut finding, replica));
     finding.inconclusive_if_empty("no payment was ever seen")
-}
-
-fn op_ids(ops: [u64; 2]) -> Vec<u64> {
-    ops.into_iter().filter(|op| *op != IN_A_SCAN).collect()
 }
 
 /// In a scan, an order is issued if and only if a payment was applied to it, even one that was

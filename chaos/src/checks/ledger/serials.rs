@@ -12,7 +12,7 @@ use stampede_chaos_model::{order_id, order_text, series_code, series_text};
 use stampede_chaos_util::hash::{Map, Set};
 use stampede_chaos_util::plain::plain;
 
-use crate::case::{IN_A_SCAN, Sighting};
+use crate::case::{IN_A_SCAN, Sighting, op_ids};
 use crate::evidence::Op;
 use crate::evidence::loss::LostSerials;
 use crate::{Case, Finding, Invariant};
@@ -104,10 +104,6 @@ pub fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
         }
     }
     finding
-}
-
-fn op_ids(ops: [u64; 2]) -> Vec<u64> {
-    ops.into_iter().filter(|op| *op != IN_A_SCAN).collect()
 }
 
 /// Checks that each order of the shard always has the same serials, and each stamp one document.

@@ -10,6 +10,7 @@
 //! A node that is started with another node's id or data also exits with a dedicated code, and so
 //! does a node whose disk fails.
 
+use stampede_chaos_history::cluster::STORAGE_IO;
 use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{Phase, ProcessEvent, ProcessStep, StatusSample};
 use stampede_chaos_scenario::{FaultEffect, Mistake};
@@ -24,8 +25,6 @@ use crate::{Evidence, Finding, Invariant};
 /// does not belong to the node.
 pub(super) const CORRUPT: i32 = 21;
 pub(super) const UNUSABLE: i32 = 22;
-/// Reading, writing or syncing the disk failed.
-pub(super) const STORAGE_IO: i32 = 20;
 /// After a disk write fails, the work that was already in flight finishes within this time.
 const IN_FLIGHT_NS: u64 = 3_000 * MS;
 /// The signal of a kill from outside the process.

@@ -3,10 +3,11 @@
 //!
 //! A mistake destroys nothing that the node needs, so the other checks excuse no loss.
 
+use stampede_chaos_history::cluster::STORAGE_IO;
 use stampede_chaos_history::{Phase, ProcessStep};
 use stampede_chaos_scenario::{FaultKind, Mistake};
 
-use super::corruption::{CORRUPT, SIGKILL, STORAGE_IO};
+use super::corruption::{CORRUPT, SIGKILL};
 use super::periods::fault_periods;
 use crate::{Evidence, Finding, Invariant};
 

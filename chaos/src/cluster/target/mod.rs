@@ -238,6 +238,14 @@ fn pick<T>(
     }
 }
 
+/// Runs kubectl with the flags in `scope`, followed by `words`, and returns what it prints.
+fn kubectl(scope: &[String], words: &[&str], input: &str) -> anyhow::Result<String> {
+    let mut command = vec!["kubectl"];
+    command.extend(scope.iter().map(String::as_str));
+    command.extend_from_slice(words);
+    output_of(&command, input)
+}
+
 /// Runs a program with `input`, and returns what it prints.
 fn output_of(words: &[&str], input: &str) -> anyhow::Result<String> {
     let mut command = Command::new(words[0]);

@@ -6,7 +6,7 @@
 
 use serde_json::{Value, json};
 
-use super::output_of;
+use super::kubectl;
 
 /// The tool's hidden subcommand.
 pub const COMMAND: &str = "kubernetes-link";
@@ -53,23 +53,14 @@ impl Link {
         self.attempt()
     }
 
-    fn kubectl(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
-        let scope = self.scope.iter().map(String::as_str);
-        output_of(
-            &["kubectl"].into_iter().chain(scope).chain(words.iter().copied()).collect::<Vec<_>>(),
-            input,
-        )
-    }
-
     fn attempt(&self) -> anyhow::Result<()> {
         let name = format!("{PREFIX}{}", self.to);
-        let found = self
-            .kubectl(&["get", "networkpolicy", &name, "--ignore-not-found", "--output=json"], "")?;
+        let found = kubectl(&self.scope, &["get", "networkpolicy", &name, "--ignore-not-found", "--output=json"], "")?;
         if found.trim().is_empty() {
             let policy = policy(&name, &self.to, &[&self.from]).to_string();
             return match self.action {
                 Action::Cut => {
-                    self.kubectl(&["create", "--validate=false", "--filename=-"], &policy).map(drop)
+                    kubectl(&self.scope, &["create", "--validate=false", "--filename=-"], &policy).map(drop)
                 }
                 Action::Heal => Ok(()),
             };
@@ -85,8 +76,7 @@ impl Link {
         senders.extend((self.action == Action::Cut).then_some(self.from.as_str()));
         // A run never cuts and heals at once, so no sender is added between the read and a delete.
         if senders.is_empty() {
-            return self
-                .kubectl(
+            return kubectl(&self.scope,
                     &["delete", "networkpolicy", &name, "--ignore-not-found", "--wait=false"],
                     "",
                 )
@@ -94,7 +84,7 @@ impl Link {
         }
         let mut patch = policy(&name, &self.to, &senders);
         patch["metadata"]["resourceVersion"] = found["metadata"]["resourceVersion"].clone();
-        self.kubectl(
+        kubectl(&self.scope,
             &["patch", "networkpolicy", &name, "--type=merge", "--patch", &patch.to_string()],
             "",
         )

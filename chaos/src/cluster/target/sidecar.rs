@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use stampede_chaos_network::Impairment;
 use stampede_chaos_network::switch::sidecar::{self, READY, from_netem, to_netem};
 
-use super::{Leftover, block_on, output_of};
+use super::{Leftover, block_on, kubectl};
 use crate::limits;
 
 /// The name of the command in the tool's command line.
@@ -102,7 +102,7 @@ impl PodLink {
         poll_until(&format!("the sidecar {name} of {} did not start", self.from), || {
             let state = state(&self.pod(&self.from)?, &name);
             if state != State::Waiting {
-                let log = self.kubectl(&["logs", &self.from, "--container", &name], "")?;
+                let log = kubectl(&self.scope, &["logs", &self.from, "--container", &name], "")?;
                 ensure!(
                     state == State::Running,
                     "the sidecar {name} of {} exited: {}",
@@ -157,7 +157,7 @@ impl PodLink {
             container["name"] = json!(name);
             containers.push(container.clone());
             pod["spec"]["ephemeralContainers"] = json!(containers);
-            match self.kubectl(&["replace", "--raw", &path, "--filename=-"], &pod.to_string()) {
+            match kubectl(&self.scope, &["replace", "--raw", &path, "--filename=-"], &pod.to_string()) {
                 Err(error) if error.to_string().contains("(Conflict)") => Ok(None),
                 result => result.map(|_| Some(name)),
             }
@@ -167,16 +167,8 @@ impl PodLink {
     /// Returns null if there is no such pod.
     fn pod(&self, name: &str) -> anyhow::Result<Value> {
         let found =
-            self.kubectl(&["get", "pod", name, "--ignore-not-found", "--output=json"], "")?;
+            kubectl(&self.scope, &["get", "pod", name, "--ignore-not-found", "--output=json"], "")?;
         Ok(if found.trim().is_empty() { Value::Null } else { serde_json::from_str(&found)? })
-    }
-
-    fn kubectl(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
-        let scope = self.scope.iter().map(String::as_str);
-        output_of(
-            &["kubectl"].into_iter().chain(scope).chain(words.iter().copied()).collect::<Vec<_>>(),
-            input,
-        )
     }
 }
 

@@ -6,12 +6,15 @@ use super::observed::LedgerTotals;
 use super::values::Text;
 use repair::RepairSample;
 
+/// A node's exit code for a failed read, write or sync of its disk (`docs/reference/cli.md`).
+pub const STORAGE_IO: i32 = 20;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultStage {
     Planned,
     /// The signal was sent.
     Injected,
-    /// Its effect was observed, for example the exit of the process.
+    /// The fault's effect was observed, for example the exit of the process.
     Effective,
     Healed,
 }
@@ -146,7 +149,7 @@ pub struct Footprint {
     pub ledger_bytes: u64,
 }
 
-/// A phase lasts until the next mark.
+/// A phase of the run. It lasts until the history records the next phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
     WarmUp,
@@ -156,6 +159,6 @@ pub enum Phase {
     Ask,
     Drain,
     Scan,
-    /// The tool finished its part. Without it the run is inconclusive.
+    /// The tool finished its part. If the history lacks this record, the run is inconclusive.
     End,
 }

@@ -70,7 +70,7 @@ impl Observed {
         if evidence.history_is_cut {
             return Err(io::Error::other("the history is truncated"));
         }
-        let furthest = evidence.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index);
+        let furthest = evidence.furthest_scan();
         let (node, scan) = furthest.ok_or_else(|| io::Error::other("no replica was scanned"))?;
         let restore = evidence.loss.as_ref().map(|loss| &loss.restore);
         let attempts =

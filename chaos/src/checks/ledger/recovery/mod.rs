@@ -51,7 +51,7 @@ pub(crate) fn clients_lose_nothing_twice(
     // V20 reports a history that cannot be read to its end.
     let records = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
     let observed = Observed::new(records, loss.restore.restored_ns, loss.kept_through());
-    let furthest = evidence.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index);
+    let furthest = evidence.furthest_scan();
     let orders = furthest.and_then(|(node, _)| order_states(folder, *node).ok());
     let reported = std::fs::read(folder.recovery_status())
         .ok()
