@@ -233,8 +233,8 @@ fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
     Ok(Exit::Held)
 }
 
-/// Prints the output of a command that does nothing else, so any write error but a closed pipe
-/// fails it.
+/// Prints the output of a command whose only job is to print. A write error therefore fails the
+/// command, unless the reader has closed the pipe.
 fn print_output(text: &str) -> anyhow::Result<()> {
     match stdout().write_all(text.as_bytes()) {
         Err(cause) if cause.kind() != ErrorKind::BrokenPipe => {

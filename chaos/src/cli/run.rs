@@ -24,7 +24,8 @@ use stampede_chaos_util::{say, say_aside};
 
 use crate::arguments::RunArguments;
 
-/// What is pushed besides the exit code. It is filled in as far as the run gets.
+/// The results that go to the Pushgateway with the exit code. A run that stops early fills in only
+/// some of the fields.
 struct Summary {
     cluster: String,
     scenario: String,
@@ -118,7 +119,7 @@ fn drill(
     {
         say!("note       left out, because the previous program is too old: {left_out}");
     }
-    // The alerts are asked first, so that the user confirms only a run that can start.
+    // Check the alerts first, so that the user is not asked to confirm a run that cannot start.
     let alerts = block_on(arguments.monitoring.prepare(&scenario.alerts))??;
     if let Nodes::Found { file, .. } = &nodes {
         let health = block_on(Health::of(file))??;
@@ -193,7 +194,7 @@ fn admit(
     if let Some(problem) =
         health.webhook_problem.as_ref().filter(|_| *through_webhook > Share::default())
     {
-        // A cluster without gateway secrets has no such port.
+        // A cluster without gateway secrets has no webhook port.
         say!("note       no payment goes through a webhook, because {problem}");
         *through_webhook = Share::default();
     }
@@ -243,7 +244,8 @@ fn local_binaries(
     Ok(Binaries { previous, ..binaries })
 }
 
-/// The command that repeats the run. It leaves out the user's consent, which is for one run.
+/// The command that repeats the run. It leaves out the flags that give the user's consent, because
+/// consent applies to one run only.
 fn command_line(arguments: &RunArguments, nodes: &Nodes, seed: u64) -> String {
     let call = match nodes {
         Nodes::Started(binaries) => binaries.tool_call(),
@@ -271,7 +273,7 @@ fn command_line(arguments: &RunArguments, nodes: &Nodes, seed: u64) -> String {
 /// Picks a seed that is short enough to read aloud.
 fn new_seed() -> u64 {
     const SEEDS: u128 = 1_000_000;
-    let nanos =
+    let micros =
         run::wall_clock().duration_since(UNIX_EPOCH).map_or(1, |since| since.as_nanos() / 1_000);
-    u64::try_from(nanos % SEEDS).unwrap_or(1)
+    u64::try_from(micros % SEEDS).unwrap_or(1)
 }

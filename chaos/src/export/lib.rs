@@ -1,7 +1,8 @@
 //! The `export` command: a run's history as JSON lines, for other checkers.
 //!
-//! It joins each call with its response and judges nothing. Only the calls in flight are held in
-//! memory, so a late response gets a line of its own. `docs/drills/export.md` defines the format.
+//! The export joins each call with its response, and checks no invariant. Only the calls in flight
+//! are held in memory, so a late response gets a line of its own. `docs/drills/export.md` defines
+//! the format.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
@@ -64,7 +65,8 @@ enum Line<'a> {
     },
 }
 
-/// The loss that a restore announced, without which a checker would report it as a violation.
+/// The loss that a restore announced. Without this information, a checker would report the lost
+/// writes as violations.
 #[derive(Serialize)]
 struct Restore<'a> {
     restored_ns: u64,
@@ -72,7 +74,8 @@ struct Restore<'a> {
     gaps: &'a [AnnouncedGap],
 }
 
-/// Writes the history to standard output. It is inconclusive if the history is incomplete.
+/// Writes the history to standard output. Returns [`Exit::Inconclusive`] if the history is
+/// incomplete.
 pub fn run(folder: &RunFolder) -> anyhow::Result<Exit> {
     let facts =
         RunFacts::read(folder).with_context(|| format!("reading {}", folder.facts().display()))?;
@@ -97,7 +100,8 @@ pub fn run(folder: &RunFolder) -> anyhow::Result<Exit> {
     };
     let problems = match Exporter::new(BufWriter::new(stdout().lock())).export(&header, history) {
         Ok(problems) => problems,
-        // The reader has all that it wants. It has seen no last line that claims completeness.
+        // The reader closed the pipe, as `head` does. It cannot mistake the partial export for a
+        // complete one, because only the last line says that the export is complete.
         Err(cause) if cause.kind() == ErrorKind::BrokenPipe => return Ok(Exit::Held),
         Err(cause) => bail!("failed to write the output: {cause}"),
     };

@@ -1,13 +1,14 @@
 //! Calls of a portal that stamps from its buyers' accounts, and the reads that span many orders.
 //!
-//! None of them belongs to one order, so the checker keeps them in its first shard.
+//! The checker divides calls into shards by order. These calls do not belong to a single order, so
+//! they all go to the first shard.
 
 use stampede_chaos_proto::admin::RefundPolicy;
 
 use super::observed::{LedgerTotals, OrderSeen, OrderState, PaymentSeen, RefundSeen};
 use super::values::{Consistency, Digest, OrderId, PaymentName, Place, SeriesCode, Text};
 
-/// A write about a document. An empty reference is none.
+/// A write about a document. An empty `reference` means that the request has no reference.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum DocumentCall {
     StampFromAccount {
@@ -15,7 +16,8 @@ pub enum DocumentCall {
         document: Digest,
         reference: Text,
     },
-    /// Only with a reference. Without one it is [`super::Request::StampDocument`].
+    /// A stamping with a reference. A stamping without a reference is recorded as
+    /// [`super::Request::StampDocument`].
     StampDocument {
         order: OrderId,
         document: Digest,
@@ -54,30 +56,30 @@ pub enum Query {
         page_token: Text,
         after: Option<Text>,
     },
-    /// The response names neither an order nor a log index. So `order` records the one that holds
-    /// the code, and only a stamp whose state is final is checked.
+    /// The response does not name the order, so `order` records which order holds the code. The
+    /// response has no log index either, so the tool asks only about stamps whose state is final.
     CheckStamp {
         code: Text,
         document: Digest,
         order: OrderId,
     },
-    /// Only for the code of an issued stamp.
+    /// The tool sends this query only for the code of an issued stamp.
     GetStampQr {
         code: Text,
     },
-    /// Only from a time at or before that of an acknowledged event.
+    /// `start_time_ms` is never later than the time of an acknowledged event.
     ListEvents {
         start_time_ms: i64,
         page_size: u32,
     },
     ListSeries,
     GetRefundPolicy,
-    /// The first page.
+    /// Reads only the first page.
     ListRefunds {
         page_size: u32,
     },
-    /// This and the rest are the console's reads. An empty account is no filter. `after` is the
-    /// position of an item.
+    /// This variant and those below it are the console's reads. An empty `account` selects all
+    /// accounts. `after` is the log position of the last item of the earlier pages.
     ListNewestOrders {
         account: Text,
         page_size: u32,
@@ -89,19 +91,19 @@ pub enum Query {
         page_token: Text,
         after: Option<Place>,
     },
-    /// The first page.
+    /// Reads only the first page.
     ListNewestRefunds {
         page_size: u32,
     },
     GetAccount {
         account: Text,
     },
-    /// The first page.
+    /// Reads only the first page.
     ListUsedStamps {
         account: Text,
         page_size: u32,
     },
-    /// Accounts by the start of their ids.
+    /// Finds the accounts whose ids begin with `prefix`.
     Find {
         prefix: Text,
     },
@@ -122,7 +124,7 @@ pub enum Query {
 }
 
 impl Query {
-    /// Whether the protocol gives each of its responses a read index.
+    /// Whether the protocol requires a read index in every response to this query.
     pub const fn has_read_index(&self) -> bool {
         !matches!(
             self,
@@ -190,7 +192,8 @@ pub enum Report {
     Accounts {
         accounts: Vec<Text>,
     },
-    /// `due_idr` is the sum over the reasons. `oldest_due` joins both lists of refunds.
+    /// `due_idr` is the money due, summed over all refund reasons. `oldest_due` joins the
+    /// response's lists `oldest_due` and `oldest_others`.
     Money {
         totals: Box<LedgerTotals>,
         due_idr: i64,
@@ -198,11 +201,11 @@ pub enum Report {
         free: Vec<u64>,
         oldest_due: Vec<RefundSeen>,
     },
-    /// `None` while the node counts for the first time.
+    /// `all` is `None` until the node has finished its first count of the sales.
     Sales {
         all: Option<SalesSeen>,
     },
-    /// Each has the number of payments and a sum in rupiah.
+    /// Each pair holds a number of payments and their sum in rupiah.
     Disputes {
         open: (u64, i64),
         charged_back: (u64, i64),

@@ -41,11 +41,13 @@ pub enum ProviderStep {
     },
     /// No notification was accepted, and none will be sent any more.
     NoticeLost,
-    /// A node's request for a refund or a payout link arrived, whatever became of it.
+    /// The provider received a node's request for a refund or a payout link. This entry does not
+    /// say whether the provider accepted the request.
     TransferAsked {
         key: Text,
     },
-    /// The provider began a transfer to the buyer. `reference` is its own id of that.
+    /// The provider began a transfer to the buyer. `reference` is the provider's id for the
+    /// transfer.
     TransferAccepted {
         key: Text,
         reference: Text,
@@ -62,7 +64,7 @@ pub enum ProviderStep {
     TransferNotified {
         reference: Text,
     },
-    /// Something got in the way of a refund, such as `lost_response`.
+    /// The provider simulated a problem with a refund, such as `lost_response`.
     Mishap {
         kind: Text,
     },
@@ -72,7 +74,8 @@ pub enum ProviderStep {
         disbursement: Text,
         address: Text,
     },
-    /// A node acknowledged the portal's request for a link to this address, after a mistyped one.
+    /// The buyer first gave a mistyped address. A node has now acknowledged the portal's request to
+    /// send the payout link to this corrected address.
     AddressCorrected {
         address: Text,
     },

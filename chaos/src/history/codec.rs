@@ -61,7 +61,7 @@ pub(crate) fn recorded_payment(mut bytes: &[u8]) -> Decoded<Option<(PaymentName,
     Ok(Some((Coded::get(input)?, Coded::get(input)?)))
 }
 
-/// Tags of enum variants that are declared below.
+/// These tags must match `Record::Invoke` and `Request::RecordPayment` in the tables below.
 const INVOKE: u8 = 1;
 const RECORD_PAYMENT: u8 = 3;
 
@@ -86,7 +86,8 @@ impl Coded for Appended {
     }
 }
 
-/// The fold is effectively random, so eight fixed bytes are shorter than a variable-length integer.
+/// `fold` is a hash, which is rarely a small number, so eight fixed bytes are shorter than a
+/// variable-length integer.
 impl Coded for CodesSeen {
     fn put(&self, out: &mut Vec<u8>) {
         self.count.put(out);

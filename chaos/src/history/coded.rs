@@ -5,8 +5,8 @@
 use ecow::EcoString;
 use smallvec::SmallVec;
 
-/// The most elements that a list allocates in advance, so that a corrupt count runs out of input
-/// instead of memory.
+/// The maximum number of elements for which a list allocates space in advance. With a corrupt
+/// count, the decoder then reaches the end of its input before it can exhaust the memory.
 const PREALLOCATED_MAX: usize = 64;
 
 /// The value is corrupt, or in a newer format. The text names what was expected.
@@ -33,7 +33,8 @@ impl Coded for u64 {
         out.push(rest.to_le_bytes()[0]);
     }
 
-    /// Most values take one or two bytes, which cost less to decode than a function call.
+    /// Always inlined, because most values take one or two bytes, and a function call would cost
+    /// more than decoding them.
     #[inline(always)]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let mut value = 0;
@@ -43,7 +44,8 @@ impl Coded for u64 {
             value |= Self::from(byte & 0x7f) << shift;
             rest = behind;
             // The tenth byte can hold only one bit.
-            if byte < if shift == Self::BITS - 1 { 2 } else { 0x80 } {
+            let last_byte_limit = if shift == Self::BITS - 1 { 2 } else { 0x80 };
+            if byte < last_byte_limit {
                 *input = rest;
                 return Ok(value);
             }
@@ -247,11 +249,11 @@ impl<T: Coded> Coded for Box<T> {
     }
 }
 
-/// Introduces a group of optional fields. It is a zero in two bytes, with which no integer, tag or
-/// flag begins.
+/// The prefix of a group of optional fields. It is the number zero, padded to two bytes. The
+/// encoder never pads an integer, a tag or a flag, so the prefix cannot be mistaken for a value.
 pub(crate) const OPTIONAL_GROUP: [u8; 2] = [0x80, 0];
 
-/// Consumes the mark of a group of optional fields, if it is next.
+/// Consumes [`OPTIONAL_GROUP`] if the input begins with it, and returns whether it did.
 #[inline]
 pub(crate) fn take_optional_group(input: &mut &[u8]) -> bool {
     input.strip_prefix(&OPTIONAL_GROUP).map(|rest| *input = rest).is_some()

@@ -52,7 +52,8 @@ impl DelimitedWriter {
     }
 }
 
-/// A writer for many tasks. It keeps its first error until it is finished, and then takes no more.
+/// A writer that many tasks share. After an error it ignores further messages, and `finish` returns
+/// that error. It also ignores messages that arrive after `finish`.
 pub struct SharedWriter(Mutex<Option<io::Result<DelimitedWriter>>>);
 
 impl SharedWriter {
@@ -81,7 +82,7 @@ pub struct DelimitedReader<M> {
     file: BufReader<File>,
     buffer: Vec<u8>,
     failed: bool,
-    of: PhantomData<M>,
+    message_type: PhantomData<M>,
 }
 
 impl<M: Message + Default> DelimitedReader<M> {
@@ -89,7 +90,7 @@ impl<M: Message + Default> DelimitedReader<M> {
     /// The file is missing or cannot be opened.
     pub fn open(path: &Path) -> io::Result<Self> {
         let file = BufReader::with_capacity(BUFFER_BYTES, File::open(path)?);
-        Ok(Self { file, buffer: Vec::new(), failed: false, of: PhantomData })
+        Ok(Self { file, buffer: Vec::new(), failed: false, message_type: PhantomData })
     }
 
     /// Hashes the bytes that have not been read yet.

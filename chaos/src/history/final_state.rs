@@ -14,9 +14,10 @@ use super::folder::RunFolder;
 pub struct ReadBack {
     /// The lists and look-ups that were compared with the replica's scan.
     pub compared: u64,
-    /// A sentence for each one that differed.
+    /// One sentence for each list or look-up that differed from the scan.
     pub differences: Vec<String>,
-    /// The methods that the node's release or the tool's role lacks.
+    /// The methods that were not called, because the node's release lacks them or the tool's role
+    /// does not allow them.
     pub skipped: Vec<String>,
     /// Absent unless `stampede check invariants` gave a result.
     pub self_check: Option<SelfCheck>,
@@ -27,7 +28,7 @@ pub struct ReadBack {
 #[serde(rename_all = "lowercase")]
 pub enum SelfCheck {
     Passed,
-    /// With the command's message.
+    /// The check failed with this message.
     Failed(String),
 }
 
@@ -45,13 +46,14 @@ impl ReadBack {
     }
 }
 
-/// An outage that no active fault explains. Its file exists only while it lasts, so it also tells
-/// how a run ended that a guard stopped.
+/// An outage that no active fault explains. The file `outage.json` exists only while the outage
+/// lasts. If a guard stops the run, the file therefore shows that the cluster was still down.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outage {
-    /// The time of the first poll that found it, by the run's clock.
+    /// The time of the first poll that found the outage, by the run's clock.
     pub since_ns: u64,
-    /// A sentence for each node, in its own words where it gave any. The most telling come first.
+    /// One sentence for each node, which quotes the node's own message if there is one. The most
+    /// informative sentences come first.
     pub reasons: Vec<String>,
 }
 

@@ -73,7 +73,7 @@ impl RunFolder {
         self.root.join("scenario.toml")
     }
 
-    /// [`RunFacts`].
+    /// The file that holds the [`RunFacts`].
     #[must_use]
     pub fn facts(&self) -> PathBuf {
         self.root.join("run.json")
@@ -84,14 +84,15 @@ impl RunFolder {
         self.root.join("history.bin")
     }
 
-    /// Length-delimited `ExportLogResponse`: the log from its beginning, or from that of a live
-    /// drill. Overlaps are fine, holes are not.
+    /// The committed log, as length-delimited `ExportLogResponse` messages. In a live drill, the
+    /// file begins where the drill began. Entries may be repeated, but none may be missing.
     #[must_use]
     pub fn log(&self) -> PathBuf {
         self.root.join("log.bin")
     }
 
-    /// Length-delimited `WatchLedgerResponse`: those with events, as they were received.
+    /// The `WatchLedgerResponse` messages that had events, length-delimited and in order of
+    /// arrival.
     #[must_use]
     pub fn events(&self) -> PathBuf {
         self.root.join("events.bin")
@@ -145,7 +146,7 @@ impl RunFolder {
         self.root.join("portals.bin")
     }
 
-    /// The chain with which the sealers sign.
+    /// The certificate chain with which the sealers sign.
     pub fn signing_certificate(&self) -> PathBuf {
         self.root.join("signing.crt")
     }
@@ -195,8 +196,8 @@ pub struct RunFacts {
     /// The failures of 2024 whose conditions the run must provoke. Empty in runs of older versions.
     #[serde(default)]
     pub provoked: Vec<String>,
-    /// Shed calls that carried payments, by node, from the metric of its last process. Empty if
-    /// they were not collected.
+    /// For each node, the number of shed calls that carried payments. It comes from a metric, so it
+    /// covers only the time since the node's last start. Empty if the metrics were not collected.
     #[serde(default)]
     pub payments_shed: BTreeMap<u16, u64>,
     /// Unplanned problems, such as a node that exited by itself. A run with any cannot pass.
@@ -205,7 +206,8 @@ pub struct RunFacts {
     /// Wall-clock time in milliseconds since 1970. 0 in runs of older versions.
     #[serde(default)]
     pub started_at_ms: u64,
-    /// The tool's exit code. Absent while it runs, and permanently if it was killed or failed.
+    /// The tool's exit code. It is absent during the run, and stays absent if the tool was killed
+    /// or failed.
     #[serde(default)]
     pub exit: Option<u8>,
     /// The guard that stopped a run whose nodes had violated V14 or V19. Nothing else is checked
@@ -228,14 +230,16 @@ pub struct RunFacts {
     /// Each run of `stampede reconcile --apply`. Absent unless the scenario can lose notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reconciliations: Option<Vec<ReconcileRun>>,
-    /// The least count of each kind of refund and mishap that makes V30 conclusive. Empty unless
+    /// The minimum count of each kind of refund and mishap that makes V30 conclusive. Empty unless
     /// the nodes pay refunds.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub required_refunds: BTreeMap<String, u64>,
-    /// Likewise for the use cases and mishaps of V31. Empty unless the run has sealers.
+    /// The minimum count of each use case and mishap that makes V31 conclusive. Empty unless the
+    /// run has sealers.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub required_documents: BTreeMap<String, u64>,
-    /// Likewise for V32 and V33, with the terms of a flood. Empty unless the run has portals.
+    /// The settings that V32 and V33 need, such as the size of a flood, and the minimum counts that
+    /// make these checks conclusive. Empty unless the run has portals.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub required_portals: BTreeMap<String, u64>,
     /// The plan that the seed produced. It is kept for readers and for shrinking, and is not
@@ -247,7 +251,7 @@ pub struct RunFacts {
 /// What a bulk load must achieve (V28).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BulkFacts {
-    /// The code of the series that only its orders use.
+    /// The code of the series that only the bulk load's orders use.
     pub series: String,
     pub orders: u64,
     pub within_ms: u64,
@@ -256,25 +260,25 @@ pub struct BulkFacts {
 /// One run of `stampede reconcile --apply`. Nothing else writes payments while it runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReconcileRun {
-    /// The highest applied log index before it started.
+    /// The highest applied log index before the command started.
     pub after_index: u64,
-    /// The highest applied log index after it ended.
+    /// The highest applied log index after the command ended.
     pub through_index: u64,
-    /// Its exit code. Absent if it did not end by itself.
+    /// The command's exit code. Absent if the command did not exit by itself.
     pub exit: Option<i32>,
 }
 
 impl ReconcileRun {
-    /// The exit code with which it reports that the statement and the ledger still differ.
+    /// The exit code with which the command reports that the statement and the ledger still differ.
     pub const DIFFERS: i32 = 12;
 
-    /// Whether it went through the whole statement.
+    /// Whether the command processed the whole statement.
     #[must_use]
     pub const fn is_complete(&self) -> bool {
         matches!(self.exit, Some(0 | Self::DIFFERS))
     }
 
-    /// Whether the entry at `log_index` was written while it ran.
+    /// Whether the entry at `log_index` was written while the command ran.
     #[must_use]
     pub const fn wrote(&self, log_index: u64) -> bool {
         self.after_index < log_index && log_index <= self.through_index
@@ -358,7 +362,7 @@ pub struct Bounds {
     /// Latency is back at the baseline if it is at most this multiple of the warm-up's 99th
     /// percentile.
     pub p99_factor: f64,
-    /// Latency below this floor always counts as back at the baseline.
+    /// Latency below this value always counts as back at the baseline.
     pub p99_floor_ms: u64,
     /// From the heal until every unknown outcome is resolved.
     pub known_within_ms: u64,
@@ -397,11 +401,12 @@ impl Default for Bounds {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RequiredFault {
-    /// As in [`super::FaultEvent::kind`]; or the condition, if there are `rounds`.
+    /// The fault's name, as in [`super::FaultEvent::kind`]. If there are `rounds`, this is the text
+    /// of their condition instead.
     pub kind: String,
     pub at_least: u32,
-    /// The role that the target must have had when the fault fired ([`super::NodeRole::name`]);
-    /// empty: any.
+    /// The role that the target must have had when the fault fired ([`super::NodeRole::name`]).
+    /// Empty means any role.
     #[serde(default)]
     pub role: String,
     /// For each round in which the condition may become true, the numbers of its faults. A round

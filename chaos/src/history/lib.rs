@@ -2,7 +2,7 @@
 //!
 //! Every check starts from here, so a newer checker can check a run again without a cluster. The
 //! file is framed and checksummed ([`writer`]). The [`reader`] reports a torn or corrupt tail and
-//! never treats it as the end. A history without its [`Phase::End`] mark belongs to an unfinished
+//! never treats it as the end. A history without its [`Phase::End`] record belongs to an unfinished
 //! run, which can never pass.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]

@@ -32,9 +32,9 @@ pub struct RealTotals {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EarlierRun {
     pub drill_id: u64,
-    /// The fingerprint of its first answers, as it registered it at its end.
+    /// The fingerprint of that drill's first answers, which the drill registered when it ended.
     pub registered: String,
-    /// The same fingerprint, from the records that its ledger has now.
+    /// The same fingerprint, computed from the records that are now in that drill's ledger.
     pub found: String,
     pub retried: Vec<Retried>,
 }

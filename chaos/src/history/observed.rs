@@ -32,9 +32,10 @@ pub struct OrderSeen {
     pub paid_by: Option<PaymentName>,
     /// 0 if it was never issued.
     pub issued_at_ms: i64,
-    /// Stamps on documents: the first ones of `serials`.
+    /// The number of stamps that are on documents. They are counted from the start of `serials`.
     pub stamped: u32,
-    /// Stamps that a reversal or a correction voided: the last ones of `serials`.
+    /// The number of stamps that a reversal or a correction voided. They are counted from the end
+    /// of `serials`.
     pub revoked: u32,
 }
 
@@ -77,7 +78,8 @@ pub struct PaymentSeen {
     pub aliases: Vec<PaymentId>,
     /// Oldest first, without those that were undone.
     pub reversals: Vec<ReversalSeen>,
-    /// What the buyer has in valid stamps and returned money beyond the amount.
+    /// The seller's loss: the amount by which the buyer's valid stamps and returned money together
+    /// exceed the payment.
     pub lost_idr: i64,
     pub method: Option<Text>,
     pub open_disputes: Vec<Text>,
@@ -98,9 +100,9 @@ pub struct RefundSeen {
     pub due_at_ms: i64,
     /// `None` while the refund is still due.
     pub settled: Option<SettlementSeen>,
-    /// What was paid of it before, which is no longer part of `amount_idr`.
+    /// The part of the refund that was paid earlier. `amount_idr` does not include this part.
     pub returned_idr: i64,
-    /// `None` from a node that knows nothing of payouts.
+    /// `None` if the node's release does not report payouts.
     pub payout: Option<Box<PayoutSeen>>,
 }
 
@@ -112,7 +114,7 @@ impl RefundSeen {
         self.amount_idr.wrapping_add(self.returned_idr)
     }
 
-    /// The settlements that paid only a part of it.
+    /// The settlements that paid only a part of the refund.
     #[inline]
     pub fn parts(&self) -> &[PartSeen] {
         self.payout.as_ref().map_or(&[], |payout| &payout.parts)
@@ -194,8 +196,8 @@ pub struct SerialsSeen {
     pub codes: CodesSeen,
 }
 
-/// Fold of the printed codes. The checker computes the codes itself and compares folds, so ten
-/// thousand codes take the space of one. Build it with [`CodesSeen::of`].
+/// A hash of the printed codes. The checker computes the codes itself and compares the hashes, so
+/// ten thousand codes take the space of one. Build it with [`CodesSeen::of`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CodesSeen {
     /// 0 if the response carried no codes.

@@ -16,8 +16,8 @@ pub struct PaymentDetails {
 }
 
 impl PaymentDetails {
-    /// The form that a request holds: `None` if nothing is stated, so that equal requests compare
-    /// as equal.
+    /// Returns the details as a request holds them. Empty details become `None`, so that the same
+    /// request cannot have two forms that compare as different.
     #[must_use]
     pub fn stated(self) -> Option<Box<Self>> {
         (self != Self::default()).then(|| Box::new(self))
@@ -82,7 +82,7 @@ pub struct ReversalEffect {
     pub loss_idr: i64,
 }
 
-/// The money that `reversals` took back without it having been owed.
+/// The money that `reversals` returned to the buyer, apart from what paid a refund that was due.
 #[must_use]
 #[inline]
 pub fn withdrawn_idr<'a>(reversals: impl IntoIterator<Item = &'a ReversalSeen>) -> i64 {

@@ -79,8 +79,8 @@ impl<R: Read> HistoryReader<R> {
     }
 
     /// Skips to the next call that records a payment, which is faster than decoding every record.
-    /// Only that record's checksum is verified, so it may lie after corruption at which the
-    /// iterator would stop.
+    /// The checksums of skipped records are not verified, so this method may read past corruption
+    /// at which the iterator would stop.
     ///
     /// # Errors
     /// The same as the iterator's.

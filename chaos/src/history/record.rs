@@ -64,7 +64,7 @@ pub enum Record {
 /// that disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MachineSync {
-    /// When it began.
+    /// When the write began.
     pub at_ns: u64,
     pub took_ns: u64,
 }
@@ -83,7 +83,8 @@ pub enum Purpose {
     Traffic,
     /// The same request again, because the answer was unknown or *not done*.
     Retry,
-    /// The same request on purpose: a repeated notice, an impatient buyer.
+    /// A deliberate repeat of a request, such as a repeated notification or an impatient buyer's
+    /// second click.
     Duplicate,
     /// The same id with another body, on purpose.
     Conflict,
@@ -105,15 +106,15 @@ pub enum Purpose {
 pub struct Invoke {
     pub op: OpId,
     pub at_ns: u64,
-    /// The time at which the open-loop schedule was due to send it, from which latency is measured.
-    /// At most `at_ns`.
+    /// The time at which the open-loop schedule planned to send the call. Latency is measured from
+    /// this time. It is never later than `at_ns`.
     pub intended_ns: u64,
     /// The worker or buyer. The calls of one session are sequential.
     pub session: u32,
     /// Node id that was called.
     pub node: u16,
     pub purpose: Purpose,
-    /// It was sent through REST, and not over gRPC or as a webhook notification.
+    /// The call was sent through REST, and not over gRPC or as a webhook notification.
     pub through_rest: bool,
     /// The number of the batch call that carried the command, counted from 1. 0 for a unary call.
     pub batch: u64,
@@ -225,7 +226,8 @@ pub enum Request {
     ListPayments(Box<PaymentList>),
     Document(Box<DocumentCall>),
     Query(Box<Query>),
-    /// The check values of two keys. Only `to` is sent, and the node names the key in force.
+    /// `from` and `to` are the check values of the old and the new key. The tool sends only `to`,
+    /// and the node fills in the key that is in force.
     RotateSerialKey {
         from: Text,
         to: Text,
@@ -293,14 +295,15 @@ impl Request {
         Some(method)
     }
 
-    /// The order that it would place.
+    /// The id of the order, if this is a `PlaceOrder` request.
     #[must_use]
     pub const fn placed_order(&self) -> Option<OrderId> {
         if let Self::PlaceOrder { order, .. } = self { Some(*order) } else { None }
     }
 
-    /// Writes are always linearizable, and so are reads unless they ask to be stale. In a list only
-    /// the first page is; later pages are read at its index.
+    /// Writes are always linearizable, and so are reads unless they ask to be stale. In a list of
+    /// orders or payments, only the first page is linearizable. Later pages are read at the first
+    /// page's log index.
     #[must_use]
     pub const fn is_linearizable(&self) -> bool {
         match self {
@@ -332,7 +335,7 @@ pub enum Outcome {
     /// A read was answered. `ORDER_UNKNOWN` and `PAYMENT_UNKNOWN` answers of reads are
     /// [`ReadAnswer::Absent`], not refusals.
     Read(Read),
-    /// `effect: none`: it had no effect and never will.
+    /// `effect: none`: the call had no effect and never will.
     Refused { reason: Text, field: Text, place: Option<Place>, term: u64 },
     /// `effect: retry`: nothing was proposed.
     NotDone { reason: Text },
@@ -388,7 +391,7 @@ pub enum WriteAnswer {
         order: OrderId,
         code: Text,
     },
-    /// A step of a payout, or a refund policy, whose response says no more.
+    /// The response to a step of a payout or to a new refund policy. It only confirms success.
     StepTaken,
     Claimed {
         amount_idr: i64,
@@ -432,13 +435,14 @@ pub enum ReadAnswer {
     Payment(Box<PaymentSeen>),
     SerialForged,
     SerialUnknown,
-    /// The history that a restore lost may have issued it.
+    /// The serial is in a gap, so a write that the restore lost may have issued it.
     SerialInGap,
     SerialIssued {
         order: OrderId,
         issued_at_ms: i64,
     },
-    /// Issued before a restore, so it may be on a document that the ledger does not know.
+    /// The stamp was issued before a restore, so it may be on a document that the ledger does not
+    /// know.
     SerialUnconfirmed {
         order: OrderId,
         issued_at_ms: i64,

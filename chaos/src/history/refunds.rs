@@ -13,13 +13,13 @@ pub use stampede_chaos_proto::admin::refund_command::Command as RefundStep;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FailureSeen {
     pub reference: Text,
-    /// The reversal that it undid.
+    /// The reversal that this failure undid, if any.
     pub reversal: Option<ReversalSeen>,
-    /// The money that came back. It is 0 if the ledger never had the transfer as a success.
+    /// The money that came back. It is 0 if the ledger never recorded the transfer as paid.
     pub amount_idr: i64,
     /// By how much the refund due grew.
     pub made_due_idr: i64,
-    /// The part of that which pays for stamps that the reversal voided.
+    /// The part of `made_due_idr` that compensates the buyer for stamps that the reversal voided.
     pub newly_owed_idr: i64,
     pub place: Place,
     pub failed_at_ms: i64,
@@ -38,7 +38,7 @@ pub struct TransferFailed {
 pub struct PayoutSeen {
     pub state: RefundState,
     pub payer: RefundPayer,
-    /// Empty if nothing is in the way.
+    /// The reason why the refund is waiting, or empty.
     pub obstacle: Text,
     /// The payment's method, or empty.
     pub method: Text,
@@ -52,12 +52,12 @@ pub struct PayoutSeen {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AttemptSeen {
     pub number: u32,
-    /// 0 for the gateway's refund API.
+    /// The number of the payout link, or 0 if the attempt uses the gateway's refund API.
     pub link: u32,
     pub amount_idr: i64,
     /// `open`, `paid`, `failed` or `abandoned`.
     pub state: Text,
-    /// Empty until the gateway has accepted it.
+    /// Empty until the gateway has accepted the transfer.
     pub reference: Text,
     pub started_at_ms: i64,
     pub sends: u32,

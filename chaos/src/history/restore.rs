@@ -18,7 +18,8 @@ use super::RunFolder;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Complication {
-    /// A restore is tried while the old cluster runs, and that cluster returns after the real one.
+    /// A restore is first tried while the old cluster still runs. After the real restore, the old
+    /// cluster comes back.
     OldClusterAlive,
     /// The same backup has been restored before, and that cluster was lost too.
     EarlierRestore,
@@ -57,7 +58,7 @@ pub struct AnnouncedGap {
     pub first_number: u64,
     /// Exclusive.
     pub end_number: u64,
-    /// The gap reaches the end of its series.
+    /// The gap reaches the end of its series, so the series is retired.
     pub sealed: bool,
 }
 
@@ -80,8 +81,8 @@ pub struct CursorRefusal {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreFacts {
     pub announced: Announcement,
-    /// The floor that the command was given for a series. Without serial leases, it had to seal
-    /// all others.
+    /// The floor that the command was given for a series. Without serial leases, the command must
+    /// retire every series that has no floor.
     pub floors: BTreeMap<String, u64>,
     /// The backup or a survivor certainly had this log index.
     pub kept_at_least: u64,
@@ -128,11 +129,12 @@ pub enum GapBasis {
     Sealed,
 }
 
-/// The rest of `restore.json`. The runs of earlier releases have its default.
+/// The fields of `restore.json` that are not in [`RestoreFacts`]. Runs of earlier releases lack
+/// these fields, and get the default values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RecoveryFacts {
-    /// By series, as announced.
+    /// The basis that the restore announced for the gap of each series.
     pub bases: BTreeMap<String, GapBasis>,
     /// With serial leases, the highest ceiling of each series that a lost cluster showed.
     pub ceilings: BTreeMap<String, u64>,
@@ -148,7 +150,7 @@ pub struct RecoveryFacts {
 pub struct SpareFacts {
     pub complication: Complication,
     pub sales: Vec<SpareSale>,
-    /// So many nodes reported their halt that the others were no majority.
+    /// Whether so many nodes reported a halt that the remaining nodes could not form a majority.
     pub halted: bool,
     /// Why the last call failed, if one did.
     pub last_refusal: Option<String>,
@@ -170,7 +172,7 @@ pub struct SpareSale {
 pub struct RecoveryStep {
     /// Such as `recover finish`.
     pub command: String,
-    /// `None` if a signal ended it.
+    /// `None` if a signal ended the command.
     pub exit: Option<i32>,
 }
 
@@ -181,12 +183,12 @@ impl RecoveryStep {
 }
 
 impl RecoveryFacts {
-    /// The run must have a restore.
+    /// Reads `restore.json`. Fails if the run had no restore.
     pub fn read(folder: &RunFolder) -> io::Result<Self> {
         serde_json::from_slice(&std::fs::read(folder.restore())?).map_err(io::Error::other)
     }
 
-    /// Writes the whole file.
+    /// Writes these facts and `restore` together to `restore.json`.
     pub fn write_with(&self, restore: &RestoreFacts, folder: &RunFolder) -> io::Result<()> {
         #[derive(Serialize)]
         struct Both<'a> {
@@ -207,19 +209,19 @@ impl RecoveryFacts {
 }
 
 impl RunFolder {
-    /// [`RestoreFacts`].
+    /// The file that holds the [`RestoreFacts`].
     #[must_use]
     pub fn restore(&self) -> PathBuf {
         self.root().join("restore.json")
     }
 
-    /// As [`Self::log`], of the cluster that the disaster destroyed.
+    /// Like [`Self::log`], but for the cluster that the disaster destroyed.
     #[must_use]
     pub fn old_log(&self) -> PathBuf {
         self.root().join("old-log.bin")
     }
 
-    /// As [`Self::events`], of the cluster that the disaster destroyed.
+    /// Like [`Self::events`], but for the cluster that the disaster destroyed.
     #[must_use]
     pub fn old_events(&self) -> PathBuf {
         self.root().join("old-events.bin")

@@ -28,7 +28,8 @@ impl WriteTimes {
         self.sent_ns.load(Ordering::Relaxed)
     }
 
-    /// A refusal counts too, because a cluster that has sold out gives nothing else.
+    /// The time of the latest acknowledgement or refusal. Refusals count because a healthy cluster
+    /// that has sold out refuses every order.
     pub fn answered_ns(&self) -> u64 {
         self.answered_ns.load(Ordering::Relaxed)
     }

@@ -2,7 +2,7 @@
 //!
 //! Records are written in queue order. They reach the operating system when the queue is empty, and
 //! at the latest after `BATCH_BYTES_MAX`. A crash of the tool loses the queue, so a call may have
-//! been sent without its `Invoke` on file. The `End` mark is then missing too, and such a history
+//! been sent without its `Invoke` on file. The `End` record is then missing too, and such a history
 //! never passes. [`HistoryWriter::finish`] syncs the file.
 //!
 //! A full queue blocks callers: the tool slows down rather than drop a record. A failed write stops
@@ -29,7 +29,7 @@ pub(crate) const FRAME_BYTES: usize = 8;
 /// The queue's capacity in records: one second of the tool's heaviest load.
 const QUEUE_RECORDS_MAX: usize = 65_536;
 /// How long the writer sleeps when the queue is empty.
-const GATHER: Duration = Duration::from_millis(2);
+const BATCH_DELAY: Duration = Duration::from_millis(2);
 /// Bytes of one write to the file.
 const BATCH_BYTES_MAX: usize = 256 * 1024;
 
@@ -171,9 +171,10 @@ fn write_all(records: &Receiver<Record>, mut file: File) -> io::Result<()> {
             Err(TryRecvError::Empty) if batch.is_empty() => match records.recv() {
                 Ok(record) => {
                     frame(&record, &mut batch)?;
-                    // While this thread sleeps, recording wakes no thread. Wake-ups would cost a
-                    // busy drill a seventh of its CPU.
-                    std::thread::sleep(GATHER);
+                    // Sleep instead of waiting on the queue, so that senders need not wake this
+                    // thread for each record. The wake-ups would cost a busy drill a seventh of its
+                    // CPU.
+                    std::thread::sleep(BATCH_DELAY);
                     continue;
                 }
                 Err(_) => return file.sync_all(),

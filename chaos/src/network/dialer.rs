@@ -20,11 +20,11 @@ use crate::limits;
 #[derive(Debug, Clone, Default)]
 pub struct Dialer {
     namespace: Option<Namespace>,
-    /// For a cluster with TLS. [`super::Connector`] uses it.
+    /// The certificates that [`super::Connector`] presents. `None` if the cluster has no TLS.
     pub(crate) identity: Option<Identity>,
     /// The caller speaks only HTTP/1.1.
     pub(crate) speaks_http1: bool,
-    /// For a node that the tool did not start.
+    /// Set only for a node that the tool did not start.
     pub external: Option<External>,
 }
 
@@ -53,7 +53,7 @@ impl Dialer {
         Self { identity, ..self }
     }
 
-    /// The same dialer, with the certificate of another role if it has one.
+    /// The same dialer, with the certificate of `role`. A dialer without TLS is unchanged.
     pub fn in_role(&self, role: Role) -> Self {
         self.clone()
             .with_identity(self.identity.clone().map(|identity| Identity { role, ..identity }))
@@ -111,7 +111,7 @@ impl Dialer {
     /// Resolves `host:port` each time, because a restarted pod has another address, and connects to
     /// the first address that accepts. IPv4 comes first.
     pub async fn dial(&self, address: &str) -> io::Result<TcpStream> {
-        // As after a refusal, nothing was sent.
+        // Report a failed look-up as a refused connection, because in both cases nothing was sent.
         let unresolved = |why: String| {
             io::Error::new(io::ErrorKind::ConnectionRefused, format!("resolving {address}: {why}"))
         };

@@ -61,7 +61,7 @@ trait LinkControl: Send + Sync {
 
 pub struct Network {
     directions: Vec<Direction>,
-    medium: Box<dyn LinkControl>,
+    control: Box<dyn LinkControl>,
     /// The last state set for each direction. A direction that was never set is free.
     link_states: Mutex<BTreeMap<Direction, LinkState>>,
     /// The address that one node dials to reach another, if it is not the other's own.
@@ -83,18 +83,18 @@ impl Network {
         Box::pin(async move {
             let directions = directions(peers.keys().copied());
             let matrix = LinkMatrix::new(&directions);
-            let (dials, carriers) = proxies::start(peers, &matrix, &directions).await?;
+            let (dials, forwarders) = proxies::start(peers, &matrix, &directions).await?;
             let namespaces = BTreeMap::new();
-            let medium = Box::new(matrix);
+            let control = Box::new(matrix);
             let link_states = Mutex::default();
             Ok(Self {
                 directions,
-                medium,
+                control,
                 link_states,
                 dials,
                 namespaces,
                 undo: None,
-                _forwarders: carriers,
+                _forwarders: forwarders,
             })
         })
     }
@@ -119,18 +119,18 @@ impl Network {
         }
         let directions = directions(nodes.iter().copied());
         let matrix = LinkMatrix::new(&directions);
-        let carriers = switch::start(ends, seed, &matrix)?;
-        let medium = Box::new(matrix);
+        let forwarders = switch::start(ends, seed, &matrix)?;
+        let control = Box::new(matrix);
         let dials = BTreeMap::new();
         let undo = Some((run.to_owned(), journal, undo));
         Ok(Self {
             directions,
-            medium,
+            control,
             link_states: Mutex::default(),
             dials,
             namespaces,
             undo,
-            _forwarders: carriers,
+            _forwarders: forwarders,
         })
     }
 
@@ -148,13 +148,13 @@ impl Network {
             set_up(&namespace, node, &link)?;
             namespaces.insert(node, namespace);
         }
-        let medium = Box::new(nftables::Rules::new(hub, namespaces.clone()));
+        let control = Box::new(nftables::Rules::new(hub, namespaces.clone()));
         let directions = directions(nodes.iter().copied());
         let dials = BTreeMap::new();
         let undo = Some((run.to_owned(), journal, undo));
         Ok(Self {
             directions,
-            medium,
+            control,
             link_states: Mutex::default(),
             dials,
             namespaces,
@@ -176,14 +176,14 @@ impl Network {
     }
 
     /// # Errors
-    /// The system refuses.
+    /// The back end cannot change the links.
     pub fn set(
         &self,
         directions: impl IntoIterator<Item = Direction>,
         link_state: LinkState,
     ) -> anyhow::Result<()> {
         let directions: Vec<Direction> = directions.into_iter().collect();
-        self.medium.set(&directions, link_state)?;
+        self.control.set(&directions, link_state)?;
         let mut link_states = self.link_states.lock();
         link_states.extend(directions.into_iter().map(|direction| (direction, link_state)));
         Ok(())
@@ -202,7 +202,7 @@ impl Network {
     /// Makes every link free.
     ///
     /// # Errors
-    /// The system refuses.
+    /// The back end cannot change the links.
     pub fn heal(&self) -> anyhow::Result<()> {
         self.set(self.directions.iter().copied(), LinkState::Free)
     }
@@ -212,14 +212,14 @@ impl Network {
     /// # Errors
     /// The counters cannot be read.
     pub fn has_hit(&self, direction: Direction, hit: LinkEffect) -> anyhow::Result<bool> {
-        Ok(self.medium.hits(direction, hit)? > 0)
+        Ok(self.control.hits(direction, hit)? > 0)
     }
 
-    /// Confirms that no process is left in the namespaces. They disappear when this is dropped or
-    /// the tool dies.
+    /// Confirms that no process is left in the namespaces. The namespaces disappear when the
+    /// network is dropped or the tool dies.
     ///
     /// # Errors
-    /// A process is still in one.
+    /// A process is still in one of the namespaces.
     pub fn release(&self) -> anyhow::Result<()> {
         let Some((run, journal, undo)) = &self.undo else { return Ok(()) };
         undo.execute(run)?;

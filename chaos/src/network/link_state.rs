@@ -91,10 +91,10 @@ impl LinkMatrix {
         self.until(|all| all.get(&direction) == Some(&LinkState::Reset)).await;
     }
 
-    async fn until(&self, is_so: impl Fn(&BTreeMap<Direction, LinkState>) -> bool) {
+    async fn until(&self, condition: impl Fn(&BTreeMap<Direction, LinkState>) -> bool) {
         let mut link_states = self.states.subscribe();
-        // The sender lives as long as this does.
-        let _is_so = link_states.wait_for(|all| is_so(all)).await;
+        // The wait cannot fail, because `self` keeps the channel's sender alive.
+        let _states = link_states.wait_for(|all| condition(all)).await;
     }
 
     pub(crate) fn record(&self, direction: Direction, hit: LinkEffect) {

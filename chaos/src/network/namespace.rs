@@ -37,7 +37,7 @@ impl Namespace {
     /// Runs `work` in the namespace. Sockets and processes that it creates stay there.
     ///
     /// # Errors
-    /// It cannot be entered.
+    /// The namespace cannot be entered.
     pub fn within<T: Send>(&self, work: impl FnOnce() -> T + Send) -> io::Result<T> {
         on_new_thread(|| {
             setns(&*self.0, CloneFlags::CLONE_NEWNET)?;

@@ -1,8 +1,8 @@
 //! TLS for the tool's connections: a client certificate for each role, and the connector that
 //! presents it.
 //!
-//! The certificates can be replaced during a run. A connection keeps those that it was opened with,
-//! so its owner opens a new one ([`Renewal`]).
+//! The certificates can be replaced during a run. An open connection keeps its old certificates, so
+//! [`Renewal`] tells the connection's owner to reconnect.
 
 use std::io;
 use std::path::Path;
@@ -61,7 +61,8 @@ pub fn client_config(
     folder: Option<&Path>,
 ) -> anyhow::Result<Arc<ClientConfig>> {
     let mut roots = RootCertStore::empty();
-    // The parser skips a CA that does not start a line, as after `cat` or a byte order mark.
+    // The parser skips a certificate that does not begin at the start of a line. That can happen
+    // after a byte order mark, or when files were joined with `cat`.
     let authorities = authorities.replace("-----BEGIN", "\n-----BEGIN");
     for authority in CertificateDer::pem_slice_iter(authorities.as_bytes()) {
         roots.add(authority?)?;
@@ -99,7 +100,8 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// For local nodes, whose certificates name the loopback address in every namespace.
+    /// The admin's identity for local nodes. Their certificates name the loopback address,
+    /// whichever namespace they run in.
     pub fn local_admin(configs: watch::Receiver<Configs>) -> Self {
         Self { role: Role::Admin, configs, server_name: Some(std::net::Ipv4Addr::LOCALHOST.into()) }
     }
@@ -175,14 +177,15 @@ impl Connector {
             .map_or_else(|| ServerName::try_from(host.to_owned()), Ok)
             .map_err(io::Error::other)?;
         let config = Arc::clone(&configs.borrow()[*role as usize]);
-        // A port that speaks both prefers HTTP/2.
+        // A server that is offered both protocols chooses HTTP/2, so an HTTP/1.1 client must offer
+        // only HTTP/1.1.
         let protocols =
             if self.0.speaks_http1 { vec![HTTP1.to_vec()] } else { config.alpn_protocols.clone() };
         Ok(Box::new(TlsConnector::from(config).with_alpn(protocols).connect(name, tcp).await?))
     }
 
     /// Whether the server says that it does not trust the CA of the client's certificate. With TLS
-    /// 1.3, it does so only after the handshake.
+    /// 1.3, the alert arrives only after the handshake, so this method tries to read a byte.
     pub async fn is_distrusted_by(&self, address: &str) -> bool {
         let Err(error) = async { self.open(address).await?.read_u8().await }.await else {
             return false;

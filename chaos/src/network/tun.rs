@@ -76,7 +76,7 @@ impl Tun {
         self.0.async_io(Interest::READABLE, |mut device| device.read(packet)).await
     }
 
-    /// Never waits.
+    /// Writes one packet, without blocking.
     ///
     /// # Errors
     /// The interface is down, or the packet is invalid.

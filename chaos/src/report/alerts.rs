@@ -6,12 +6,11 @@ use stampede_chaos_checks::liveness::fault_times::FaultTimes;
 use stampede_chaos_util::stats::{duration, timestamp};
 
 pub(crate) fn timeline(alerts: &[AlertSpan], faults: &[FaultTimes]) -> Markup {
-    let of_faults = faults
+    let fault_rows = faults
         .iter()
         .filter_map(|fault| Some((fault.injected_ms?, fault_row(fault, fault.injected_ms?))));
-    let mut rows: Vec<_> = of_faults
-        .chain(alerts.iter().map(|alert| (alert.fired_ms, alert_row(alert, faults))))
-        .collect();
+    let alert_rows = alerts.iter().map(|alert| (alert.fired_ms, alert_row(alert, faults)));
+    let mut rows: Vec<_> = fault_rows.chain(alert_rows).collect();
     rows.sort_by(|(a, _), (b, _)| a.total_cmp(b));
     html! {
         @if alerts.is_empty() { p { "No alert began to fire during the run." } }

@@ -42,7 +42,7 @@ pub(crate) fn banner(verdict: &Verdict) -> Markup {
     }
 }
 
-/// The first violation of each check, with a link to the others.
+/// The first violation of each check, with a link to that check's other violations.
 pub(crate) fn chronology(explanation: &Explanation) -> Markup {
     html! {
         @if explanation.checks.len() > 1 {

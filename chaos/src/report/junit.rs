@@ -17,7 +17,8 @@ pub fn render(verdict: &Verdict) -> io::Result<String> {
     report.to_string().map_err(io::Error::other)
 }
 
-/// A CI system shows this line first, so the likely cause has the run's explanation.
+/// A CI system shows this message first. The check that is the likely cause of the failure
+/// therefore gets the explanation of the whole run.
 fn failure_message(finding: &Finding, verdict: &Verdict) -> String {
     if let Some(explanation) = &verdict.explanation
         && explanation.checks.first().is_some_and(|cause| cause.id == finding.id)
@@ -38,7 +39,7 @@ fn case(finding: &Finding, verdict: &Verdict) -> TestCase {
         status.set_message(failure_message(finding, verdict)).set_description(proofs.join("\n"));
         status
     } else if !finding.inconclusive.is_empty() {
-        // Not a failure of the system, and not a pass.
+        // An inconclusive check has neither passed nor failed, so it is reported as an error.
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
         status.set_message("inconclusive").set_description(finding.inconclusive.join("\n"));
         status

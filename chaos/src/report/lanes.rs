@@ -81,7 +81,8 @@ fn phases(evidence: &Evidence, length: f64) -> Markup {
     }
 }
 
-/// The name and the end of the time before the warm-up, whose load is not the scenario's.
+/// The label and the end time of the period before the warm-up. The report sets this period apart,
+/// because its load does not come from the scenario.
 fn set_up(evidence: &Evidence) -> Option<(&'static str, f64)> {
     let end_ns = evidence.phase_start(Phase::WarmUp).filter(|at_ns| *at_ns > 0)?;
     let name = if evidence.facts.sizing.is_some() { "capacity probe and set-up" } else { "set-up" };
@@ -158,8 +159,8 @@ fn bars_of_node(evidence: &Evidence, node: u16) -> Vec<Bar> {
         .iter()
         .filter(|event| event.node == node && event.stage == FaultStage::Injected)
     {
-        let is_end = |stage: FaultStage, number: u32, of: u16| {
-            stage == FaultStage::Healed && number == hit.fault && of == node
+        let is_end = |stage: FaultStage, number: u32, target: u16| {
+            stage == FaultStage::Healed && number == hit.fault && target == node
         };
         let healed =
             evidence.faults.iter().find(|event| is_end(event.stage, event.fault, event.node));

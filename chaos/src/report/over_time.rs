@@ -13,19 +13,19 @@ use super::plot::{self, Curves, Line, Scale};
 
 /// Candidate slice widths. A run uses the first that gives at most [`SLICES_MAX`] slices.
 const SLICE_WIDTHS_MS: [u64; 7] = [200, 400, 1_000, 2_000, 4_000, 10_000, 20_000];
-/// Slices over the whole run. More would be noise on a screen.
+/// The maximum number of coarse slices in a run. More would look like noise on a screen.
 const SLICES_MAX: u64 = 240;
-/// Fine slices in a coarse one.
+/// The number of fine slices in one coarse slice.
 const FINER: u64 = 4;
 /// The fine slices appear when the view spans at most this many coarse ones.
 const FINE_BELOW_SLICES: u64 = 30;
 
-/// One line of a plot. `of` computes its value from a slice and the slice's width in milliseconds.
+/// One line of a plot. `value` computes a point from a slice and the slice's width in milliseconds.
 struct Curve {
     name: &'static str,
-    /// Class of its colour.
+    /// The CSS class that sets the line's colour.
     colour: &'static str,
-    of: fn(&Slice, u64) -> Option<f64>,
+    value: fn(&Slice, u64) -> Option<f64>,
 }
 
 struct Plot {
@@ -43,7 +43,7 @@ const PLOTS: [Plot; 5] = [
         curves: &[Curve {
             name: "acknowledged",
             colour: "first",
-            of: |slice, width_ms| rate(slice.acknowledged, width_ms),
+            value: |slice, width_ms| rate(slice.acknowledged, width_ms),
         }],
     },
     Plot {
@@ -51,8 +51,8 @@ const PLOTS: [Plot; 5] = [
         unit: "ms, writes",
         scale: Scale::Logarithmic,
         curves: &[
-            Curve { name: "p50", colour: "first", of: |slice, _| slice.p50_ms },
-            Curve { name: "p99", colour: "second", of: |slice, _| slice.p99_ms },
+            Curve { name: "p50", colour: "first", value: |slice, _| slice.p50_ms },
+            Curve { name: "p99", colour: "second", value: |slice, _| slice.p99_ms },
         ],
     },
     Plot {
@@ -62,7 +62,7 @@ const PLOTS: [Plot; 5] = [
         curves: &[Curve {
             name: "answered first try",
             colour: "good",
-            of: |slice, _| percent(slice.answered, slice.ended),
+            value: |slice, _| percent(slice.answered, slice.ended),
         }],
     },
     Plot {
@@ -73,12 +73,12 @@ const PLOTS: [Plot; 5] = [
             Curve {
                 name: "refused",
                 colour: "first",
-                of: |slice, width_ms| rate(slice.refused, width_ms),
+                value: |slice, width_ms| rate(slice.refused, width_ms),
             },
             Curve {
                 name: "not done",
                 colour: "third",
-                of: |slice, width_ms| rate(slice.not_done, width_ms),
+                value: |slice, width_ms| rate(slice.not_done, width_ms),
             },
         ],
     },
@@ -89,7 +89,7 @@ const PLOTS: [Plot; 5] = [
         curves: &[Curve {
             name: "unknown",
             colour: "bad",
-            of: |slice, width_ms| rate(slice.unknown, width_ms),
+            value: |slice, width_ms| rate(slice.unknown, width_ms),
         }],
     },
 ];
@@ -109,9 +109,9 @@ pub(crate) fn over_time(
         .into_iter()
         .find(|width_ms| length_ms / width_ms <= SLICES_MAX)
         .unwrap_or(60_000);
-    let of = |width_ms| Slices::from_evidence(evidence, writes, width_ms, length_ms);
-    let coarse = of(width_ms);
-    let fine = of(width_ms / FINER);
+    let slices = |width_ms| Slices::from_evidence(evidence, writes, width_ms, length_ms);
+    let coarse = slices(width_ms);
+    let fine = slices(width_ms / FINER);
     let bands = lanes::bands(evidence, faults, length_ms);
     html! {
         p class="hint" {
@@ -147,7 +147,7 @@ fn chart(plot: &Plot, coarse: &Slices, fine: &Slices, bands: &Markup, length_ms:
 
 fn curves(slices: &Slices, plot: &Plot, detail: &'static str) -> Curves {
     let points = |curve: &Curve| {
-        slices.slices.iter().map(|slice| (curve.of)(slice, slices.width_ms)).collect()
+        slices.slices.iter().map(|slice| (curve.value)(slice, slices.width_ms)).collect()
     };
     let lines = plot
         .curves

@@ -19,7 +19,7 @@ const SCRIPT: &str = include_str!("page.js");
 pub fn render(
     evidence: &Evidence,
     writes: &[Acknowledged],
-    pointed: &Citations,
+    citations: &Citations,
     verdict: &Verdict,
 ) -> String {
     let title = format!("{}: {} (seed {})", verdict.headline(), verdict.scenario, verdict.seed);
@@ -34,7 +34,7 @@ pub fn render(
                 style { (PreEscaped(STYLE)) }
             }
             body {
-                (body(evidence, writes, pointed, verdict))
+                (body(evidence, writes, citations, verdict))
                 script { (PreEscaped(SCRIPT)) }
             }
         }
@@ -45,11 +45,11 @@ pub fn render(
 fn body(
     evidence: &Evidence,
     writes: &[Acknowledged],
-    pointed: &Citations,
+    citations: &Citations,
     verdict: &Verdict,
 ) -> Markup {
     let all = verdict.findings();
-    let proof = Proof::from_citations(pointed, &all);
+    let proof = Proof::from_citations(citations, &all);
     let is_violated = verdict.verdict == Ruling::Violated;
     let overview = html! {
         (summary::tiles(verdict))

@@ -9,7 +9,7 @@ use stampede_chaos_util::stats::{float, tenths};
 
 /// Height of every drawing, in SVG units.
 pub(crate) const HEIGHT: f64 = 1_000.0;
-/// Labels of the time axis without a script.
+/// The maximum number of labels on the time axis, until the script redraws it.
 const TICKS_MAX: u64 = 8;
 
 /// Scale of the y axis.
@@ -25,9 +25,9 @@ pub(crate) enum Scale {
 
 /// One line of a plot.
 pub(crate) struct Line {
-    /// Class of its colour.
+    /// The CSS class that sets the line's colour.
     pub(crate) colour: &'static str,
-    /// One for each slice of time; `None`: nothing was measured in it.
+    /// One point for each time slice. `None` means that nothing was measured in the slice.
     pub(crate) points: Vec<Option<f64>>,
 }
 
@@ -128,14 +128,15 @@ fn label(value: f64) -> String {
     }
 }
 
-/// From the middle of each slice to that of the next; what was not measured leaves a gap.
+/// Returns an SVG path that joins the points, each at the middle of its slice. A slice without a
+/// measurement leaves a gap in the line.
 fn path(points: &[Option<f64>], slice_ms: u64, axis: &Axis) -> String {
     let mut path = String::new();
     let mut pen_down = false;
     for (slice, point) in (0_u64..).zip(points) {
         if let Some(value) = point {
             let x = slice * slice_ms + slice_ms / 2;
-            // A line of no length shows a point that has no neighbour.
+            // `h0` draws a line of zero length, so that a point without neighbours is visible.
             let command = if pen_down {
                 format!("L{x} {:.1}", axis.y(*value))
             } else {
@@ -148,7 +149,7 @@ fn path(points: &[Option<f64>], slice_ms: u64, axis: &Axis) -> String {
     path
 }
 
-/// For the readout below the pointer.
+/// The points as comma-separated text, from which `page.js` shows the value under the pointer.
 fn values(points: &[Option<f64>]) -> String {
     let texts: Vec<String> = points
         .iter()

@@ -26,31 +26,31 @@ pub(crate) fn violation_anchor(id: &str, nth: usize) -> String {
 }
 
 impl<'a> Proof<'a> {
-    pub(crate) fn from_citations(pointed: &'a Citations, findings: &[Finding]) -> Self {
-        let mut pointed_at_by: BTreeMap<u64, Vec<(String, String)>> = BTreeMap::new();
+    pub(crate) fn from_citations(citations: &'a Citations, findings: &[Finding]) -> Self {
+        let mut cited_by: BTreeMap<u64, Vec<(String, String)>> = BTreeMap::new();
         let mut indexes: BTreeMap<u64, BTreeSet<usize>> = BTreeMap::new();
         for finding in findings {
             for (nth, shown) in (1_usize..).zip(&finding.shown) {
                 for op in &shown.ops {
                     let by =
                         (violation_anchor(&finding.id, nth), format!("{} ({nth})", finding.id));
-                    pointed_at_by.entry(*op).or_default().push(by);
+                    cited_by.entry(*op).or_default().push(by);
                 }
                 if let Some(index) = shown.log_index {
                     indexes.entry(index).or_default();
                 }
             }
         }
-        let ops = &pointed.ops;
+        let ops = &citations.ops;
         for place in ops.values().flat_map(places) {
             indexes
                 .entry(place.log_index)
                 .or_default()
                 .insert(usize::try_from(place.offset).unwrap_or(usize::MAX));
         }
-        let entry = |(index, offsets)| Some((index, (pointed.entries.get(&index)?, offsets)));
+        let entry = |(index, offsets)| Some((index, (citations.entries.get(&index)?, offsets)));
         let entries = indexes.into_iter().filter_map(entry).collect();
-        Self { ops, entries, cited_by: pointed_at_by }
+        Self { ops, entries, cited_by }
     }
 
     pub(crate) fn link_to_op(&self, op: u64) -> Markup {

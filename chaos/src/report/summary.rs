@@ -85,8 +85,8 @@ pub(crate) fn tiles(verdict: &Verdict) -> Markup {
         verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
     tiles.push(("effective faults", format!("{effective} of {planned}"), kinds.join(", ")));
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
-        let of = format!("longest of {count} leader kills, median {}", duration(median));
-        tiles.push(("pause at a leader kill", duration(max), of));
+        let details = format!("longest of {count} leader kills, median {}", duration(median));
+        tiles.push(("pause at a leader kill", duration(max), details));
     }
     html! {
         dl class="tiles" { @for (name, value, more) in tiles { div { dt { (name) } dd { (value) } dd class="more" { (more) } } } }

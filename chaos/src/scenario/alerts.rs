@@ -10,13 +10,13 @@ use super::Span;
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Alerts {
-    /// Each must fire after the first fault, and clear again.
+    /// Alerts that must fire after the first fault, and then clear.
     pub fire: BTreeSet<String>,
-    /// None may fire. [`Self::OTHERS`] stands for every alert that is not in `fire`.
+    /// Alerts that must not fire. [`Self::OTHERS`] stands for every alert that is not in `fire`.
     pub quiet: BTreeSet<String>,
-    /// The run is stopped if one fires.
+    /// Alerts that stop the run if they fire.
     pub abort: BTreeSet<String>,
-    /// How long the run waits at its end for those in `fire` to fire and clear.
+    /// How long the run waits at its end for the alerts in `fire` to fire and clear.
     pub wait: Span,
 }
 
@@ -34,7 +34,7 @@ impl Default for Alerts {
 impl Alerts {
     pub const OTHERS: &str = "*";
 
-    /// The alerts that it names.
+    /// Every alert that the table names.
     pub fn names(&self) -> impl Iterator<Item = &String> {
         self.fire
             .iter()
@@ -48,7 +48,7 @@ impl Alerts {
     }
 
     /// # Errors
-    /// An alert must both fire and not fire.
+    /// An alert is listed in `fire`, and also in `quiet` or `abort`.
     pub fn check(&self) -> anyhow::Result<()> {
         for (key, names) in [("quiet", &self.quiet), ("abort", &self.abort)] {
             let both = self.fire.intersection(names).next();

@@ -21,7 +21,8 @@ pub const CASN2024_TOTALS: [(f64, f64); 4] = [
     (21.0 * 24.0 + 23.0 + 59.0 / 60.0, 3_963_832.0),
 ];
 
-/// The busiest hour has 1 + this times the day's mean rate, and the quietest 1 − this.
+/// The fraction by which the rate is above the day's mean in the busiest hour, and below the mean
+/// in the quietest hour.
 const DAY_SWING: f64 = 0.7;
 /// The busiest hour of the day.
 const DAY_PEAK_HOURS: f64 = 20.0;
@@ -107,10 +108,9 @@ pub fn arrived_by(arrivals: Arrivals, total: u32, elapsed_ms: u64, length_ms: u6
     if elapsed_ms >= length_ms {
         return total;
     }
-    let share = arrivals.share_by(
-        f64::from(u32::try_from(elapsed_ms).unwrap_or(u32::MAX))
-            / f64::from(u32::try_from(length_ms).unwrap_or(u32::MAX)),
-    );
+    let elapsed = f64::from(u32::try_from(elapsed_ms).unwrap_or(u32::MAX));
+    let length = f64::from(u32::try_from(length_ms).unwrap_or(u32::MAX));
+    let share = arrivals.share_by(elapsed / length);
     round_down(f64::from(total) * share).min(total)
 }
 

@@ -1,7 +1,8 @@
 //! The default drill, which uses every feature that its cluster allows.
 //!
-//! The restore drill is fitted to an earlier release too. Any other scenario keeps its tables,
-//! because they are its purpose.
+//! On a cluster that lacks some features, the default drill runs without them. The restore drill
+//! does the same on the nodes of an earlier release. Other scenarios are not changed here, because
+//! they exist to test their features.
 
 use crate::Scenario;
 
@@ -17,12 +18,12 @@ impl Scenario {
         self.drop_features()
     }
 
-    /// Whether it has features that [`Self::fit_to_release`] leaves out.
+    /// Whether the scenario has features that [`Self::fit_to_release`] leaves out.
     pub fn has_optional_features(&self) -> bool {
         [NAME, RESTORE].contains(&self.name.as_str())
     }
 
-    /// Fits it to the nodes of an earlier release. Returns whether it changed.
+    /// Fits the scenario to the nodes of an earlier release. Returns whether it changed.
     pub fn fit_to_release(&mut self) -> bool {
         if !(self.has_optional_features() && self.drop_features()) {
             return false;

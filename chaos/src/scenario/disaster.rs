@@ -13,14 +13,15 @@ use super::Span;
 #[serde(deny_unknown_fields)]
 pub struct Disaster {
     pub kind: DisasterKind,
-    /// From the start of the fault phase. It waits until the last fault is undone.
+    /// The time from the start of the fault phase. The disaster is delayed until the last fault is
+    /// undone.
     pub at: Span,
     /// How long the cluster acknowledges writes that its backup or its survivors do not get.
     pub lag: Span,
     /// Series for which the operator proves a floor. Without serial leases, all others are retired.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub floors: BTreeSet<String>,
-    /// For a retired series, the code of a new one that its buyers turn to.
+    /// Maps a retired series to the code of the new series from which its buyers then order.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub successors: BTreeMap<String, String>,
     /// The new cluster holds traffic until the portals have handed in their first receipts.

@@ -10,19 +10,21 @@ use super::{FaultKind, Rate, Scenario, Share};
 #[serde(deny_unknown_fields)]
 pub struct Documents {
     pub sealers: u16,
-    /// They arrive steadily, in addition to those of the traffic.
+    /// The steady rate at which buyers with documents arrive, in addition to the buyers of
+    /// `[traffic]`.
     pub buyers: Rate,
     #[serde(default)]
     pub shares: DocumentShares,
 }
 
-/// Shares of these buyers. All but the first two are those of the [`UseCase`] with the same name.
+/// The share of document buyers with each behaviour. Every field after `from_order` stands for the
+/// [`UseCase`] of the same name.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct DocumentShares {
-    /// They give a `document_ref`, even if their use case needs none.
+    /// Buyers who give a `document_ref`, even if their use case needs none.
     pub reference: Share,
-    /// They name an order, and not their account.
+    /// Buyers who name an order instead of their account.
     pub from_order: Share,
     repeated: Share,
     rendered_again: Share,
@@ -38,22 +40,23 @@ pub struct DocumentShares {
 /// The requests that one buyer sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UseCase {
-    /// One document, once.
+    /// The buyer sends one document once.
     Plain,
-    /// The same request to two sealers at once.
+    /// The buyer sends the same request to two sealers at once.
     Repeated,
-    /// Other bytes under a known reference.
+    /// The buyer sends a different file under a reference that is already in use.
     RenderedAgain,
-    /// A second stamp on the result.
+    /// The buyer sends the stamped file back for a second stamp.
     TwoStamps,
-    /// One document under two references.
+    /// The buyer sends one document under two references.
     TwoCopies,
     MovedLabel,
-    /// One more position than a stamp has seals.
+    /// The buyer moves the label until the stamp has the maximum number of seals, and then once
+    /// more.
     MovedTooOften,
     Preview,
     BadFile,
-    /// What a broken page sends in place of a file.
+    /// The buyer sends the placeholder that a broken web page would send instead of a file.
     Placeholder,
 }
 
@@ -103,7 +106,7 @@ impl Scenario {
             .unwrap_or(u32::MAX)
     }
 
-    /// The least count of each use case and mishap that makes V31 conclusive.
+    /// The minimum count of each use case and mishap that makes V31 conclusive.
     pub fn required_documents(&self) -> BTreeMap<String, u64> {
         let Some(documents) = &self.documents else { return BTreeMap::new() };
         let mishaps = [
@@ -111,13 +114,11 @@ impl Scenario {
             (FaultKind::KillSealer, "retried"),
             (FaultKind::KillLeader, "leader_kills"),
         ];
-        let mishaps = mishaps
-            .into_iter()
-            .filter(|(kind, _)| self.required.faults.get(kind).is_some_and(|count| *count > 0));
-        let names = documents
-            .use_cases()
-            .map(|(use_case, _)| use_case.name())
-            .chain(mishaps.map(|(_, name)| name));
+        let is_required =
+            |kind: &FaultKind| self.required.faults.get(kind).is_some_and(|count| *count > 0);
+        let mishaps = mishaps.into_iter().filter(|(kind, _)| is_required(kind));
+        let use_cases = documents.use_cases().map(|(use_case, _)| use_case.name());
+        let names = use_cases.chain(mishaps.map(|(_, name)| name));
         names.chain(["stamps"]).map(|name| (name.to_owned(), 1)).collect()
     }
 }

@@ -54,7 +54,8 @@ pub enum FaultEffect {
     EndsStarts,
     /// Drains nodes, then undrains them.
     Drains,
-    /// Starts processes with a wrong id or data directory, then correctly once they have refused.
+    /// Starts processes with a wrong id or data directory. Once they have refused to run, starts
+    /// them correctly.
     StartsWrongly,
     /// Stops processes, and restarts them with the other of two programs. It is not undone.
     ChangesPrograms,

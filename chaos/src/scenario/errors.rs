@@ -27,7 +27,8 @@ pub(crate) fn explain(text: &str, error: toml::de::Error) -> String {
     if key.is_empty() {
         return problem;
     }
-    // These two tables are read whole, so the parser knows only the line of their header.
+    // `[traffic]` and `[required]` are each deserialised as one value, so the parser would report
+    // the line of the table's header instead of the key's line.
     let has_line = !key.starts_with("traffic") && !key.starts_with("required");
     match before.filter(|_| has_line) {
         Some(before) => format!("{key} (line {}): {problem}", before.split('\n').count()),
@@ -36,8 +37,9 @@ pub(crate) fn explain(text: &str, error: toml::de::Error) -> String {
 }
 
 fn key_and_message(mut error: toml::de::Error) -> (String, String) {
-    // An error without its input prints its key instead. One in `[traffic]` wraps another error,
-    // and so prints two parts, the inner one first.
+    // Without its input, an error prints the key instead of the source line. An error in
+    // `[traffic]` wraps another error, so the key is printed in two parts, with the inner part
+    // first.
     error.set_input(None);
     let printed = error.to_string();
     let mut keys = Vec::new();
@@ -84,7 +86,8 @@ fn reword(text: &str, key: &str, message: &str) -> Option<String> {
 /// Suggests the name that is closest to `given`. `expected` has each known name in backticks.
 fn suggest(key: &str, given: &str, expected: &str) -> String {
     let mut known: Vec<&str> = expected.split('`').skip(1).step_by(2).collect();
-    // The parser does not list these, because they are taken out of their tables first.
+    // The parser does not list these two keys as expected, because they are removed before the rest
+    // of their table is read.
     known.extend((key == "traffic").then_some("like"));
     known.extend((key == "required").then_some(Required::SNAPSHOT_INSTALLS));
     known.sort_by(|a, b| similarity(given, b).total_cmp(&similarity(given, a)));
@@ -100,8 +103,8 @@ fn suggest(key: &str, given: &str, expected: &str) -> String {
     format!("the closest are {closest}; see {MANUAL}")
 }
 
-/// From 0 to 1. The edit distance finds a typing error, and the shared pairs of letters find words
-/// in the wrong order.
+/// Returns the similarity of two names, from 0 to 1. The edit distance finds a typing error, and
+/// the shared pairs of letters find words in the wrong order.
 fn similarity(given: &str, known: &str) -> f64 {
     let given = given.to_lowercase().replace('_', "-");
     let known = known.replace('_', "-");

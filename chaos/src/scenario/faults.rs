@@ -34,7 +34,7 @@ impl Faults {
     /// Whether each node needs a disk that the tool created.
     #[must_use]
     pub fn need_disks(&self) -> bool {
-        let is_of_disks = |effect| {
+        let affects_disks = |effect| {
             matches!(
                 effect,
                 FaultEffect::CutsPower
@@ -46,7 +46,7 @@ impl Faults {
                     | FaultEffect::MakesMistakes
             )
         };
-        self.kinds().any(|kind| is_of_disks(kind.effect()))
+        self.kinds().any(|kind| affects_disks(kind.effect()))
     }
 
     /// Whether a fault needs control groups.
@@ -104,7 +104,8 @@ pub struct RandomFaults {
     pub limit: Option<Limit>,
     /// For lossy and corrupting links.
     pub packets: Option<Packets>,
-    /// Each fires during another random fault, its host, which the seed chooses.
+    /// Each of these faults fires during another random fault, called its host. The seed chooses
+    /// the host.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub beside: bool,
 }
@@ -142,7 +143,7 @@ impl RandomFaults {
 }
 
 impl FaultAt {
-    /// The times at which it fires in a fault phase of this length.
+    /// The times at which the fault fires in a fault phase of this length.
     pub fn times_ms(&self, phase: Span) -> impl Iterator<Item = u64> {
         let next = move |at_ms: &u64| {
             Some(at_ms + self.every?.ms()).filter(|next_ms| *next_ms < phase.ms())

@@ -17,7 +17,7 @@ pub struct Guards {
     /// A fault does not fire if it would leave fewer nodes than a majority plus this many.
     pub quorum_margin: Option<u16>,
     pub money_at_risk: Option<MoneyAtRisk>,
-    /// On a live cluster it is set by default.
+    /// This guard is on by default on a live cluster.
     pub real_traffic: Option<RealTraffic>,
 }
 
@@ -26,12 +26,13 @@ pub struct Guards {
 #[serde(deny_unknown_fields, default)]
 pub struct RealTraffic {
     pub failing: Share,
-    /// How long they must stay above that share.
+    /// How long the share of such calls must stay above `failing`.
     pub lasts: Span,
 }
 
 impl Default for RealTraffic {
-    /// Long enough for an election, and for clients to leave a node that is cut off.
+    /// The default duration is long enough for an election, and for clients to leave a node that is
+    /// cut off.
     fn default() -> Self {
         Self { failing: Share::from_percent(20), lasts: Span::from_millis(10_000) }
     }
@@ -43,7 +44,7 @@ impl Default for RealTraffic {
 #[serde(deny_unknown_fields)]
 pub struct MoneyAtRisk {
     pub above_idr: u64,
-    /// How long it must stay above that amount.
+    /// How long the money at risk must stay above `above_idr`.
     pub lasts: Span,
 }
 

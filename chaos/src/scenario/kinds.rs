@@ -32,9 +32,10 @@ macro_rules! kinds {
                 match self { $( Self::$kind => $role, )* }
             }
 
-            /// The minimum cluster size. With two nodes, neither has a majority without the other,
-            /// and one clock is half of all clocks. With three, a minority is a single node, which
-            /// other kinds already cover. With four, a ring of majorities is almost a full mesh.
+            /// The smallest cluster in which the fault is meaningful. Many kinds need three nodes,
+            /// so that the unaffected nodes or clocks are a majority. The minority kinds need five,
+            /// because a minority of three nodes is one node, which other kinds cover. The ring
+            /// needs five, because with four nodes it is almost a full mesh.
             #[must_use]
             pub const fn nodes_min(self) -> u16 {
                 match self { $( Self::$kind => $nodes_min, )* }
@@ -175,11 +176,11 @@ kinds! {
     /// A follower loses the end of its log, and is restarted with the nodes that never had those
     /// entries. The nodes that have them stay down until the fault ends.
     LoseTailInOutage "lose-tail-in-outage" LosesWrites "" 3;
-    /// The same with a reverted disk.
+    /// Like `LoseTailInOutage`, but the follower's disk is reverted to an old copy.
     OldDiskInOutage "old-disk-in-outage" LosesWrites "" 3;
     /// Kills a follower, and restarts it on a log whose unsynced last write lacks one page.
     TearPageFollower "tear-page-follower" TearsLogs "follower" 3;
-    /// The same on all nodes at once, as after a power cut.
+    /// Like `TearPageFollower`, but on all nodes at once, as after a power cut.
     TearPageAll "tear-page-all" TearsLogs "" 3;
     /// SIGKILL to one sealer while it has a request.
     KillSealer "kill-sealer" EndsSealers "" 1;
@@ -191,7 +192,7 @@ kinds! {
     MissingFolderLeader "missing-folder-leader" MakesMistakes "leader" 3;
     MissingFolderMajority "missing-folder-majority" MakesMistakes "" 3;
     MissingFolderAll "missing-folder-all" MakesMistakes "" 1;
-    /// Restarts nodes on an empty directory, which their own then displaces.
+    /// Restarts nodes on an empty directory. Their real data directory appears there later.
     LateMountLeader "late-mount-leader" MakesMistakes "leader" 3;
     LateMountMajority "late-mount-majority" MakesMistakes "" 3;
     LateMountAll "late-mount-all" MakesMistakes "" 1;
@@ -207,8 +208,8 @@ kinds! {
     ReadOnlyLeader "read-only-leader" MakesMistakes "leader" 3;
     ReadOnlyMajority "read-only-majority" MakesMistakes "" 3;
     ReadOnlyAll "read-only-all" MakesMistakes "" 1;
-    /// Kills all nodes, tears some logs and wipes the leader's disk. The rest wait until that
-    /// member is given up, and its node then joins as a new one.
+    /// Kills all nodes, tears some logs and wipes the leader's disk. The other nodes wait until the
+    /// operator gives up the wiped member. The wiped node then joins as a new member.
     GiveUpMember "give-up-member" LosesDisks "" 3;
 }
 
@@ -294,7 +295,7 @@ impl FaultKind {
     /// kinds leave some connected majority.
     #[must_use]
     pub const fn takes_away(self) -> bool {
-        let is_of_links = matches!(
+        let only_degrades_links = matches!(
             self,
             Self::Bridge
                 | Self::MajoritiesRing
@@ -302,7 +303,7 @@ impl FaultKind {
                 | Self::LossyLinks
                 | Self::CorruptLinks
         );
-        !is_of_links
+        !only_degrades_links
             && !matches!(
                 self.effect(),
                 FaultEffect::WrongsClocks
@@ -319,7 +320,8 @@ impl FaultKind {
     }
 
     /// Whether the remaining nodes stay fully connected, so that any majority of them works,
-    /// whichever other nodes fail. A fault whose heal needs all of them does not count.
+    /// whichever other nodes fail. It is also false for a fault that can be healed only with all
+    /// the remaining nodes.
     #[must_use]
     pub const fn leaves_majority_alone(self) -> bool {
         !matches!(self, Self::Bridge | Self::MajoritiesRing | Self::GiveUpMember)

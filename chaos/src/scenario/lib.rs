@@ -131,7 +131,7 @@ pub const BUILT_IN: [(&str, &str); 56] = [
 #[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
-    /// `a-z 0-9 -`; part of the folder's name.
+    /// Consists of `a-z`, `0-9` and `-`, because it becomes part of the run folder's name.
     pub name: String,
     /// What the run is expected to show.
     pub hypothesis: String,
@@ -215,7 +215,8 @@ impl Cluster {
 pub struct Phases {
     /// Before the first fault; its latency is the baseline.
     pub warm_up: Span,
-    /// With a bulk load, an upper limit.
+    /// The length of the fault phase. With a bulk load, the phase ends earlier if the load
+    /// finishes.
     pub faults: Span,
     /// After the last fault is healed.
     pub settle: Span,
@@ -236,7 +237,7 @@ pub struct TimeBounds {
     /// Time after the heal to resolve every unknown outcome, and for each node to accept a fresh
     /// order. For a request whose sender gave up, it counts from the tool's look-up.
     pub known: Span,
-    /// Time after the last fault until buyers are served as before the first.
+    /// Time after the last fault until buyers are served as well as before the first fault.
     pub whole_again: Span,
     /// Minimum goodput during a surge, as a fraction of the run's peak.
     pub goodput_share: Option<f64>,

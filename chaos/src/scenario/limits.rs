@@ -45,9 +45,9 @@ pub const FAULTS_MAX: u32 = 10_000;
 
 /// Number of times that a condition may fire its faults.
 pub const WHEN_TIMES_MAX: u32 = 1_000;
-/// Length of a fault that may overlap another. One fault can wait for a node that the other still
-/// holds, so this is below every such wait (`DISK_FAILURE_EXIT_TIMEOUT`, `STOP_DEADLINE`,
-/// `READY_DEADLINE`).
+/// Length of a fault that may overlap another. One fault may wait for a node that the other fault
+/// still affects, so this limit is below the timeout of every such wait
+/// (`DISK_FAILURE_EXIT_TIMEOUT`, `STOP_DEADLINE`, `READY_DEADLINE`).
 pub const OVERLAPPING_FAULT_MAX: Duration = Duration::from_secs(8);
 
 /// Allowed drift between two clocks of one machine during a drill. The nodes use the wall clock,
@@ -57,8 +57,8 @@ pub const CLOCK_SLACK_MS: u64 = 1_000;
 /// If a run expects this many double payments, the chance that it has none is below one in a
 /// hundred million.
 pub const DOUBLE_PAYMENTS_EXPECTED_MIN: u64 = 20;
-/// The fees that the provider adds. Without Midtrans' status API, a node accepts none above the
-/// last.
+/// The fees that the provider adds. Without Midtrans' status API, a node accepts no fee above
+/// [`FEE_IDR_MAX`].
 pub const FEES_IDR: [i64; 3] = [1_500, 4_440, FEE_IDR_MAX];
 pub const FEE_IDR_MAX: i64 = 7_500;
 
@@ -83,8 +83,8 @@ pub const CPU_SHARE_MIN: Share = Share::from_percent(1);
 /// and a limit above the maximum has no effect.
 pub const MEMORY_BYTES_MIN: u64 = 1 << 20;
 pub const MEMORY_BYTES_MAX: u64 = 1 << 40;
-/// Spare file descriptors that a limit may leave a node. Clients would not use up more quickly
-/// enough for the limit to matter.
+/// Spare file descriptors that a limit may leave a node. With more spare descriptors, the fault
+/// would end before clients had used them up.
 pub const DESCRIPTORS_SPARE_MAX: u32 = 256;
 
 /// Orders with which a scenario can fill the ledger.
@@ -92,7 +92,8 @@ pub const PREFILL_ORDERS_MAX: u32 = 10_000_000;
 
 /// Orders of a bulk load. The checker keeps a few hundred bytes of each in memory.
 pub const BULK_ORDERS_MAX: u32 = 20_000_000;
-/// An order's stampings are concurrent, and the search for a linearization grows exponentially.
+/// Stampings of one order in a bulk load. They are concurrent, and the cost of the search for a
+/// linearization grows exponentially with their number.
 pub(crate) const BULK_STAMPINGS_PER_ORDER_MAX: u32 = 4;
 /// Set by the protocol.
 pub const BATCH_COMMANDS_MAX: u32 = 1_000;
@@ -111,7 +112,7 @@ pub(crate) const SEALERS_MAX: u16 = NODES_MAX;
 /// Buyers with documents in a run. Each adds about 20 KB to `uploads.bin`.
 pub(crate) const DOCUMENT_BUYERS_MAX: u32 = 100_000;
 
-/// Each account buyer makes about fifty calls.
+/// Arrival rate of the buyers who stamp from their accounts. Each makes about fifty calls.
 pub(crate) const ACCOUNT_BUYERS_PER_S_MAX: u32 = 200;
 
 /// Portals of a run. Each has a connection to every node, and a listener for its webhooks.
@@ -121,11 +122,12 @@ pub(crate) const PORTALS_MAX: u32 = 32;
 pub(crate) const FLOOD_MULTIPLE_MAX: u32 = 100;
 /// Orders a second of a flood. Each takes about 100 bytes of the history.
 pub(crate) const FLOOD_ORDERS_PER_S_MAX: u32 = 1_000_000;
-/// Its concurrent calls: what one connection to each of three nodes carries.
+/// Concurrent calls of a flood. Three nodes can carry this many, with one connection to each.
 pub(crate) const FLOOD_SENDERS_MAX: u32 = 768;
 
-/// An error suggests a name that is at least this similar, from 0 to 1. One wrong letter of three
-/// passes.
+/// An error suggests a name that is at least this similar, from 0 to 1. A three-letter name with
+/// one wrong letter is still similar enough.
 pub(crate) const SUGGESTION_SIMILARITY_MIN: f64 = 0.6;
-/// Names that an error lists if none is that similar. They fit on two lines of a terminal.
+/// Names that an error lists if no name is similar enough to suggest. They fit on two lines of a
+/// terminal.
 pub(crate) const NAMES_LISTED_MAX: usize = 8;

@@ -10,7 +10,8 @@ pub struct Network {
     pub back_end: BackEnd,
 }
 
-/// The back ends that `network` describes.
+/// The mechanism that carries the traffic between nodes. The header of the `network` crate compares
+/// the three.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BackEnd {

@@ -19,13 +19,15 @@ pub struct Refunds {
     pub notice_delay_max: Span,
     /// After the traffic, the run waits for the refunds until none has been paid for this long.
     pub stall_max: Span,
-    /// The cap of the first policy. The operator lifts it once it holds refunds back.
+    /// The daily cap in the first refund policy. The operator lifts the cap once it delays refunds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub daily_cap_idr: Option<u32>,
-    /// How long the seller's balance is too low, once a third of `at_least` is paid.
+    /// How long the seller's balance is too low to pay refunds. This period begins when a third of
+    /// `at_least` refunds are paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub low_balance: Option<Span>,
-    /// How late look-ups show each step of a transfer in `shares.lagging_status`.
+    /// The delay with which look-ups show each step of a transfer. It applies to the share
+    /// `shares.lagging_status` of the transfers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status_lag: Option<Span>,
     #[serde(default)]
@@ -50,14 +52,14 @@ pub struct MishapShares {
     mistyped_address: Share,
 }
 
-/// Something that gets in the way of a refund.
+/// A simulated problem with a refund.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mishap {
     LostRequest,
     /// The connection closes at once, and the request takes effect later.
     SlowRequest,
     LostResponse,
-    /// A repeat of the request makes another refund.
+    /// The provider forgets the idempotency key, so a repeat of the request makes a second refund.
     ForgottenKey,
     FailedTransfer,
     /// A refund that was paid comes back.
@@ -70,7 +72,8 @@ pub enum Mishap {
     DailyCap,
     /// Look-ups show each step of a transfer late, but no later than the nodes allow for.
     LaggingStatus,
-    /// The nodes hear nothing of a refund for longer than they allow for. Its key is remembered.
+    /// The nodes hear nothing of a refund for longer than they allow for. The provider still
+    /// remembers the refund's idempotency key.
     StalledStatus,
     TemporaryRefusal,
     /// A buyer gives the portal a stranger's address, and then corrects it.
@@ -126,7 +129,7 @@ impl Mishap {
 }
 
 impl Refunds {
-    /// 0 for a mishap that is not drawn.
+    /// The probability of the mishap, or 0 for a mishap that is not drawn at random.
     pub fn share_of(&self, mishap: Mishap) -> Share {
         let shares = &self.shares;
         match mishap {
@@ -175,14 +178,16 @@ impl RefundTimes {
         self.request_timeout.saturating_mul(2).saturating_add(self.status_lag)
     }
 
-    /// The lag of a stalled status. It outlasts the repeat, and the wait that would follow that.
+    /// How long a stalled status hides a refund: long enough for a node to repeat its request, and
+    /// then to wait for [`Self::repeat_after`] again.
     pub fn stalled_lag(self) -> Duration {
         self.repeat_after().saturating_mul(2).saturating_add(self.request_timeout)
     }
 }
 
 impl Scenario {
-    /// The nodes allow for the provider's lag, unless `cluster.config` says otherwise.
+    /// The nodes' refund settings. Unless `cluster.config` sets `status_lag`, it is slightly longer
+    /// than the provider's lag.
     pub fn refund_times(&self) -> RefundTimes {
         let lag = self.refunds.and_then(|refunds| refunds.status_lag).unwrap_or_default();
         let covering_lag = lag.get().saturating_add(limits::STATUS_LAG_MARGIN);
@@ -199,7 +204,7 @@ impl Scenario {
         humantime::parse_duration(text).ok()
     }
 
-    /// The least count of each kind of refund and mishap that makes V30 conclusive.
+    /// The minimum count of each kind of refund and mishap that makes V30 conclusive.
     pub fn required_refunds(&self) -> BTreeMap<String, u64> {
         let Some(refunds) = &self.refunds else { return BTreeMap::new() };
         let mishaps =

@@ -399,8 +399,8 @@ fn delays_longer_than_wall_time_are_rejected() {
 #[test]
 fn stay_max_covers_longest_delays() {
     let (mut smoke, _) = Scenario::load("smoke").expect("built in");
-    // Thinks 100 ms, pays up to 1 s after a window of 4 s, is notified after 150 ms and again 2 s
-    // later.
+    // The buyer thinks for 100 ms, and pays up to 1 s after a window of 4 s. The notification comes
+    // after 150 ms and again 2 s later.
     assert_eq!(smoke.stay_max(), Duration::from_millis(7_250));
     smoke.traffic.shares.pay_late = Share::default();
     assert_eq!(smoke.stay_max(), Duration::from_millis(2_250));

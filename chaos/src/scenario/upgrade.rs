@@ -1,4 +1,5 @@
-//! The features of a scenario with an upgrade, which the previous program must have too.
+//! Adaptation of an upgrade scenario, which can use only the features that the previous program
+//! has.
 
 use anyhow::{Context, ensure};
 
@@ -24,7 +25,8 @@ impl Scenario {
         tables.into_iter().flatten().collect()
     }
 
-    /// Removes what the release with this feature level lacks, and names it.
+    /// Removes the tables that a release with this feature level cannot run, and returns their
+    /// names.
     ///
     /// # Errors
     /// The rest of the scenario needs what was removed.
@@ -45,8 +47,8 @@ impl Scenario {
         Ok(Some(tables))
     }
 
-    /// Release 0.3.0 does not allow for a gateway's lag, and leaves other mishaps to a clerk.
-    /// Returns whether there were any.
+    /// Removes the refund mishaps, and returns whether there were any. Release 0.3.0 cannot handle
+    /// them: it does not allow for a gateway's lag, and it leaves other mishaps to a clerk.
     fn drop_mishaps(&mut self) -> bool {
         let Some(refunds) = &mut self.refunds else { return false };
         refunds.status_lag = None;

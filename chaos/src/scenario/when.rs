@@ -16,13 +16,14 @@ use super::{CrashPoint, FaultKind, Limit, Packets, Parameters, Span};
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct FaultsWhen {
-    /// Most times that the condition fires.
+    /// The maximum number of times that the condition fires.
     pub times: u32,
-    /// Times that all its faults must take effect, or the run is inconclusive.
+    /// The number of firings in which all the faults must take effect. With fewer, the run is
+    /// inconclusive.
     #[serde(default = "once")]
     pub required: u32,
-    /// Latest firing, from the start of the phase. By default it fires as long as there is time to
-    /// undo its faults.
+    /// The latest time at which the condition may fire, from the start of the phase. By default it
+    /// may fire while there is still time to undo its faults.
     pub within: Option<Span>,
     /// Shortest time since the last fault was undone.
     #[serde(default)]
@@ -53,7 +54,7 @@ impl FaultsWhen {
         })
     }
 
-    /// The last moment of the phase at which it may fire.
+    /// The last moment of the phase at which the condition may fire.
     #[must_use]
     pub fn fires_within(&self, phase: Span) -> Span {
         self.within.unwrap_or_else(|| phase.get().saturating_sub(self.length().get()).into())

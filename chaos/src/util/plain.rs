@@ -51,7 +51,8 @@ impl Value {
         }
     }
 
-    /// Series codes, order ids and digests are arrays of bytes.
+    /// Builds a list, unless the items are the bytes of a series code, an order id or a digest.
+    /// Those values are shown in their usual text form.
     fn list(field: &str, items: Vec<Field>) -> Self {
         let bytes: Option<Vec<u8>> =
             items.iter().map(|item| item.value.text().parse().ok()).collect();

@@ -29,7 +29,8 @@ pub fn time_lost() -> Duration {
     MACHINE.period().lost_by(Instant::now())
 }
 
-/// Stretches a timeout that another process enforces, and that cannot follow later changes.
+/// Multiplies a timeout by the current slowdown. Use this for a timeout that another process
+/// enforces, because that process cannot follow later changes of the slowdown.
 #[must_use]
 pub fn scaled(length: Duration) -> Duration {
     length.mul_f64(MACHINE.period().factor)
@@ -40,7 +41,7 @@ pub fn timeout<F: Future>(
     length: Duration,
     future: F,
 ) -> impl Future<Output = Result<F::Output, Elapsed>> {
-    // The box keeps the future from being stored twice in its caller's.
+    // Without the box, the caller's future would reserve space for `future` twice.
     Deadline::after(length).limit(Box::pin(future))
 }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// Nanoseconds in a millisecond.
 pub const MS: u64 = 1_000_000;
 
-/// Exact below 2^53.
+/// Converts to `f64`. The result is exact below 2^53.
 #[expect(clippy::cast_precision_loss, reason = "statistics for display")]
 #[must_use]
 pub const fn float(value: u64) -> f64 {

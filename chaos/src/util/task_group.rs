@@ -13,19 +13,19 @@ pub struct TaskGroup {
 
 impl TaskGroup {
     #[must_use]
-    pub fn new(places_max: u32) -> Self {
-        let places = usize::try_from(places_max).expect("a u32 fits in a usize");
+    pub fn new(capacity: u32) -> Self {
+        let permits = usize::try_from(capacity).expect("a u32 fits in a usize");
         Self {
-            permits: Arc::new(Semaphore::new(places)),
-            capacity: places_max,
+            permits: Arc::new(Semaphore::new(permits)),
+            capacity,
             cancelled: watch::Sender::new(()),
         }
     }
 
     /// Spawns `task`. If the group is full, drops it and returns false.
     pub fn admit(&self, task: impl Future<Output = ()> + Send + 'static) -> bool {
-        let Some(place) = self.enter() else { return false };
-        let mut sent_away = self.cancelled.subscribe();
+        let Some(permit) = self.enter() else { return false };
+        let mut cancelled = self.cancelled.subscribe();
         // Without the box, the spawned future would hold the task twice, and spawning copies it
         // several times.
         let task = Box::pin(task);
@@ -33,9 +33,9 @@ impl TaskGroup {
             tokio::select! {
                 () = task => {}
                 // This fails only if the group was dropped, and then nothing waits for the task.
-                _ = sent_away.changed() => {}
+                _ = cancelled.changed() => {}
             }
-            drop(place);
+            drop(permit);
         });
         true
     }
@@ -89,9 +89,9 @@ mod tests {
     #[tokio::test]
     async fn full_group_rejects_tasks() {
         let crowd = TaskGroup::new(1);
-        let place = crowd.enter();
-        assert!(place.is_some() && !crowd.admit(async {}));
-        drop(place);
+        let permit = crowd.enter();
+        assert!(permit.is_some() && !crowd.admit(async {}));
+        drop(permit);
         assert!(crowd.admit(async {}));
         crowd.wait_empty().await;
     }

@@ -5,25 +5,26 @@ use stampede_chaos_proto::admin::{GetStatusResponse, Repair};
 use crate::coded::{Coded, Decoded, coded_struct};
 use crate::values::Text;
 
-/// The default stands for a node that reports nothing, as older programs do.
+/// A node's report of its repairs. Older releases report nothing, which gives the default value.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct RepairSample {
     /// The cause of the repair in progress, or empty.
     pub cause: Text,
-    /// The members without which that repair cannot go on.
+    /// The members that the repair in progress is waiting for.
     pub waits_for: Vec<u64>,
     pub is_history_lost: bool,
     /// The repairs of the data directory, oldest first. Those caused by a restart are not listed.
     pub listed: Vec<ListedRepair>,
     /// The member that found a fork, the one that contradicted it, and the log index.
     pub fork: Option<(u64, u64, u64)>,
-    /// The tool has found the start of a repair in the node's log, since the fault's damage.
+    /// Whether the node has logged the start of a repair since the fault damaged its data.
     pub is_logged: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListedRepair {
-    /// An old copy of a data directory uses its numbers again, so a number identifies no repair.
+    /// The number alone does not identify a repair, because a node that restarts on an old copy of
+    /// its data directory uses the same numbers again.
     pub number: u64,
     pub started_at_ms: i64,
     pub cause: Text,
@@ -47,7 +48,8 @@ impl RepairSample {
         !self.cause.is_empty() || self.listed.iter().any(|repair| !repair.is_finished)
     }
 
-    /// What stops the cluster until an operator recovers it, if anything.
+    /// Describes the fork or the lost history that the node reports, if any. Both stop the cluster
+    /// until an operator recovers it.
     pub fn dead_end(&self) -> Option<String> {
         match self.fork {
             Some((one, other, index)) => {
@@ -85,7 +87,8 @@ impl ListedRepair {
             == (other.number, other.started_at_ms, &other.cause)
     }
 
-    /// Any kill can leave a torn write, which costs nothing that the node had reported.
+    /// Whether a torn write caused the repair. Any kill can leave a torn write, and such a write
+    /// holds nothing that the node had acknowledged.
     pub fn is_torn_write(&self) -> bool {
         self.cause == "torn_write"
     }
@@ -95,7 +98,8 @@ coded_struct! {
     ListedRepair { number, started_at_ms, cause, is_finished }
 }
 
-/// The last field of its record. The default takes no bytes, so older histories read as that.
+/// This value must be the last field of its record. The default is encoded as no bytes, so an older
+/// history that lacks the field decodes to the default.
 impl Coded for RepairSample {
     fn put(&self, out: &mut Vec<u8>) {
         if *self != Self::default() {

@@ -172,7 +172,7 @@ json_as! {
     Digest => |digest| digest.map(|byte| format!("{byte:02x}")).concat();
 }
 
-/// The fold is text, because readers such as jq round integers above 2^53.
+/// `fold` is written as text, because readers such as jq round integers above 2^53.
 impl Json for CodesSeen {
     fn write<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
         let mut object = out.serialize_map(None)?;
@@ -226,7 +226,7 @@ impl<T: Json> Json for Result<T, i32> {
     }
 }
 
-// These have no row in the codec's tables. Most are stored as protocol messages.
+// These types have no row in the codec's tables. Most are stored as protocol messages.
 json_struct! {
     RepairSample { cause, waits_for, is_history_lost, listed, fork, is_logged }
     ListedRepair { number, started_at_ms, cause, is_finished }

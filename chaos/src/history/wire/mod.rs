@@ -260,7 +260,7 @@ pub fn node_role(wire: i32) -> NodeRole {
     }
 }
 
-/// `None` if the code is not that of a series.
+/// Returns `None` if the series code is malformed.
 #[must_use]
 pub fn open_series(open: &admin::OpenSeriesRequest) -> Option<Request> {
     let admin::OpenSeriesRequest {

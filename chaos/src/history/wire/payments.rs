@@ -26,7 +26,8 @@ pub(super) const fn position(place: Place) -> v1::Position {
     v1::Position { log_index: place.log_index, offset: place.offset }
 }
 
-/// The protocol counts from 1.
+/// The outcome's number in the protocol. Both enums have the same order, but the protocol reserves
+/// 0 for "unspecified".
 #[must_use]
 pub const fn outcome_number(outcome: PaymentOutcome) -> i32 {
     outcome as i32 + 1
@@ -241,12 +242,13 @@ pub fn correction_message(seen: &CorrectionSeen) -> admin::Correction {
     }
 }
 
-/// A payment's second id is its first with this ending.
+/// The tool makes a payment's second id by appending this suffix to the first id.
 pub const SECOND_ID_SUFFIX: &str = "-second-id";
 
 impl Request {
-    /// Rewrites a call that names a payment by its second id as the call that it repeats. The
-    /// shards know a payment only by its first id; the model gets the call as it was sent.
+    /// If the call names a payment by its second id, rewrites the call to use the first id. The
+    /// checker's shards need this, because they know a payment only by its first id. The model gets
+    /// the call as it was sent.
     pub fn use_first_id(&mut self) {
         let (Self::RecordPayment { payment, .. } | Self::GetPayment { payment, .. }) = self else {
             return;

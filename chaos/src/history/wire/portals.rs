@@ -8,7 +8,8 @@ use stampede_chaos_proto::v1::{Event, Position};
 /// The portal that floods the cluster.
 pub const NOISY: &str = "noisy";
 
-/// Keys of `RunFacts::required_portals` that are terms of the run. The others are least counts.
+/// These four keys of `RunFacts::required_portals` hold settings of the run. All other keys hold
+/// minimum counts.
 pub const PORTALS: &str = "portals";
 pub const FLOOD_MULTIPLE: &str = "flood_multiple";
 pub const KEPT_PPM: &str = "kept_ppm";
@@ -55,7 +56,8 @@ pub enum Seen {
     HoldEnded(i64),
 }
 
-/// A `SetQuota` with its final response. These calls and the lists are sequential.
+/// A `SetQuota` with its final response. The tool sends `SetQuota` and `ListQuotas` calls one at a
+/// time.
 #[derive(Clone, PartialEq, Message)]
 pub struct QuotaSet {
     #[prost(message, required, tag = "1")]
@@ -64,22 +66,23 @@ pub struct QuotaSet {
     pub position: Position,
     #[prost(bool, tag = "3")]
     pub replayed: bool,
-    /// Empty if it succeeded.
+    /// The reason for the refusal, or empty if the call succeeded.
     #[prost(string, tag = "4")]
     pub refusal: String,
 }
 
-/// An endpoint's first secret, or the one that a rotation made. It protects nothing but this drill.
+/// An endpoint's first secret, or the one that a rotation made. It is safe to store, because only
+/// this drill uses it.
 #[derive(Clone, PartialEq, Message)]
 pub struct Secret {
     #[prost(string, tag = "1")]
     pub portal: String,
     #[prost(string, tag = "2")]
     pub secret: String,
-    /// The entry that made it.
+    /// The index of the log entry that created the secret.
     #[prost(uint64, tag = "3")]
     pub log_index: u64,
-    /// How long the previous secret signs too.
+    /// How long webhooks are still signed with the previous secret as well.
     #[prost(int64, tag = "4")]
     pub overlap_ms: i64,
 }
@@ -89,7 +92,8 @@ pub struct Secret {
 pub struct Delivery {
     #[prost(string, tag = "1")]
     pub portal: String,
-    /// These three are the headers `webhook-id`, `webhook-timestamp` and `webhook-signature`.
+    /// This field and the next two hold the headers `webhook-id`, `webhook-timestamp` and
+    /// `webhook-signature`.
     #[prost(string, tag = "2")]
     pub id: String,
     #[prost(string, tag = "3")]
@@ -108,18 +112,18 @@ pub struct Delivery {
 /// What an endpoint did with a delivery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, prost::Enumeration)]
 pub enum Reaction {
-    /// It kept the connection open, and never responded.
+    /// The endpoint kept the connection open, and never responded.
     Silence = 0,
     Accepted = 1,
     Error = 2,
-    /// It closed the connection without a response.
+    /// The endpoint closed the connection without a response.
     LostResponse = 3,
-    /// It answered 400, as it does to every event of that type.
+    /// The endpoint answered 400, as it does to every event of that type.
     Refused = 4,
 }
 
 impl Reaction {
-    /// The name of its count in the verdict.
+    /// The name under which the verdict counts this reaction.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Silence => "unanswered",
@@ -140,17 +144,17 @@ pub struct PortalFeedPage {
     pub events: Vec<Event>,
 }
 
-/// How far the cluster says, in the end, that it has come with an endpoint.
+/// The progress of deliveries to one endpoint, as the cluster reports it at the end of the run.
 #[derive(Clone, PartialEq, Message)]
 pub struct Progress {
     #[prost(string, tag = "1")]
     pub portal: String,
     #[prost(uint64, tag = "2")]
     pub next_log_index: u64,
-    /// The ids of the events in its list of failures.
+    /// The ids of the events in the endpoint's list of failures.
     #[prost(string, repeated, tag = "3")]
     pub failures: Vec<String>,
-    /// The types that the operator chose for it, or empty for all.
+    /// The event types that the operator chose for the endpoint. Empty means all types.
     #[prost(string, repeated, tag = "4")]
     pub event_types: Vec<String>,
 }

@@ -30,7 +30,7 @@ impl Table {
         self.key::<T>(name)
     }
 
-    /// Likewise for the value of a tuple variant.
+    /// The keys of a tuple variant. The accessor only tells the compiler the type of its value.
     pub(crate) fn inner<S, T: Shape>(
         &mut self,
         name: &str,

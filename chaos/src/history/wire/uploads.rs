@@ -8,11 +8,12 @@ use stampede_chaos_proto::v1::{UsedStamp, VerifySerialResponse};
 
 use crate::values::Digest;
 
-/// Part of the id of each account that sends documents, and of no other.
+/// An account's id contains this text if and only if the account sends documents to a sealer.
 pub const ACCOUNT_TAG: &str = "documents-";
-/// The reason of an upload whose connection ended before its response did.
+/// The reason that is recorded if the connection closed before the whole response arrived.
 pub const CONNECTION_BROKEN: &str = "CONNECTION_BROKEN";
-/// The end of each digest that an account buyer sends directly to the nodes. No file has it.
+/// The last bytes of each made-up digest that a buyer sends directly to the nodes, without a
+/// sealer. No real file's digest ends with these bytes.
 const DIRECT_SUFFIX: [u8; 8] = *b"no-file!";
 
 /// Marks a made-up digest, so that the checker can tell its commands from those of a sealer.
@@ -57,7 +58,7 @@ pub struct Upload {
     pub reference: String,
     #[prost(bool, tag = "4")]
     pub is_preview: bool,
-    /// The rest of the query.
+    /// The remaining parameters of the URL's query.
     #[prost(string, tag = "5")]
     pub options: String,
     #[prost(bytes = "vec", tag = "6")]
@@ -65,12 +66,13 @@ pub struct Upload {
     /// The header `Idempotency-Key`. Empty if it is not sent.
     #[prost(string, tag = "13")]
     pub idempotency_key: String,
-    /// The reason with which it must be refused. Empty if it must be served.
+    /// The reason with which the sealer must refuse the request. Empty if the request must be
+    /// served.
     #[prost(string, tag = "7")]
     pub refusal: String,
     #[prost(string, tag = "8")]
     pub use_case: String,
-    /// From 1.
+    /// The sealer's number, counted from 1.
     #[prost(uint32, tag = "9")]
     pub sealer: u32,
     #[prost(uint64, tag = "10")]
@@ -83,15 +85,16 @@ pub struct Upload {
 
 #[derive(Clone, PartialEq, Message)]
 pub struct Response {
-    /// 0 if no whole response came.
+    /// The HTTP status, or 0 if no complete response arrived.
     #[prost(uint32, tag = "1")]
     pub status: u32,
-    /// These two are those of the problem document.
+    /// `reason` and `effect` come from the problem document in an error response.
     #[prost(string, tag = "2")]
     pub reason: String,
     #[prost(string, tag = "3")]
     pub effect: String,
-    /// These three are the headers `Stampede-Code`, `Stampede-Order-Id` and `Stampede-Sha256`.
+    /// This field and the next two hold the headers `Stampede-Code`, `Stampede-Order-Id` and
+    /// `Stampede-Sha256`.
     #[prost(string, tag = "4")]
     pub code: String,
     #[prost(string, tag = "5")]
@@ -140,7 +143,7 @@ pub struct Check {
     /// The call had the digest of a changed copy of the file.
     #[prost(bool, tag = "3")]
     pub is_of_changed_copy: bool,
-    /// It was made after the drain, and not as soon as the file came.
+    /// The call was made after the drain phase. Otherwise it was made as soon as the file arrived.
     #[prost(bool, tag = "4")]
     pub is_final: bool,
     #[prost(message, required, tag = "5")]

@@ -88,10 +88,10 @@ async fn proxy_connection(
     // A TCP handshake needs both directions.
     forward.matrix.until_open(&[forward.direction, backward.direction]).await;
     let Ok(mut accepted) = TcpStream::connect(target).await else {
-        // Closing the connection tells the dialling node.
+        // Returning closes the connection, which tells the dialling node that its peer is down.
         return;
     };
-    // Only the link's state may add delay.
+    // Turn off Nagle's algorithm, so that the only delay is the one that a fault adds.
     let _ = dialled.set_nodelay(true);
     let _ = accepted.set_nodelay(true);
     let reset = forward.clone();
@@ -116,15 +116,15 @@ async fn proxy_connection(
 }
 
 /// Forwards until the sender closes, and then closes the receiver's side.
-async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, way: DirectedLink) {
+async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, link: DirectedLink) {
     let (sent, mut arriving) = mpsc::channel::<(Instant, Vec<u8>)>(CHUNKS_IN_FLIGHT_MAX);
     let read = async {
         let mut buffer = vec![0; CHUNK_BYTES];
-        let mut random = way.random();
+        let mut random = link.random();
         while let Ok(length) = from.read(&mut buffer).await
             && length > 0
         {
-            if sent.send((way.due(&mut random), buffer[..length].to_vec())).await.is_err() {
+            if sent.send((link.due(&mut random), buffer[..length].to_vec())).await.is_err() {
                 break;
             }
         }
@@ -133,12 +133,12 @@ async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, way: DirectedLink) 
     let write = async {
         while let Some((due, chunk)) = arriving.recv().await {
             tokio::time::sleep_until(due).await;
-            way.until_open().await;
+            link.until_open().await;
             if to.write_all(&chunk).await.is_err() {
                 break;
             }
         }
-        way.until_open().await;
+        link.until_open().await;
         let _closed = to.shutdown().await;
         // Unblock the reader if it is waiting for buffer space.
         arriving.close();

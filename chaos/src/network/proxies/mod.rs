@@ -59,8 +59,8 @@ mod tests {
     /// Timeout for data that must arrive, even on a busy machine.
     const SOON: Duration = Duration::from_secs(60);
 
-    /// Two nodes, of which the second listens; the connection that the first made, and the second's
-    /// end of it.
+    /// Sets up two nodes and connects the first to the second. The result includes both ends of
+    /// that connection.
     async fn connected() -> (Network, TcpListener, TcpStream, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let nobody = "127.0.0.1:1".parse().unwrap();

@@ -20,14 +20,14 @@ pub(super) struct DelayedPacket {
 
 /// Delivers packets until the channel closes.
 pub(super) async fn deliver(
-    mut coming: mpsc::Receiver<DelayedPacket>,
+    mut incoming: mpsc::Receiver<DelayedPacket>,
     write: impl Fn(&[u8]) -> std::io::Result<()>,
 ) {
     let mut waiting = BinaryHeap::new();
     loop {
         let next = waiting.peek().map(|Reverse(DelayedPacket { due, .. })| *due);
         tokio::select! {
-            late = coming.recv(), if waiting.len() < DELAYED_PACKETS_MAX => match late {
+            late = incoming.recv(), if waiting.len() < DELAYED_PACKETS_MAX => match late {
                 Some(late) => waiting.push(Reverse(late)),
                 None => return,
             },

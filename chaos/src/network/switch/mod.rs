@@ -25,7 +25,7 @@ use super::{Direction, address};
 use delay_queue::{DELAYED_PACKETS_MAX, DelayedPacket};
 use packet_filter::PacketFilter;
 
-/// MTU of each interface. No longer packet is read from one.
+/// MTU of each interface. The switch never reads a packet that is longer than this.
 pub(crate) const MTU_BYTES: usize = 1_500;
 
 /// Forwards packets between these devices until the returned tasks are dropped. Must be called in a
@@ -42,41 +42,41 @@ pub(crate) fn start(
     for (node, end) in ends {
         tuns.insert(node, Arc::new(Tun::new(end).context("registering a TUN device")?));
     }
-    let mut carriers = JoinSet::new();
+    let mut forwarders = JoinSet::new();
     for (&from, tun) in &tuns {
-        let mut ways = BTreeMap::new();
+        let mut links = BTreeMap::new();
         for (&to, end) in tuns.iter().filter(|(to, _)| **to != from) {
-            let (late, coming) = mpsc::channel(DELAYED_PACKETS_MAX);
+            let (late, delayed) = mpsc::channel(DELAYED_PACKETS_MAX);
             let receiver = Arc::clone(end);
-            carriers.spawn(delay_queue::deliver(coming, move |packet| receiver.write(packet)));
-            let gate = PacketFilter::new(seed, (from, to), Instant::now());
-            let way = DirectedLink {
+            forwarders.spawn(delay_queue::deliver(delayed, move |packet| receiver.write(packet)));
+            let filter = PacketFilter::new(seed, (from, to), Instant::now());
+            let link = DirectedLink {
                 direction: (from, to),
                 matrix: matrix.clone(),
-                filter: gate,
+                filter,
                 end: Arc::clone(end),
                 late,
                 number: 0,
             };
-            ways.insert(address(to), way);
+            links.insert(address(to), link);
         }
-        carriers.spawn(forward(Arc::clone(tun), ways));
+        forwarders.spawn(forward(Arc::clone(tun), links));
     }
-    Ok(carriers)
+    Ok(forwarders)
 }
 
-async fn forward(tun: Arc<Tun>, mut ways: BTreeMap<Ipv4Addr, DirectedLink>) {
+async fn forward(tun: Arc<Tun>, mut links: BTreeMap<Ipv4Addr, DirectedLink>) {
     let mut packet = [0; MTU_BYTES];
     // The read fails once the interface has gone, together with its node.
     while let Ok(length) = tun.read(&mut packet).await {
         let packet = &mut packet[..length];
-        if let Some(way) = destination(packet).and_then(|to| ways.get_mut(&to)) {
-            way.send(packet);
+        if let Some(link) = destination(packet).and_then(|to| links.get_mut(&to)) {
+            link.send(packet);
         }
     }
 }
 
-/// One direction.
+/// The link from one node to another.
 struct DirectedLink {
     direction: Direction,
     matrix: LinkMatrix,
@@ -90,11 +90,11 @@ struct DirectedLink {
 impl DirectedLink {
     fn send(&mut self, packet: &mut [u8]) {
         let now = Instant::now();
-        let fate = self.filter.pass(&self.matrix.state(self.direction), packet, now);
-        for hit in fate.hits {
+        let decision = self.filter.pass(&self.matrix.state(self.direction), packet, now);
+        for hit in decision.hits {
             self.matrix.record(self.direction, hit);
         }
-        for due in fate.due {
+        for due in decision.due {
             let is_taken = if due <= now {
                 self.end.write(packet).is_ok()
             } else {

@@ -65,9 +65,9 @@ impl PacketFilter {
         if self.draws(by.corrupt) && self.change_a_byte(packet) {
             hits.push(LinkEffect::Corrupted);
         }
-        let mut due =
-            (self.sent(by, packet.len(), now) + by.delay + by.jitter.mul_f64(self.random.random()))
-                .max(self.last_due);
+        let sent = self.sent(by, packet.len(), now);
+        let jitter = by.jitter.mul_f64(self.random.random());
+        let mut due = (sent + by.delay + jitter).max(self.last_due);
         self.last_due = due;
         if due > now {
             hits.push(LinkEffect::Late);
@@ -206,7 +206,7 @@ mod tests {
         };
         let fates = fates(rate, 3);
         let gap = |pair: &[Decision]| pair[1].due[0] - pair[0].due[0];
-        // A hundred bytes of 1,024 a second.
+        // The time that 100 bytes take at 1,024 bytes a second.
         assert!(fates.windows(2).all(|pair| gap(pair) == Duration::from_nanos(97_656_250)));
     }
 

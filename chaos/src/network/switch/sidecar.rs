@@ -47,7 +47,8 @@ pub fn run(
         let interface = routes::interface_to(address)?;
         let socket = Socket::new(Domain::IPV4, Type::RAW, Some(libc::IPPROTO_RAW.into()))
             .context("opening a raw socket")?;
-        // This bypasses the route to the TUN device.
+        // Bind to the original interface. Otherwise the forwarded packets would follow the new
+        // route back into the TUN device.
         socket.bind_device(Some(interface.as_bytes()))?;
         socket.set_nonblocking(true)?;
         create_tun_file().with_context(|| format!("creating {}", tun::DEVICE))?;
@@ -74,12 +75,13 @@ pub async fn stop(peer: &str) -> io::Result<()> {
     }
 }
 
-/// An abstract socket, which belongs to the network namespace.
+/// The name of an abstract Unix socket. Every container in the network namespace can reach such a
+/// socket, without a shared file system.
 fn socket_name(peer: &str) -> String {
     format!("\0stampede-drill-{peer}")
 }
 
-/// A container of a pod has no such file.
+/// Creates the TUN device file if it is missing, as it is in a pod's container.
 fn create_tun_file() -> anyhow::Result<()> {
     if !Path::new(tun::DEVICE).exists() {
         std::fs::create_dir_all("/dev/net")?;
@@ -88,7 +90,8 @@ fn create_tun_file() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Logs the first packet with each effect, as evidence of the fault.
+/// Applies the impairment to each packet for `address`, and queues the packets that are not
+/// dropped. Logs the first occurrence of each effect, as evidence of the fault.
 async fn filter(
     tun: &Tun,
     (peer, address): (&str, Ipv4Addr),

@@ -12,7 +12,8 @@ use crate::{Disaster, DisasterKind, FaultEffect, Scenario, limits};
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(disaster) = &scenario.disaster else { return Ok(()) };
     check_span_range("disaster.at", disaster.at, Duration::ZERO, scenario.phases.faults.get())?;
-    // The log that the tool has exported must reach past what is kept.
+    // The exported log must reach past the last entry that the restore keeps, so the lag must be at
+    // least one export interval.
     check_span_range("disaster.lag", disaster.lag, limits::EXPORT_INTERVAL, limits::DELAY_MAX)?;
     let nodes = scenario.cluster.nodes;
     ensure!(
@@ -27,7 +28,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         "disaster cannot be combined with network faults, network.back_end, disk faults or lost \
          disks"
     );
-    // The checker has no log of the third cluster, which would send webhooks too.
+    // A complication adds a third cluster, which would send webhooks too. The checker could not
+    // verify them, because it does not have that cluster's log.
     let has_webhooks = scenario.portals.is_some_and(|portals| portals.webhooks.is_some());
     ensure!(
         !has_webhooks || disaster.complication.is_none(),
@@ -68,7 +70,8 @@ fn check_leases(disaster: &Disaster, has_leases: bool) -> anyhow::Result<()> {
         "disaster.floors and disaster.successors cannot be combined with {SETTING}, with which \
          every series goes on"
     );
-    // A floor is proved from the load's orders, and the third cluster gets others.
+    // The tool derives a floor from the workload's orders. A complication's third cluster gets
+    // other orders, which the floor would not cover.
     ensure!(
         disaster.complication.is_none() || disaster.floors.is_empty(),
         "disaster.floors cannot be combined with disaster.complication"

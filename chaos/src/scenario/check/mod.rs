@@ -53,7 +53,8 @@ pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
         "bounds.p99_factor must be at least 1, but is {}",
         scenario.bounds.p99_factor
     );
-    // A disk cannot be unmounted while its files are being counted.
+    // These bounds make the tool measure each node's files, and a disk fault cannot unmount a disk
+    // during a measurement.
     ensure!(
         !scenario.bounds.need_footprints() || !scenario.faults.need_disks(),
         "bounds.growth and bounds.memory cannot be combined with disk faults"
@@ -304,24 +305,25 @@ fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Whether a fault upgrades a node or rolls one back.
+fn changes_programs(scenario: &Scenario) -> bool {
+    scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms)
+}
+
 fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
     let has_tls = scenario.cluster.tls;
     let rotates = scenario.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates);
     ensure!(has_tls || !rotates, "faults: rotate-certificates needs cluster.tls = true");
-    let changes_programs =
-        scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
     ensure!(
-        !(has_tls && changes_programs),
+        !(has_tls && changes_programs(scenario)),
         "cluster.tls cannot be combined with an upgrade, which may start from release 0.1.0"
     );
     Ok(())
 }
 
 fn check_rest(scenario: &Scenario) -> anyhow::Result<()> {
-    let changes_programs =
-        scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
     ensure!(
-        !(scenario.traffic.uses_rest() && changes_programs),
+        !(scenario.traffic.uses_rest() && changes_programs(scenario)),
         "traffic.shares.through_rest cannot be combined with an upgrade, which may start from \
          release 0.1.0"
     );
@@ -356,17 +358,16 @@ fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
         );
     }
     let Some(key) = traffic.key_of_incidents() else { return Ok(()) };
-    let changes_programs =
-        scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
     ensure!(
-        !changes_programs,
+        !changes_programs(scenario),
         "traffic.{key} cannot be combined with an upgrade, which may start from release 0.1.0"
     );
     ensure!(scenario.disaster.is_none(), "traffic.{key} cannot be combined with a disaster");
     Ok(())
 }
 
-/// Each `beside` fault needs its own host fault to overlap with, whichever hosts the others draw.
+/// Each `beside` fault overlaps with a different random fault, its host. A suitable host must
+/// remain for each of them, whichever hosts the other `beside` faults have taken.
 fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
     let count = |faults: &dyn Fn(&&RandomFaults) -> bool| {
         random.iter().filter(faults).map(|one| one.count).sum::<u32>()

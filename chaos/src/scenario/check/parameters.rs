@@ -29,7 +29,7 @@ pub(super) fn check(
         "{key}: {name} cannot be combined with network faults or network.back_end, which link \
          only the initial members"
     );
-    let always_of = |wanted: FaultEffect| {
+    let required_for = |wanted: FaultEffect| {
         if effect == wanted { Presence::Required } else { Presence::Forbidden }
     };
     let delay = match effect {
@@ -43,8 +43,8 @@ pub(super) fn check(
     for (parameter, is_given, presence) in [
         ("delay", given.delay.is_some(), delay),
         ("packets", given.packets.is_some(), packets),
-        ("offset", given.offset.is_some(), always_of(FaultEffect::WrongsClocks)),
-        ("point", given.point.is_some(), always_of(FaultEffect::Crashes)),
+        ("offset", given.offset.is_some(), required_for(FaultEffect::WrongsClocks)),
+        ("point", given.point.is_some(), required_for(FaultEffect::Crashes)),
         (
             "limit",
             given.limit.is_some(),
@@ -109,7 +109,7 @@ const fn affects_packets(effect: FaultEffect) -> bool {
 fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Result<()> {
     let name = kind.name();
     let effect = kind.effect();
-    let can = match back_end {
+    let is_supported = match back_end {
         // The switch sees packets, not connections.
         BackEnd::Switch => effect != FaultEffect::Resets,
         BackEnd::Proxies => !affects_packets(effect),
@@ -117,10 +117,10 @@ fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Resu
             !affects_packets(effect) && !matches!(effect, FaultEffect::Slows | FaultEffect::Resets)
         }
     };
-    // The proxies need no root, and support every fault but those of packets.
+    // The proxies need no root, and support every fault except packet loss and corruption.
     let suitable = if affects_packets(effect) { BackEnd::Switch } else { BackEnd::Proxies };
     ensure!(
-        can,
+        is_supported,
         "{key}: {name} is not supported by network.back_end {:?}; set network.back_end = {:?}",
         back_end.name(),
         suitable.name()

@@ -12,7 +12,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(portals) = &scenario.portals else { return Ok(()) };
     let traffic = &scenario.traffic;
     check_range("portals.count", portals.count, 1, limits::PORTALS_MAX)?;
-    // One order must be able to exceed the account's quota, and the portal's is halved.
+    // A single order must be able to exceed the account's quota. The portal's quota must be at
+    // least 2, because the run halves it.
     check_range(
         "portals.account_quota",
         portals.account_quota,

@@ -23,7 +23,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         Duration::ZERO,
         limits::DELAY_MAX,
     )?;
-    // A bounce and its notification come this long after the last payout.
+    // A bounce and its notification can arrive this long after the last payout, and the run must
+    // wait for them.
     let slowest = refunds.transfer_delay_max.get()
         + 3 * refunds.notice_delay_max.get()
         + Duration::from_secs(1);
@@ -38,7 +39,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         )?;
     }
     if let Some(cap_idr) = refunds.daily_cap_idr {
-        // A larger refund than the cap would go to a clerk. Twice the price covers a wrong amount.
+        // A refund above the cap would be left to a clerk, so the cap must cover the largest
+        // refund. Twice the highest price is enough even if a buyer pays the wrong amount.
         let face_value_idr =
             traffic.series.iter().map(|series| series.face_value_idr).max().unwrap_or(0);
         let least_idr =
@@ -65,7 +67,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             "traffic.shares.lost_notice or traffic.notice_retry_max; remove them",
         ),
         (
-            // The recovery has no statement of the bank through which the clerk's charges go.
+            // The charges that the clerk refunds go through a bank, and the recovery has no
+            // statement from that bank.
             scenario.disaster.is_some() && traffic.shares.settle_refund > Share::default(),
             "both a disaster and traffic.shares.settle_refund; set that to \"0%\"",
         ),
@@ -85,7 +88,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     })
 }
 
-/// The run must not stop waiting while the status hides a transfer.
+/// Checks that each status lag is well below `stall_max`. Otherwise the run could stop waiting for
+/// a transfer that the provider's look-ups do not show yet.
 fn check_lag(scenario: &Scenario, refunds: &Refunds) -> anyhow::Result<()> {
     ensure!(
         refunds.status_lag.is_some() == refunds.asks_for(Mishap::LaggingStatus),

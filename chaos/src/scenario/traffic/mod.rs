@@ -80,7 +80,8 @@ pub struct Traffic {
     pub void_delay_max: Span,
     /// How often the auditor starts a list. Without it there is no auditor.
     pub audit_interval: Option<Span>,
-    /// How long the provider retries a payment's notification. Without it, it never gives up.
+    /// How long the provider retries a payment's notification. By default, the provider never gives
+    /// up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notice_retry_max: Option<Span>,
     /// After the heal, the provider's statement is reconciled with the ledger, twice.
@@ -123,7 +124,8 @@ impl Traffic {
         self.notice_retry_max.is_some() || self.shares.lost_notice > Share::default()
     }
 
-    /// The first key whose traffic needs feature level 1 or a statement.
+    /// The first key that is set and that needs feature level 1 or the provider's statement. Such
+    /// keys cannot be combined with an upgrade or a disaster.
     pub(crate) fn key_of_incidents(&self) -> Option<&'static str> {
         let shares = &self.shares;
         let is_set = |share: Share| share > Share::default();
@@ -142,7 +144,7 @@ impl Traffic {
 }
 
 /// Orders that are placed and paid in batches, as fast as the cluster takes them, from the start of
-/// the warm-up. The fault phase ends with the last one.
+/// the warm-up. The fault phase ends when the last order is done.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Bulk {
@@ -255,8 +257,8 @@ pub struct Series {
 pub struct Clients {
     /// A call without a response this long after it was sent counts as unknown.
     pub attempt_deadline: Span,
-    /// Share of unary calls that send their deadline to the server. The others also reveal late
-    /// responses.
+    /// Share of unary calls that send their deadline to the server. The server does not cancel the
+    /// other calls, so the tool can record their late responses.
     pub deadline_on_wire: Share,
     /// First backoff before a retry. It doubles up to the maximum.
     pub retry_pause: Span,

@@ -28,9 +28,9 @@ pub struct Portals {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Flood {
-    /// It offers this multiple of the orders that the cluster decides meanwhile.
+    /// The flood's rate, as a multiple of the rate at which the cluster accepts or refuses orders.
     pub times_capacity: u32,
-    /// An upper limit, which bounds the history.
+    /// The flood's maximum rate, which limits the size of the history.
     pub orders: Rate,
     /// Orders in one call.
     pub batch: u32,
@@ -40,18 +40,19 @@ pub struct Flood {
     pub others_keep: Share,
 }
 
-/// Every portal reads its feed and has an endpoint. The first one's secret is rotated, the second
-/// one is flaky, and the third one is dead. Both recover at the drain.
+/// Every portal reads its feed and has a webhook endpoint. The first endpoint's secret is rotated.
+/// The second endpoint is flaky and the third is dead, until the drain phase begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Webhooks {
     /// Deliveries that the flaky endpoint answers with an error.
     pub errors: Share,
-    /// Deliveries after which it closes the connection.
+    /// Deliveries after which the flaky endpoint closes the connection without a response.
     pub lost_responses: Share,
     /// The objective: the 95th percentile of the time from an event to a healthy endpoint.
     pub(crate) delivered_within: Span,
-    /// The fourth endpoint chooses its types, and refuses one of them until the drain.
+    /// The fourth endpoint subscribes to only some event types, and refuses one of those types
+    /// until the drain phase.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub selective: bool,
 }
@@ -67,19 +68,21 @@ impl Scenario {
     /// The start of the account ids of this buyer's portal.
     #[inline]
     pub fn account_prefix_of(&self, buyer: u32) -> String {
-        let of_portal = |portals: Portals| {
+        let portal_prefix = |portals: Portals| {
             format!("{}.account-", portal_name(portal_index(buyer, portals.count)))
         };
-        self.portals.map_or_else(|| self.cluster.account_prefix(), of_portal)
+        self.portals.map_or_else(|| self.cluster.account_prefix(), portal_prefix)
     }
 
-    /// Whether the run offers more than the cluster can serve, so that it must shed no payment.
+    /// Whether the run offers more load than the cluster can serve. In such a run, V22 requires
+    /// that no payment is shed.
     pub fn is_overload(&self) -> bool {
         self.bounds.goodput_share.is_some()
             || self.portals.is_some_and(|portals| portals.flood.is_some())
     }
 
-    /// The terms of V32 and V33, and the least count of each mishap that makes them conclusive.
+    /// The settings that V32 and V33 need, and the minimum count of each mishap that makes these
+    /// checks conclusive.
     pub fn required_portals(&self) -> BTreeMap<String, u64> {
         let Some(Portals { count, flood, webhooks, .. }) = self.portals else {
             return BTreeMap::new();
