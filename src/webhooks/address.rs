@@ -1,7 +1,8 @@
 //! Guard against server-side request forgery: the addresses that an endpoint's URL may lead to.
 //!
-//! An address in the URL is checked when the URL is. A name is checked by the resolver of the HTTP
-//! client, which connects only to what that returns, so a name that changes later gains nothing.
+//! If the URL's host is an IP address, it is checked together with the URL. If the host is a name,
+//! the HTTP client's resolver checks its addresses. The client connects only to addresses that the
+//! resolver returns, so a later change of the DNS record cannot bypass the guard.
 
 use std::error::Error;
 use std::io;
@@ -15,8 +16,9 @@ use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 
 use crate::limits::{ENDPOINT_NETWORKS_MAX, ENDPOINT_URL_BYTES_MAX};
 
-/// The networks that are not globally reachable, by IANA's registries of special-purpose addresses.
-/// In IPv6 that includes all but 2000::/3. 168.63.129.16 is a platform service of Azure.
+/// The networks that are not globally reachable, according to IANA's registries of special-purpose
+/// addresses. In IPv6 they include everything outside 2000::/3. The list also has 168.63.129.16,
+/// which is a platform service of Azure.
 const INTERNAL: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.129.16/32 \
                         169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24 192.88.99.0/24 \
                         192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3 \
@@ -40,7 +42,7 @@ fn destination(address: IpAddr) -> IpAddr {
     }
 }
 
-/// Parses the allowed networks. A single address stands for itself.
+/// Parses the allowed networks. A plain address counts as a network with only that address.
 pub(crate) fn networks(texts: &[String]) -> Result<Vec<IpNet>, String> {
     if texts.len() > ENDPOINT_NETWORKS_MAX {
         return Err(format!("must be at most {ENDPOINT_NETWORKS_MAX}, are {}", texts.len()));
@@ -65,7 +67,7 @@ pub(crate) fn networks(texts: &[String]) -> Result<Vec<IpNet>, String> {
     texts.iter().map(parse).collect()
 }
 
-/// A URL that has passed the check, and the rule for the addresses of its name.
+/// A validated URL, with the internal networks to which its host may resolve.
 #[derive(Debug, Clone)]
 pub(crate) struct Destination {
     pub(crate) url: Url,
@@ -73,7 +75,8 @@ pub(crate) struct Destination {
 }
 
 impl Destination {
-    /// The error completes a sentence about the URL, and does not repeat it.
+    /// Validates an endpoint's URL. The error has no subject ("must have…"), because the caller
+    /// puts the field's name before it. The error never quotes the URL.
     pub(crate) fn new(text: &str, allowed: Vec<IpNet>) -> Result<Self, String> {
         // The parser turns every spelling of an address, such as 0x7f.1, into the usual one.
         let url = Url::parse(text).ok().filter(|url| ["https", "http"].contains(&url.scheme()));
@@ -96,9 +99,8 @@ impl Destination {
             _ => host.parse().into_iter().collect(),
         };
         let checked = Self { url, allowed };
-        if checked.is_plain()
-            && !addresses.iter().any(|address| address.to_canonical().is_loopback())
-        {
+        let is_loopback = addresses.iter().any(|address| address.to_canonical().is_loopback());
+        if checked.is_plain() && !is_loopback {
             return Err(
                 "must start with https://, unless its host is a loopback address".to_owned()
             );
@@ -140,7 +142,7 @@ pub(super) struct Resolver {
 }
 
 impl Resolver {
-    pub(super) fn of_system(destination: Destination) -> Self {
+    pub(super) fn with_system_dns(destination: Destination) -> Self {
         let look_up: LookUp = |name| {
             Box::pin(async move {
                 Ok(tokio::net::lookup_host((name, 0)).await?.map(|found| found.ip()).collect())
@@ -160,7 +162,7 @@ impl Resolve for Resolver {
             if allowed.is_empty() {
                 return Err(Box::new(NotAllowed(others)) as Box<dyn Error + Send + Sync>);
             }
-            // The client replaces port 0 with that of the URL.
+            // The client replaces port 0 with the URL's port.
             Ok(Box::new(allowed.into_iter().map(|address| SocketAddr::new(address, 0))) as Addrs)
         })
     }
@@ -263,7 +265,7 @@ mod tests {
         assert!(check("https://a.example", &["all"]).is_err());
     }
 
-    /// The fake's names are lists of the addresses that they resolve to.
+    /// For this fake resolver, a host name is simply the list of addresses to return.
     async fn resolved(url: &str, allowed: &[&str], name: &str) -> Option<Vec<String>> {
         let look_up: LookUp = |name| {
             Box::pin(async move { Ok(name.split(',').map(|it| it.parse().unwrap()).collect()) })

@@ -42,8 +42,8 @@ fn portal(name: &str) -> Result<PortalName, Failure> {
     PortalName::new(name).map_err(|limit| Failure::invalid("portal", limit))
 }
 
-/// Returns the prefix of the accounts that the portal's API keys have. The cluster does not know
-/// its certificates.
+/// Returns the account prefix of the portal's valid API keys, or `PORTAL.` if it has no such key.
+/// Only API keys count, because the cluster keeps no list of the portal's certificates.
 fn prefix_of_keys(portal: PortalName, access: &AccessState) -> Result<String, Failure> {
     let now = LedgerTime(clock::unix_ms());
     let live = access.keys.iter().filter(|(id, key)| {
@@ -95,7 +95,7 @@ fn target(
     })
 }
 
-/// Returns each chosen type once, and none for all.
+/// Validates the chosen event types and removes duplicates. An empty result means all types.
 fn event_types(chosen: &[String]) -> Result<Vec<String>, Failure> {
     if matches!(chosen, [only] if only == "all") {
         return Ok(Vec::new());
@@ -107,8 +107,9 @@ fn event_types(chosen: &[String]) -> Result<Vec<String>, Failure> {
     Ok(TYPES.into_iter().map(str::to_owned).filter(|name| chosen.contains(name)).collect())
 }
 
-/// Only two secrets sign, so a second overlap would end the secret that the portal may still use.
-/// The ledger's check of `version` ensures that no other change comes between.
+/// Refuses a rotation with an overlap while the previous rotation's overlap still runs. At most two
+/// secrets sign a request, so the new rotation would drop the oldest secret, which the portal may
+/// still use. The ledger checks `version`, so the endpoint cannot change after this check.
 fn check_no_overlap(endpoint: &Endpoint, version: u32) -> Result<(), Failure> {
     let Some((_, until)) = endpoint.previous_secret else { return Ok(()) };
     // With any other version, the ledger replays the request or refuses it.
@@ -124,7 +125,8 @@ fn check_no_overlap(endpoint: &Endpoint, version: u32) -> Result<(), Failure> {
     Err(Failure::invalid("rotate_secret_overlap_ms", why))
 }
 
-/// A private key must not reach the log, which is permanent.
+/// Checks that `pem` holds only certificates. The text is recorded permanently in the audit trail,
+/// so it must not include a private key.
 fn check_ca(pem: &str, scheme: &str) -> Result<(), String> {
     let certificates = pem.matches("-----BEGIN CERTIFICATE-----").count();
     match pem {
@@ -217,7 +219,7 @@ fn failures(
     entries.sort_by_key(|(failure, _)| failure.position);
     let listed = entries.into_iter().map(|(failure, further_events)| {
         let mut event = reader.event_at(failure.position)?.map(|event| event.message.clone());
-        // A clerk may read this list, and gets no digests or references.
+        // A clerk may read this list, but must not see documents' digests or references.
         event.iter_mut().for_each(|event| event.document = None);
         let next_retry_at_ms = failure.retry_at.map_or(0, |at| wire::ms(at.0));
         Ok(admin::DeliveryFailure {
@@ -231,7 +233,7 @@ fn failures(
     listed.collect()
 }
 
-fn left(deadline: Instant) -> Duration {
+fn time_left(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(Instant::now())
 }
 
@@ -239,7 +241,7 @@ impl Endpoints {
     async fn reader(&self, deadline: Instant) -> Result<Reader, Failure> {
         let (_, view) = self
             .handler
-            .read(Consistency::Linearizable, left(deadline), |view| Ok(view.clone()))
+            .read(Consistency::Linearizable, time_left(deadline), |view| Ok(view.clone()))
             .await?;
         Ok(Reader { feed: Arc::default(), view, drill: None })
     }
@@ -251,7 +253,7 @@ impl Endpoints {
     ) -> Result<Option<Endpoint>, Failure> {
         let look_up = move |view: &RocksView| view.endpoint(portal);
         let (_, known) =
-            self.handler.read(Consistency::Linearizable, left(deadline), look_up).await?;
+            self.handler.read(Consistency::Linearizable, time_left(deadline), look_up).await?;
         Ok(known)
     }
 
@@ -263,7 +265,7 @@ impl Endpoints {
         let portal = portal(name)?;
         let (mark, found) = self
             .handler
-            .read(Consistency::Linearizable, left(deadline), move |view| view.endpoint(portal))
+            .read(Consistency::Linearizable, time_left(deadline), move |view| view.endpoint(portal))
             .await?;
         let unknown = || Failure::refused(Refusal::EndpointUnknown, None).about("portal", name);
         Ok((mark, found.filter(Endpoint::exists).ok_or_else(unknown)?))
@@ -273,7 +275,7 @@ impl Endpoints {
     async fn new_seed(&self, deadline: Instant) -> Result<SecretSeed, Failure> {
         let (_, keys) = self
             .handler
-            .read(Consistency::Linearizable, left(deadline), serial_keys::of_ledger)
+            .read(Consistency::Linearizable, time_left(deadline), serial_keys::of_ledger)
             .await?;
         let mut seed = SecretSeed {
             key: keys.last().copied().unwrap_or_else(|| self.handler.key_check()),
@@ -289,7 +291,7 @@ impl Endpoints {
     async fn check_room(&self, portal: PortalName, deadline: Instant) -> Result<(), Failure> {
         let (_, all) = self
             .handler
-            .read(Consistency::Linearizable, left(deadline), RocksView::endpoints)
+            .read(Consistency::Linearizable, time_left(deadline), RocksView::endpoints)
             .await?;
         if all.len() < limits::ENDPOINTS_MAX || all.iter().any(|endpoint| endpoint.portal == portal)
         {
@@ -304,7 +306,7 @@ impl Endpoints {
         ))
     }
 
-    async fn change_of(
+    async fn validate_change(
         &self,
         portal: PortalName,
         change: Option<&Change>,
@@ -312,10 +314,11 @@ impl Endpoints {
     ) -> Result<EndpointChange, Failure> {
         Ok(match change.ok_or_else(|| Failure::invalid("change", "is missing"))? {
             Change::Set(set) => {
-                // After this linearizable read, the node knows every key.
+                // `check_room` does a linearizable read, so the API keys read below are current.
                 self.check_room(portal, deadline).await?;
                 let mut target = target(portal, set, &self.handler.node().ledger().access().0)?;
-                // A program of release 0.3.0 cannot send the choice back.
+                // A client of release 0.3.0 does not know `event_types` and leaves the field empty.
+                // Its request must not reset the types that were chosen earlier.
                 if set.event_types.is_empty()
                     && let Some(known) = self.known(portal, deadline).await?
                 {
@@ -364,7 +367,7 @@ impl Endpoints {
                 "must be one higher than the endpoint's version, is 0",
             ));
         }
-        let change = self.change_of(portal, asked.change.as_ref(), deadline).await?;
+        let change = self.validate_change(portal, asked.change.as_ref(), deadline).await?;
         if matches!(asked.change, Some(Change::RotateSecretOverlapMs(1..)))
             && let Some(known) = self.known(portal, deadline).await?
         {
@@ -376,7 +379,7 @@ impl Endpoints {
             .expect("a hash has 32 bytes");
         let command = rights
             .attribute(PortalCommand::ChangeEndpoint { portal, version, request, change }.into())?;
-        let (receipt, outcome) = self.handler.execute(command, left(deadline)).await?;
+        let (receipt, outcome) = self.handler.execute(command, time_left(deadline)).await?;
         if let Outcome::Refused(refusal) = outcome {
             return Err(Failure::refused(refusal, Some(receipt)).about("portal", &asked.portal));
         }

@@ -1,7 +1,8 @@
 //! Outbound webhooks: the leader delivers each portal's events to its endpoint, at least once.
 //!
-//! Each endpoint has a task of its own, so none waits for another. The ledger learns of a delivery
-//! only after it, so a new leader repeats what the old one had not yet recorded, and skips nothing.
+//! Each endpoint has its own task, so a slow endpoint does not delay the others. A delivery is
+//! recorded in the ledger only after it has succeeded. A new leader therefore repeats the
+//! deliveries that the old leader had not yet recorded, and skips no event.
 
 pub(crate) mod address;
 pub mod endpoints;
@@ -36,8 +37,9 @@ pub struct Deliveries {
     pub metrics: Arc<DeliveryMetrics>,
 }
 
-/// A rehearsal is a copy of a cluster that may still run, so it must tell the portals nothing.
-/// Each endpoint comes with whether it is held.
+/// Returns each endpoint, with a flag that says whether it is held after a restore. A rehearsal
+/// gets an empty list: it is a copy of a cluster that may still be running, so it must not send
+/// events to the portals.
 fn endpoints_to_serve(view: &RocksView) -> Result<Vec<(bool, Endpoint)>, StorageError> {
     let totals = view.totals()?;
     let endpoints = if totals.recovery.terms.is_rehearsal { Vec::new() } else { view.endpoints()? };
@@ -48,8 +50,8 @@ fn endpoints_to_serve(view: &RocksView) -> Result<Vec<(bool, Endpoint)>, Storage
 }
 
 impl Deliveries {
-    /// Never returns. While this node leads, it keeps one worker for each active endpoint, and
-    /// replaces that when an admin changes the endpoint.
+    /// Keeps one worker running for each active endpoint while this node leads. When an admin
+    /// changes an endpoint, its worker is replaced. This function never returns.
     pub async fn run(self) {
         let mut tasks = JoinSet::new();
         let mut workers = BTreeMap::<(u64, PortalName, u32), AbortHandle>::new();
@@ -78,7 +80,7 @@ impl Deliveries {
         }
     }
 
-    /// Returns the term and the endpoints that this node serves, or `None` if it cannot tell now.
+    /// Returns the Raft term and the endpoints that this node serves, or `None` if the read failed.
     async fn survey(&self) -> Option<(u64, Vec<(bool, Endpoint)>)> {
         let node = self.handler.node();
         let status = node.status();
@@ -87,9 +89,8 @@ impl Deliveries {
         }
         let view = node.ledger().view();
         let deadline = Instant::now() + stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
-        Some((
-            status.term,
-            self.handler.look_up(deadline, move || endpoints_to_serve(&view)).await.ok()?,
-        ))
+        let look_up = move || endpoints_to_serve(&view);
+        let endpoints = self.handler.look_up(deadline, look_up).await.ok()?;
+        Some((status.term, endpoints))
     }
 }

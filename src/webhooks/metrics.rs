@@ -10,9 +10,9 @@ use super::outbox::is_throttling;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct EndpointStats {
-    /// In the order of [`Self::RESULTS`].
+    /// The number of attempts with each result, in the order of [`Self::RESULTS`].
     pub(crate) attempts: [u64; 4],
-    /// The age of the event at which the cursor waits.
+    /// The age of the oldest event that waits for delivery.
     pub(crate) lag_ms: u64,
     pub(crate) failures: u64,
     pub(crate) is_gone: bool,
@@ -37,7 +37,8 @@ impl EndpointStats {
 pub struct DeliveryMetrics(pub Mutex<BTreeMap<PortalName, EndpointStats>>);
 
 impl DeliveryMetrics {
-    /// Keeps the series of exactly these endpoints, each of which comes with whether it is held.
+    /// Updates the metrics of these endpoints, and drops the metrics of all others. The flag says
+    /// whether the endpoint is held after a restore.
     pub(super) fn follow(&self, endpoints: &[(bool, Endpoint)]) {
         let mut all = self.0.lock();
         all.retain(|portal, _| endpoints.iter().any(|(_, endpoint)| endpoint.portal == *portal));

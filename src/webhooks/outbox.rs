@@ -1,10 +1,11 @@
 //! Retry policy of one endpoint: which event is sent next, and what a failure leads to. It does no
 //! I/O, and times are Unix milliseconds.
 //!
-//! Two kinds of failure are told apart. If the endpoint takes nothing, its events stay before the
-//! cursor, and it is probed with one at a time, with backoff. An event that it refuses, or that
-//! keeps failing, moves to the list of failures or to its overflow. These have a schedule of their
-//! own, and the cursor moves on.
+//! The cursor is the feed position from which a new leader would resume. There are two kinds of
+//! failure. If the endpoint accepts no events at all, the cursor waits, and the endpoint is probed
+//! with one event at a time, with backoff. If only some events are refused or keep failing, they
+//! move to the list of failures, and the cursor moves on. Once that list is full, they move to the
+//! overflow. Events in either place are retried on a separate schedule.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,11 +34,12 @@ struct Pending<E> {
     delivered_before: u64,
 }
 
-/// `E` is an event.
+/// The undelivered events of one endpoint, and the state of their retries. `E` is an event.
 pub(super) struct Outbox<E> {
     /// The next position of the feed to read.
     pub(super) unread: FeedPosition,
-    /// The end of the search beyond `unread` for other types to probe with.
+    /// How far the feed has been searched, beyond `unread`, for an event to probe the endpoint
+    /// with. See `probe_search`.
     searched: FeedPosition,
     streaks: Streaks,
     pending: BTreeMap<FeedPosition, Pending<E>>,
@@ -45,7 +47,7 @@ pub(super) struct Outbox<E> {
     overflow: Overflow<E>,
     in_flight: BTreeSet<FeedPosition>,
     pub(super) delivered: u64,
-    /// Failed attempts at pending events since the last delivery or refusal, and the last problem.
+    /// The number of failed attempts at pending events since the last delivery or refusal.
     streak: usize,
     problem: Option<DeliveryProblem>,
     /// Pauses since the last delivery or refusal.
@@ -58,12 +60,13 @@ pub(super) const fn is_throttling(problem: DeliveryProblem) -> bool {
     matches!(problem, DeliveryProblem::Status(429 | 502 | 503 | 504))
 }
 
-/// Whether the endpoint has read the event and does not take it, which shows that it is up.
+/// Whether the status means that the endpoint read the event and rejected it. Such a refusal shows
+/// that the endpoint is up.
 const fn is_refusal(problem: DeliveryProblem) -> bool {
     matches!(problem, DeliveryProblem::Status(400 | 409 | 413 | 422))
 }
 
-/// Whether the endpoint's own code may have given this response to one type of event.
+/// Whether the failure may concern only one type of event, rather than the whole endpoint.
 const fn may_be_about_type(problem: DeliveryProblem) -> bool {
     matches!(problem, DeliveryProblem::Status(status) if status != 410) && !is_throttling(problem)
 }
@@ -74,7 +77,8 @@ fn backoff_ms(earlier: u32) -> u64 {
         .min(DELIVERY_BACKOFF_MS_MAX)
 }
 
-/// Returns the progress as feature level 2 can record it: the cursor waits at the overflow.
+/// Returns the progress in a form for feature level 2, which cannot record an overflow. The cursor
+/// moves back to the overflow's first event, so that a new leader skips nothing.
 pub(super) fn without_overflow(progress: DeliveryProgress) -> DeliveryProgress {
     let starts = progress.overflow.iter().map(|range| range.first.position);
     let cursor = starts.fold(progress.cursor, FeedPosition::min);
@@ -103,12 +107,12 @@ impl<E: Deliverable> Outbox<E> {
         }
     }
 
-    /// The number of further events that it takes.
+    /// The number of further events that fit into the outbox.
     pub(super) fn room(&self) -> usize {
         DELIVERIES_PENDING_MAX.saturating_sub(self.pending.len())
     }
 
-    /// Takes a page of the feed, which ends before `next`.
+    /// Queues a page of the feed. `next` is the position at which the following page starts.
     pub(super) fn add(
         &mut self,
         events: impl IntoIterator<Item = (FeedPosition, E)>,
@@ -127,8 +131,9 @@ impl<E: Deliverable> Outbox<E> {
         }
     }
 
-    /// If the outbox is full of events that the endpoint may be refusing, returns their types, and
-    /// the position from which to search for an event of another.
+    /// Decides whether to search further ahead in the feed. An endpoint that seems down may only be
+    /// refusing the types of event that fill the outbox, and an event of another type would show
+    /// that. Returns the types in the outbox, and the position from which to search.
     pub(super) fn probe_search(&self) -> Option<(BTreeSet<String>, FeedPosition)> {
         if self.room() > 0 || !self.is_down() || !self.problem.is_some_and(may_be_about_type) {
             return None;
@@ -138,7 +143,8 @@ impl<E: Deliverable> Outbox<E> {
         Some((types.into_iter().map(str::to_owned).collect(), self.searched.max(self.unread)))
     }
 
-    /// Takes a page of that search. Its event is sent again in its turn.
+    /// Queues the event found by the search that `probe_search` asked for. `unread` does not move,
+    /// so the event is sent again when the normal reading of the feed reaches it.
     pub(super) fn add_probe(
         &mut self,
         found: impl IntoIterator<Item = (FeedPosition, E)>,
@@ -148,12 +154,14 @@ impl<E: Deliverable> Outbox<E> {
         self.searched = next;
     }
 
-    /// Returns the type and the start of each page that the retries of the overflow need.
+    /// Returns the event type and start position of each page that must be read to retry the
+    /// overflow.
     pub(super) fn advance_overflow(&mut self, now: u64) -> Vec<(String, FeedPosition)> {
         self.overflow.advance(self.unread, now)
     }
 
-    /// Takes such a page, apart from the events that have retries of their own.
+    /// Hands the overflow a page that `advance_overflow` asked for. Events that are pending or on
+    /// the list of failures are left out, because they are retried separately.
     pub(super) fn fill_overflow(
         &mut self,
         event_type: &str,
@@ -166,7 +174,7 @@ impl<E: Deliverable> Outbox<E> {
         self.overflow.fill(event_type, others, next);
     }
 
-    /// The event at which the cursor waits.
+    /// The oldest pending event, which holds back the cursor.
     pub(super) fn oldest(&self) -> Option<&E> {
         self.pending.values().next().map(|pending| &pending.event)
     }
@@ -194,22 +202,23 @@ impl<E: Deliverable> Outbox<E> {
         self.streak >= DELIVERIES_IN_FLIGHT_MAX
     }
 
-    /// Starts an attempt. A listed failure comes without its event, which the feed has.
+    /// Starts an attempt, if one is due. For an entry of the list of failures it returns only the
+    /// position, and the caller reads the event from the feed.
     pub(super) fn start(&mut self, now: u64) -> Option<(FeedPosition, Option<E>)> {
         let in_flight_max = if self.is_down() { 1 } else { DELIVERIES_IN_FLIGHT_MAX };
         if self.is_gone() || now < self.paused_until || self.in_flight.len() >= in_flight_max {
             return None;
         }
-        let next = self.next_retry(now).or_else(|| self.next_pending(now))?;
-        self.in_flight.insert(next.0);
-        Some(next)
+        let (position, event) = self.next_retry(now).or_else(|| self.next_pending(now))?;
+        self.in_flight.insert(position);
+        Some((position, event))
     }
 
     fn next_retry(&mut self, now: u64) -> Option<(FeedPosition, Option<E>)> {
         let retrying =
             self.in_flight.iter().filter(|position| !self.pending.contains_key(position)).count();
         let is_probing = self.is_down() && !self.pending.is_empty();
-        // Retries that time out must leave room for the other events.
+        // Retries get only a quarter of the slots, so that slow retries cannot block new events.
         if is_probing || retrying >= DELIVERIES_IN_FLIGHT_MAX / 4 {
             return None;
         }
@@ -227,7 +236,8 @@ impl<E: Deliverable> Outbox<E> {
             !self.in_flight.contains(position) && pending.not_before <= now
         });
         let (position, pending) = if self.is_down() {
-            // The types take turns, newest first, so that a run of bad events hides no good one.
+            // Probe with each type in turn, and prefer its newest event. Otherwise a long run of
+            // bad events would keep the probes from reaching an event that the endpoint accepts.
             ready.min_by_key(|(position, pending)| {
                 let failed_at = self.streaks.failed_at(pending.event.event_type());
                 (failed_at, pending.tries, Reverse(**position))
@@ -297,8 +307,9 @@ impl<E: Deliverable> Outbox<E> {
             self.streak += 1;
             self.problem = Some(problem);
         }
-        // The attempts that were in flight when a pause began do not lengthen it.
-        if (is_throttling(problem) || is_pending && self.is_down()) && now >= self.paused_until {
+        let needs_pause = is_throttling(problem) || (is_pending && self.is_down());
+        // An attempt that fails during a pause was sent before the pause, so it adds no backoff.
+        if needs_pause && now >= self.paused_until {
             self.paused_until = now + backoff_ms(self.pauses);
             self.pauses = self.pauses.saturating_add(1);
         }
@@ -325,7 +336,8 @@ impl<E: Deliverable> Outbox<E> {
         false
     }
 
-    /// Lets the cursor pass a pending event. Returns whether the list of failures has a new entry.
+    /// Moves a pending event to the list of failures or the overflow, so that the cursor can pass
+    /// it. Returns whether a new entry or range was created.
     fn set_aside(&mut self, position: FeedPosition, problem: DeliveryProblem, now: u64) -> bool {
         let Some(pending) = self.pending.remove(&position) else { return false };
         if self.failures.len() >= DELIVERY_FAILURES_MAX {

@@ -1,8 +1,9 @@
 //! Overflow of an endpoint's list of failures: one range of the feed for each type of event.
 //!
-//! A range has a fixed size however many events fail, because it does not say which ones did. So a
-//! retry is a pass that sends every event of the type in the range, and leaves the range of those
-//! that failed again. The range shrinks only when a pass ends, so a new leader skips nothing.
+//! A range stores only its first and last position, not which events failed, so its size stays
+//! constant. A retry is therefore a *pass* that resends every event of that type in the range. When
+//! the pass ends, the range shrinks to cover only the events that failed again. It never shrinks
+//! earlier, so a new leader skips nothing.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -25,11 +26,12 @@ struct Pass<E> {
     last: FeedPosition,
     queue: VecDeque<(FeedPosition, E)>,
     in_flight: BTreeSet<FeedPosition>,
-    /// The events that have failed since the pass began, in it or outside it.
+    /// The range of the events that have failed since the pass began, including new events that the
+    /// pass did not send.
     failed: Option<FailureRange>,
 }
 
-/// Returns a range that covers no event until it is widened by the one at `position`.
+/// Returns a range at `position` that counts no events yet. The caller adds the first with `widen`.
 fn empty_range(
     event_type: &str,
     position: FeedPosition,
@@ -80,8 +82,9 @@ impl<E> Pass<E> {
 }
 
 impl<E> Entry<E> {
-    /// Ends a pass that has sent everything. Returns whether any event is left.
-    fn settle(&mut self, now: u64) -> bool {
+    /// Ends the pass if it has sent all its events. Returns whether the range still has events to
+    /// retry.
+    fn finish_pass(&mut self, now: u64) -> bool {
         let Some(pass) = self.pass.take_if(|pass| pass.has_ended()) else { return true };
         let Some(failed) = pass.failed else { return false };
         let retries = self.range.first.retries + 1;
@@ -103,7 +106,7 @@ impl<E> Overflow<E> {
         self.0.values().map(|entry| entry.range.clone()).collect()
     }
 
-    /// Takes a failed event. Returns whether it is the first of its type.
+    /// Adds a failed event to the range of its type. Returns whether the range is new.
     pub(super) fn add(
         &mut self,
         event_type: &str,
@@ -119,7 +122,7 @@ impl<E> Overflow<E> {
         if let Some(pass) = &mut entry.pass {
             pass.fail(event_type, position, problem, now);
         }
-        // The new event needs retries, although the others may have had all of theirs.
+        // The new event needs retries, even if the range has already used up its schedule.
         let first = &mut entry.range.first;
         first.retries = first.retries.min(OVERFLOW_RETRIES_KEPT_MAX);
         let latest = schedule::failure(position, problem, first.retries, now).retry_at;
@@ -127,14 +130,15 @@ impl<E> Overflow<E> {
         entry.range.events == 1
     }
 
-    /// Ends and begins passes, and returns the type and the start of each page that they need.
-    /// A pass stays before `unread`, so that the outbox never reads an event that a pass holds.
+    /// Ends the passes that are complete, and begins the passes that are due. Returns the event
+    /// type and start position of each page that a pass needs next. A pass begins only if its range
+    /// lies before `unread`, so the outbox and a pass never both queue an event.
     pub(super) fn advance(
         &mut self,
         unread: FeedPosition,
         now: u64,
     ) -> Vec<(String, FeedPosition)> {
-        self.0.retain(|_, entry| entry.settle(now));
+        self.0.retain(|_, entry| entry.finish_pass(now));
         let mut pages = Vec::new();
         for Entry { range, pass } in self.0.values_mut() {
             if pass.is_none() && schedule::is_due(&range.first, now) && range.last < unread {
@@ -150,7 +154,7 @@ impl<E> Overflow<E> {
         pages
     }
 
-    /// Takes a page for a pass, which ends before `next`.
+    /// Queues a page of the feed for a pass. `next` is where the following page starts.
     pub(super) fn fill(
         &mut self,
         event_type: &str,
@@ -163,7 +167,7 @@ impl<E> Overflow<E> {
         pass.unread = next;
     }
 
-    /// Starts an attempt in the pass that has the fewest in flight.
+    /// Starts an attempt in the pass that has the fewest attempts in flight.
     pub(super) fn start(&mut self) -> Option<(FeedPosition, E)> {
         let passes = self.0.values_mut().filter_map(|entry| entry.pass.as_mut());
         let ready = passes.filter(|pass| !pass.queue.is_empty());

@@ -5,8 +5,8 @@ use stampede_domain::portal::{DeliveryProblem, FailedDelivery, FeedPosition};
 
 use crate::limits::DELIVERY_RETRY_SCHEDULE_MS;
 
-/// Returns a failure with the time of its next retry. The jitter, of up to a tenth, comes from the
-/// position, so that it differs between events.
+/// Returns a failure with the time of its next retry. The delay gets up to 10 % of jitter, which is
+/// derived from the feed position so that different events are retried at different times.
 pub(super) fn failure(
     position: FeedPosition,
     problem: DeliveryProblem,

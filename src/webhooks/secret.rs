@@ -1,7 +1,7 @@
 //! Signing secrets, and the signatures of Standard Webhooks (standardwebhooks.com).
 //!
-//! A secret is derived from a serial key, which only the nodes hold. So the log, the exports and
-//! the backups have no secret, and every leader has the same ones.
+//! A secret is derived from a serial key, which only the nodes hold. So no secret appears in the
+//! log, an export or a backup, and every leader derives the same secrets.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -9,7 +9,7 @@ use ring::hmac;
 use stampede_domain::portal::SecretSeed;
 use stampede_domain::serial_keys::KeyRing;
 
-/// BLAKE3 `derive_key` context. Portals hold the results, so it never changes.
+/// BLAKE3 `derive_key` context. It must never change, because portals store the derived secrets.
 const CONTEXT: &str = "stampede 2026-12-30 signing secrets of webhook endpoints v1";
 
 pub(crate) struct Secret([u8; 32]);

@@ -23,7 +23,8 @@ use crate::limits;
 pub(super) struct Failed {
     pub(super) problem: DeliveryProblem,
     pub(super) retry_after_ms: Option<u64>,
-    /// For the log. It has neither the URL nor anything that the endpoint wrote.
+    /// A description for the node's log. It includes neither the URL nor any text from the
+    /// endpoint.
     pub(super) cause: String,
 }
 
@@ -40,7 +41,8 @@ pub(super) struct Sender {
     previous_secret: Option<(Secret, LedgerTime)>,
 }
 
-/// Trusts only the CAs in `ca_pem`, or the system's if that is empty. It connects nowhere yet.
+/// Builds the HTTP client without connecting. The client trusts only the CAs in `ca_pem`, or the
+/// system's CAs if `ca_pem` is empty.
 pub(crate) fn client(destination: Destination, ca_pem: &str) -> Result<Client, String> {
     stampede_transport::security::install_provider();
     let cas = Certificate::from_pem_bundle(ca_pem.as_bytes()).map_err(describe)?;
@@ -56,7 +58,7 @@ pub(crate) fn client(destination: Destination, ca_pem: &str) -> Result<Client, S
     } else {
         builder.tls_certs_only(cas)
     };
-    builder.dns_resolver(Resolver::of_system(destination)).build().map_err(describe)
+    builder.dns_resolver(Resolver::with_system_dns(destination)).build().map_err(describe)
 }
 
 impl Sender {
@@ -120,7 +122,7 @@ impl Sender {
 }
 
 fn body(event: &v1::Event) -> String {
-    // RFC 3339 ends with the year 9999.
+    // RFC 3339 cannot express a time after the year 9999.
     let time =
         UNIX_EPOCH + Duration::from_millis(event.time_ms.unsigned_abs().min(253_402_300_799_999));
     let timestamp = humantime::format_rfc3339_millis(time).to_string();

@@ -1,7 +1,8 @@
 //! Failures in a row for each type of event.
 //!
-//! A status such as 500 or 404 does not say whether the endpoint is down or refuses the type. It
-//! refuses the type if that still fails after the endpoint has taken another event.
+//! A status such as 500 or 404 does not say whether the endpoint is down or refuses only one type
+//! of event. If a type keeps failing after the endpoint has accepted another event, the endpoint is
+//! taken to refuse that type.
 
 use std::collections::BTreeMap;
 
@@ -14,12 +15,14 @@ pub(super) struct Streaks(BTreeMap<String, Streak>);
 struct Streak {
     failures: usize,
     failed_at: u64,
-    /// The endpoint's count of deliveries when the streak became as long as that of an outage.
+    /// The endpoint's count of deliveries when this streak reached `DELIVERIES_IN_FLIGHT_MAX`, the
+    /// length at which an endpoint counts as down.
     delivered_before: u64,
 }
 
 impl Streaks {
-    /// Counts a failure. Returns whether the endpoint takes other types, and not this one.
+    /// Counts a failure. Returns whether the endpoint accepts other types while this type keeps
+    /// failing.
     pub(super) fn fail(&mut self, event_type: &str, delivered: u64, now: u64) -> bool {
         let streak = self.0.entry(event_type.to_owned()).or_default();
         streak.failures += 1;
@@ -34,7 +37,7 @@ impl Streaks {
         self.0.remove(event_type);
     }
 
-    /// The time of the type's last attempt, if that failed.
+    /// The time of the last attempt with this type, or `None` unless that attempt failed.
     pub(super) fn failed_at(&self, event_type: &str) -> Option<u64> {
         self.0.get(event_type).map(|streak| streak.failed_at)
     }

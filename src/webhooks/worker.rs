@@ -25,28 +25,31 @@ use super::sender::{Failed, Sender};
 use crate::limits;
 
 enum Attempt {
-    /// With the event's id.
+    /// The event's id, and the result of sending the event.
     Sent(String, Result<(), Failed>),
-    /// An admin has changed the endpoint's accounts or types since the event was listed.
-    NotItsEvent,
+    /// The event is no longer for this endpoint: an admin changed the endpoint's accounts or event
+    /// types after the event first failed.
+    NoLongerWanted,
     NotRead,
 }
 
 struct Worker {
     node: Deliveries,
-    /// As the ledger has it.
+    /// The endpoint as the ledger last recorded it.
     endpoint: Endpoint,
     target: Arc<EndpointTarget>,
     sender: Arc<Result<Sender, String>>,
     outbox: Outbox<Arc<Event>>,
-    /// The count of deliveries that the ledger's cursor accounts for.
+    /// The value of `outbox.delivered` when progress was last recorded in the ledger.
     recorded_deliveries: u64,
     last_cause: String,
-    /// The outbox's clock is the wall clock of the start, and never jumps.
+    /// The monotonic time and the Unix time in milliseconds at which the worker started. `now` adds
+    /// the elapsed time to the Unix time, so the outbox's clock never jumps.
     started: (Instant, u64),
 }
 
-/// Returns when the ledger no longer has this version as active, or cannot be read.
+/// Delivers events until this version of the endpoint is no longer active, or until the ledger
+/// cannot be read.
 pub(super) async fn run(node: Deliveries, portal: PortalName, version: u32) {
     let Some(endpoint) = node.active_endpoint(portal, version).await else { return };
     let mut worker = Worker {
@@ -65,7 +68,7 @@ pub(super) async fn run(node: Deliveries, portal: PortalName, version: u32) {
 fn is_for(target: &EndpointTarget, event: &Event) -> bool {
     let covers = |account| target.covers(account) || PortalBug::DeliverToEveryPortal.is_active();
     let is_own = event.account.as_ref().is_some_and(covers);
-    event.is_for_all() || is_own && target.wants(&event.message.r#type)
+    event.is_for_all() || (is_own && target.wants(&event.message.r#type))
 }
 
 impl Deliverable for Arc<Event> {
@@ -107,9 +110,9 @@ impl Deliveries {
 
 impl Worker {
     fn now(&self) -> u64 {
-        self.started
-            .1
-            .saturating_add(self.started.0.elapsed().as_millis().try_into().unwrap_or(u64::MAX))
+        let (started, started_unix_ms) = self.started;
+        let elapsed_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+        started_unix_ms.saturating_add(elapsed_ms)
     }
 
     async fn run(&mut self) {
@@ -134,7 +137,8 @@ impl Worker {
                                 is_behind = self.fill().await;
                                 self.fill_overflow().await;
             self.find_probe().await;
-                                // Slow reads of old history must leave time for the deliveries.
+                                // Restart the interval, so that slow reads of old events leave time
+                                // for deliveries.
                                 polls.reset();
                             }
                             _ = records.tick() => if !self.record().await {
@@ -142,8 +146,8 @@ impl Worker {
                             },
                             Some(ended) = attempts.join_next() => match ended {
                                 Ok((position, attempt)) => self.finish(position, attempt),
-                                // A panic was reported where it happened. The next worker sends
-                                // its event.
+                                // The attempt panicked, which is already logged. This worker ends,
+                                // and its replacement sends the event again.
                                 Err(_) => return,
                             },
                         }
@@ -154,9 +158,9 @@ impl Worker {
     async fn fill(&mut self) -> bool {
         let from = self.outbox.unread;
         let room = self.outbox.room();
-        let has_news = self.node.handler.node().applied_index() >= Some(from.log_index);
-        if !has_news || room == 0 {
-            return has_news;
+        let has_unread = self.node.handler.node().applied_index() >= Some(from.log_index);
+        if !has_unread || room == 0 {
+            return has_unread;
         }
         let Some(page) = self.page(from, room, |_| true).await else { return false };
         self.outbox.add(page.events, page.next);
@@ -196,12 +200,13 @@ impl Worker {
         let portal = self.endpoint.portal;
         let version = self.endpoint.version;
         let page = self.node.read(move |reader| {
-            // An event that follows a change must not go out under the earlier URL or secret.
+            // If the endpoint has changed, later events must not be sent with its old URL or
+            // secret.
             let is_current =
                 reader.view.endpoint(portal)?.is_some_and(|endpoint| endpoint.version == version);
             is_current.then(|| reader.page(from, size, is_wanted)).transpose()
         });
-        // A node that sheds reads is asked again at the next poll.
+        // If the read was shed or failed, the next poll tries again.
         page.await.ok().flatten()
     }
 
@@ -218,7 +223,7 @@ impl Worker {
                 Some(event) => event,
                 None => match node.read(move |reader| reader.event_at(position)).await {
                     Ok(Some(event)) if is_for(&target, &event) => event,
-                    Ok(_) => return (position, Attempt::NotItsEvent),
+                    Ok(_) => return (position, Attempt::NoLongerWanted),
                     Err(_) => return (position, Attempt::NotRead),
                 },
             };
@@ -235,7 +240,7 @@ impl Worker {
         let now = self.now();
         let (event_id, result) = match attempt {
             Attempt::Sent(event_id, result) => (event_id, result),
-            Attempt::NotItsEvent => return self.outbox.forget(position),
+            Attempt::NoLongerWanted => return self.outbox.forget(position),
             Attempt::NotRead => return self.outbox.postpone(position, now),
         };
         self.node.metrics.update(portal, |stats| {
@@ -257,9 +262,10 @@ impl Worker {
         self.last_cause = cause;
     }
 
-    /// Whether the ledger should learn of `progress`. A cursor that has passed only other entries
-    /// can wait, or else each record would lead to the next one.
-    fn is_news(&self, progress: &DeliveryProgress) -> bool {
+    /// Whether `progress` is worth a write to the ledger. A cursor that has moved only a little,
+    /// without any delivery, is not. Each such write adds a log entry that moves the cursor again,
+    /// so the writes would never end.
+    fn is_worth_recording(&self, progress: &DeliveryProgress) -> bool {
         let recorded = &self.endpoint.progress;
         let has_delivered =
             progress.cursor != recorded.cursor && self.outbox.delivered != self.recorded_deliveries;
@@ -279,10 +285,7 @@ impl Worker {
         if self.node.handler.node().level() < FeatureLevel::THREE {
             progress = without_overflow(progress);
         }
-        let Endpoint { portal, version, revision, .. } = &self.endpoint;
-        let portal = *portal;
-        let version = *version;
-        let revision = *revision;
+        let Endpoint { portal, version, revision, .. } = self.endpoint;
         let lag_ms = self.outbox.oldest().map_or(0, |event| {
             clock::unix_ms().saturating_sub(event.message.time_ms.unsigned_abs())
         });
@@ -290,7 +293,7 @@ impl Worker {
             stats.lag_ms = lag_ms;
             stats.failures = failed_events;
         });
-        if !self.is_news(&progress) {
+        if !self.is_worth_recording(&progress) {
             return true;
         }
         let failures = (progress.failures != self.endpoint.progress.failures)
@@ -306,7 +309,8 @@ impl Worker {
             self.node.handler.execute(command.into(), CALL_DEADLINE_DEFAULT).await,
             Ok((_, Outcome::PortalUpdated))
         ) {
-            // It may have taken effect all the same, or an earlier leader's may have.
+            // The command may have taken effect despite the error, or an earlier leader's command
+            // may have changed the revision. Read the endpoint again to find out.
             let Some(endpoint) = self.node.active_endpoint(portal, version).await else {
                 return false;
             };
