@@ -40,15 +40,16 @@ pub(crate) async fn end_index(
         return Ok(end);
     }
     let message = format!("from_index is {from}, but the next log index is {end}");
-    Err(name_restore(Failure::new(Reason::PositionAhead, message), &totals).with("next_index", end))
+    Err(mention_restore(Failure::new(Reason::PositionAhead, message), &totals).with("next_index", end))
 }
 
 /// Adds the likely cause to the refusal of a position, if the ledger was restored.
-fn name_restore(failure: Failure, totals: &Totals) -> Failure {
+fn mention_restore(failure: Failure, totals: &Totals) -> Failure {
     if !totals.is_restored() {
         return failure;
     }
-    // The entry before the restore's own is new too if it raised the feature level.
+    // A restore may write an entry that raises the feature level just before its own entry. So the
+    // entry at `at - 1` may not belong to the old history either.
     let at = totals.restored_at_index;
     let message = format!(
         "{}: the cluster was restored, so resume before log index {}",
@@ -58,7 +59,8 @@ fn name_restore(failure: Failure, totals: &Totals) -> Failure {
     Failure::new(failure.reason, message).with("restored_at_index", at)
 }
 
-/// Checks that `after` names the record before `from`, so that the client resumes the same history.
+/// Checks that `after` is the hash of the record before `from`, so that the client resumes the same
+/// history.
 ///
 /// # Errors
 /// `POSITION_GONE`.
@@ -77,7 +79,7 @@ pub(crate) async fn check_same_history(
     let message = format!(
         "the ledger's history before log index {from} differs from the one that the client resumes"
     );
-    Err(name_restore(Failure::new(Reason::PositionGone, message), &totals).with("from_index", from))
+    Err(mention_restore(Failure::new(Reason::PositionGone, message), &totals).with("from_index", from))
 }
 
 /// Streams the records in `from..end`.
@@ -154,7 +156,7 @@ async fn next_events(
             .iter()
             .map(|record| Ok(watch_response(record, &decode_audit_record(record)?, drill)));
         let decoded: Result<Vec<_>, StorageError> = decoded.collect();
-        let next_after = page.last().map_or_else(Vec::new, |record| record_name(record));
+        let next_after = page.last().map_or_else(Vec::new, |record| record_hash(record));
         Ok((
             from + page.len() as u64,
             next_after,
@@ -173,7 +175,7 @@ fn progress_marker(next_index: u64, next_after: Vec<u8>) -> admin::WatchLedgerRe
     admin::WatchLedgerResponse { next_index, entry: None, next_after }
 }
 
-fn record_name(stored: &[u8]) -> Vec<u8> {
+fn record_hash(stored: &[u8]) -> Vec<u8> {
     AuditHash::of(stored).as_bytes().to_vec()
 }
 
@@ -193,7 +195,7 @@ fn watch_response(
     (!entry.events.is_empty()).then(|| admin::WatchLedgerResponse {
         next_index,
         entry: Some(entry),
-        next_after: record_name(stored),
+        next_after: record_hash(stored),
     })
 }
 

@@ -33,11 +33,12 @@ use tonic::{Request, Response, Status, Streaming};
 use super::Admin;
 use crate::limits;
 
-/// Request metadata with log indexes, and response metadata with `index=hash` for each that the
-/// node has. Both are lists with commas.
+/// The metadata key with which a client asks for audit hashes. In a request, the value lists log
+/// indexes. In a response, it lists `index=hash` for each of those entries that the node has.
+/// Commas separate the items.
 const AUDIT_HASHES: &str = "stampede-audit-hashes";
 
-/// Response metadata of a node whose own backups are encrypted.
+/// The metadata key that a node adds to its response if it encrypts its own backups.
 const ENCRYPTS: &str = "stampede-encrypts-backups";
 
 /// Returns whether the node that sent this response has `backup.recipients`.
@@ -45,7 +46,8 @@ pub fn encrypts_backups(response: &MetadataMap) -> bool {
     response.contains_key(ENCRYPTS)
 }
 
-/// Asks a backup call for the audit hashes at `indexes`. An older node ignores it.
+/// Adds a request for the audit hashes at `indexes` to a backup call. Older nodes ignore the
+/// request.
 pub fn ask_for_hashes(request: &mut MetadataMap, indexes: impl Iterator<Item = u64>) {
     set_list(
         request,
@@ -165,7 +167,8 @@ impl BackupSource {
             data_format: ledger.data_format,
             ledger_meta: encode_meta(&ledger.summary.meta),
             ledger_time_ms: ledger.summary.ledger_time.0,
-            // The ledger's key comes first, because this node may have been given a wrong one.
+            // Prefer the key that the ledger records, because this node may be configured with a
+            // wrong key.
             key_check: ledger
                 .summary
                 .key_checks
@@ -220,7 +223,8 @@ impl BackupSource {
         let done = tokio::task::spawn_blocking(work).await;
         let done = done.map_err(|lost| Failure::new(Reason::NodeStopped, lost.to_string()))?;
         let value = done.map_err(|error| self.handler.stop_for(error))?;
-        // A divergence that is found during a backup may be older than the backup.
+        // Check after the read: a divergence that was found meanwhile may affect the data just
+        // read.
         self.check_not_diverged()?;
         Ok(value)
     }
@@ -330,7 +334,8 @@ impl BackupService for Backups {
         let (responses, stream) = mpsc::channel(1);
         let source = self.source.clone();
         let stop = self.stop.clone();
-        // A task of its own, so that the timeouts also release the pin of a client that stalls.
+        // Serve in a separate task, so that the timeouts fire and release the pinned ledger even if
+        // the client stops reading.
         tokio::spawn(async move {
             let served = tokio::select! {
                 served = serve(&source, requests, &responses) => served,

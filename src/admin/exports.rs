@@ -33,7 +33,9 @@ pub(crate) fn send_scan(
     let send = |item| sender.send_blocking(admin::ScanLedgerResponse { item: Some(item) });
     let meta = scan.meta();
     let scanned_digest = scan.digest()?;
-    // Only intact records say what the indexes should hold. A drill's digest covers too few.
+    // The indexes are checked against the records, so the check runs only if the digest shows that
+    // the records are intact. A drill's scan covers only part of the records, so its digest differs
+    // and the check is skipped.
     let index_faults = (scanned_digest == meta.digest).then(|| scan.index_faults()).transpose()?;
     if index_faults.as_ref().is_some_and(|faults| !faults.is_empty()) {
         rebuilds.request_rebuild();
@@ -54,7 +56,7 @@ pub(crate) fn send_scan(
     if sent.is_err() {
         return Ok(sent);
     }
-    // By the ledger's own time, so that every node's scan of one state is the same.
+    // Use ledger time instead of the clock, so that all nodes give the same scan of one state.
     let context = totals.refund_context(totals.ledger_time);
     let mut unread = Ok(());
     scan.visit(|record| {
@@ -66,7 +68,7 @@ pub(crate) fn send_scan(
                 Ok(Some(payment)) => {
                     Item::Refund(wire::refund_with_status(&refund, &payment, &context))
                 }
-                // The reader's invariants report this.
+                // The client reports the missing payment when it checks the invariants.
                 Ok(None) => Item::Refund(wire::refund(&refund)),
                 Err(error) => {
                     unread = Err(error);
@@ -78,11 +80,13 @@ pub(crate) fn send_scan(
             Change::Seals(seals) => Item::Seals(wire::seals(&seals)),
             Change::Policy(policy) => Item::Policy(wire::policy(Some(&policy))),
             Change::Correction(correction) => Item::Correction(wire::correction(&correction)),
-            // The reader can count unpaid stamps from the orders, and `ListQuotas` has the limits.
+            // A scan omits quotas. The client can count unpaid stamps from the orders, and
+            // `ListQuotas` returns the limits.
             Change::Quota(_) | Change::QuotaRemoved(_) => return ControlFlow::Continue(()),
-            // `ListEndpoints` has these.
+            // A scan omits endpoints, which `ListEndpoints` returns.
             Change::Endpoint(_) => return ControlFlow::Continue(()),
-            // The header already has the totals, and a scan has the records of one ledger.
+            // The header already has the totals. A scan covers only the existing records of one
+            // ledger, so removals and other ledgers' records do not belong in it.
             Change::Totals(_)
             | Change::PaymentRemoved(_)
             | Change::RefundRemoved(_)

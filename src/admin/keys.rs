@@ -50,7 +50,8 @@ impl Keys {
     ) -> Result<Response<A>, Status> {
         let node = self.handler.node();
         let within = deadline::budget(request.metadata());
-        // The leader may be of an earlier release, and know neither the call nor the role.
+        // Check the feature level first, because a leader of an earlier release may not know this
+        // change or its role.
         if change.level() > FeatureLevel::ONE {
             node.require_level(change.level(), within)
                 .await

@@ -22,19 +22,20 @@ use super::Admin;
 use crate::limits::{LEASE_FIRST_WAIT, LEASE_TICK};
 use crate::new_cluster::TargetState;
 
-/// The knowledge that the layer above has of the backup target.
+/// Facts about the backup target. The backup tasks set them, and the admin services read them.
 #[derive(Debug, Default)]
 pub struct LeaseHints {
-    /// This node's settings ask for leases.
+    /// Whether this node's configuration enables serial leases.
     pub is_enabled: AtomicBool,
-    /// This node has started, and still waits for its first comparison with the target.
+    /// Whether this node has yet to compare its history with the backup target since it started.
     pub is_held: AtomicBool,
-    /// If the target has another cluster's backups, and its series are not known: the check values
-    /// of its serial keys, in hexadecimal.
+    /// The check values, in hexadecimal, of another cluster's serial keys. They are set if the
+    /// target holds that cluster's backups but does not tell which series it had.
     pub foreign_keys: Mutex<BTreeSet<String>>,
-    /// If the target has another cluster's leases: its series, each with its ceiling.
+    /// The series of another cluster whose leases are in the target, each with its ceiling.
     pub foreign_series: Mutex<Vec<(SeriesTerms, u64)>>,
-    /// It is kept current only while the ledger is new.
+    /// The result of the latest read of the target. It is updated only while the ledger has no
+    /// series and was never restored.
     pub target_state: Mutex<TargetState>,
 }
 
@@ -43,8 +44,9 @@ impl Admin {
         Self { leases, ..self }
     }
 
-    /// Refuses to open a series whose codes the cluster in the backup target may have issued, as
-    /// after an `init` on empty disks in place of a restore.
+    /// Refuses to open a series if another cluster, whose data is in the backup target, may have
+    /// issued the same codes. That happens when an operator runs `init` on empty disks instead of
+    /// restoring.
     pub(super) async fn check_not_issued_by_another(
         &self,
         command: &Command,
@@ -63,18 +65,12 @@ impl Admin {
         let has_foreign_key =
             self.leases.foreign_keys.lock().contains(&hex::encode(terms.key_check()));
         if has_foreign_key && terms.floor().is_none() {
-            // A restored ledger has its own rule for floors.
-            let is_restored = |view: &RocksView| Ok(view.totals()?.is_restored());
-            if !self
-                .handler
-                .read(
-                    Consistency::Stale,
-                    deadline.saturating_duration_since(Instant::now()),
-                    is_restored,
-                )
-                .await?
-                .1
-            {
+            // A restored ledger is exempt, because it decides for itself whether a series needs a
+            // floor.
+            let look_up = |view: &RocksView| Ok(view.totals()?.is_restored());
+            let within = deadline.saturating_duration_since(Instant::now());
+            let (_, is_restored) = self.handler.read(Consistency::Stale, within, look_up).await?;
+            if !is_restored {
                 let message = "backup.target holds another cluster with this serial key, which \
                                may have issued this series: restore that cluster instead, or give \
                                a floor above every number that it issued";
@@ -102,7 +98,8 @@ impl Admin {
         Err(Failure::new(Reason::FloorRequired, message).about("series", terms.code().to_string()))
     }
 
-    /// Waits until the series can be sold, or a short time has passed. It is open either way.
+    /// Waits briefly until a serial lease allows the new series to sell. A timeout is no error,
+    /// because the series is already open.
     pub(super) async fn wait_for_first_lease(&self, code: SeriesCode, within: Duration) {
         let is_due = self.leases.is_enabled.load(Ordering::Relaxed)
             && self.node().status().level >= FeatureLevel::TWO;
@@ -159,10 +156,11 @@ impl Admin {
     }
 }
 
-/// A bucket may be named without the identity of its endpoint.
+/// Whether `name` refers to `target`. For an S3 bucket, the name may omit the `#…` suffix that
+/// identifies the endpoint.
 fn is_name_of(name: &str, target: &str) -> bool {
     let location = target.rsplit_once('#').map(|(location, _)| location);
-    name == target || name.starts_with("s3://") && location == Some(name)
+    name == target || (name.starts_with("s3://") && location == Some(name))
 }
 
 #[tonic::async_trait]

@@ -96,13 +96,14 @@ impl Admin {
         }
     }
 
-    /// Reaches the other members as consensus does.
+    /// Sets the peer client, so that the admin services reach other members the same way as Raft
+    /// does.
     #[must_use]
     pub fn with_peers(self, peers: GrpcPeers) -> Self {
         Self { peers, ..self }
     }
 
-    /// Lets the layer above add what only it knows to each status.
+    /// Sets a function that completes each status response with facts that only the server knows.
     #[must_use]
     pub fn completing_status(
         self,
@@ -112,7 +113,7 @@ impl Admin {
     }
 
     /// Returns the same service for the ledger of a drill.
-    pub(crate) fn of_drill(&self, drill: DrillId) -> Self {
+    pub(crate) fn for_drill(&self, drill: DrillId) -> Self {
         Self {
             handler: self.handler.for_ledger(Some(drill)),
             calls: self.calls.of_drills().clone(),
@@ -160,7 +161,8 @@ impl Admin {
         let is_restored = restored_members.is_some();
         let members = restored_members.unwrap_or_else(|| self.members.clone());
         let cluster = peers::choose_cluster(&self.identity, &members, cluster_name).await?;
-        // The members come first, because one that still has its data makes a restore needless.
+        // The members were asked before this check. If a member still has its data, the operator
+        // should hear that first, because no restore from the target is needed then.
         if !is_restored {
             self.check_target_is_usable(within).await?;
         }
@@ -176,7 +178,7 @@ impl Admin {
     /// not fail `Init`: the cluster exists and works at level 0.
     async fn raise_initial_level(&self, deadline: tokio::time::Instant) {
         let node = self.node().clone();
-        // Its own task, so that the level does not depend on how long the caller waits.
+        // Use a separate task, so that the level is raised even if the caller stops waiting.
         let raising = tokio::spawn(async move {
             if let Err(error) = node.raise_initial_level(limits::INITIAL_LEVEL_TIMEOUT).await {
                 tracing::warn!(event = "level_not_raised", %error, "the new cluster may be at level 0: run `stampede upgrade finalize`");
@@ -196,7 +198,8 @@ impl Admin {
     ) -> Result<v1::Receipt, Failure> {
         let (receipt, outcome) = self.handler.execute(command, within).await?;
         if let Outcome::Refused(refusal) = outcome {
-            return Err(Failure::refused(refusal, Some(receipt)).about(about.0, about.1));
+            let (kind, name) = about;
+            return Err(Failure::refused(refusal, Some(receipt)).about(kind, name));
         }
         if outcome == *done { Ok(receipt) } else { Err(unexpected_reply()) }
     }

@@ -4,20 +4,23 @@ use std::time::Duration;
 
 // Limits of backups and of the audit archive.
 
-/// Concurrent backup calls on one node. Each keeps compacted tables on the node's disk.
+/// Concurrent backup calls on one node. Each pins table files that compaction would otherwise
+/// delete, and so uses disk space.
 pub const BACKUP_CALLS_MAX: usize = 2;
 /// Largest read of a backup call. It is well below gRPC's default message limit of 4 MiB.
 pub const BACKUP_READ_BYTES_MAX: u64 = 1024 * 1024;
-/// Longest silence on a backup call. It outlasts the wait for a prune and a retried upload.
+/// Longest silence on a backup call. It allows the client to wait for a prune and to retry an
+/// upload.
 pub const BACKUP_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
-/// Segments that are read, and log indexes that a node is asked for, to compare histories. Their
-/// hashes fit into one header.
+/// Most points at which a backup target's history is compared with a node's. It limits both the
+/// archive segments that are read and the audit hashes that are requested, which must fit into one
+/// header.
 pub const BACKUP_HISTORY_POINTS_MAX: usize = 32;
 
-// Failure detection
+// Initialisation.
 
-/// How long the node that initialised a cluster tries to raise its level. It covers several
-/// elections, and is too short for an operator to change the members' programs in between.
+/// How long the node that initialised a cluster tries to raise the feature level. The time covers
+/// several elections, but is too short for an operator to install another release meanwhile.
 pub const INITIAL_LEVEL_TIMEOUT: Duration = Duration::from_secs(10);
 
 // Limits of the web console's service.
@@ -25,13 +28,15 @@ pub const INITIAL_LEVEL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which all callers share one survey of the members, so that open consoles do not
 /// multiply the calls to peers.
 pub const CONSOLE_CLUSTER_MAX_AGE: Duration = Duration::from_secs(1);
-/// Time that a member has to report on itself. It delays the whole page, so it is short.
+/// How long the console waits for a member's summary. A slow member delays the whole page, so the
+/// time is short.
 pub const CONSOLE_PEER_TIMEOUT: Duration = Duration::from_secs(1);
-/// Span of the order rate and the latencies: short enough to be live, long enough for a p99.
+/// The window over which the order rate and the latencies are measured. It is short enough to look
+/// live, and long enough to give a 99th percentile.
 pub const CONSOLE_RATE_WINDOW: Duration = Duration::from_secs(10);
 /// Time for which all callers share one summary of the money.
 pub const CONSOLE_MONEY_MAX_AGE: Duration = Duration::from_secs(2);
-/// Refunds that are read to group them by age and status. Each is two look-ups.
+/// Most refunds that are read to group them by age and status. Each costs two look-ups.
 pub const CONSOLE_REFUNDS_AGED_MAX: usize = 10_000;
 /// Oldest refunds in each list: a screenful.
 pub const CONSOLE_REFUNDS_LISTED_MAX: usize = 20;
@@ -43,31 +48,36 @@ pub const SEARCH_QUERY_BYTES_MAX: usize = 512;
 pub const SEARCH_GATEWAYS_MAX: usize = 64;
 /// Corrections in the history of one order. Each costs a read of the audit trail.
 pub const SEARCH_CORRECTIONS_MAX: usize = 100;
-/// Payments in the history of one order. Nothing limits how many name it.
+/// Most payments shown in the history of one order. The ledger accepts any number of payments for
+/// an order.
 pub const SEARCH_PAYMENTS_MAX: usize = 1_000;
 /// Repairs of one node that the console lists: enough to show that a disk keeps failing.
 pub(crate) const CONSOLE_REPAIRS_MAX: usize = 5;
-/// Seals in the history of one order. Its stamps may have more than one response can hold.
+/// Most seals shown in the history of one order. A large order may have more seals than fit into a
+/// response.
 pub(crate) const SEARCH_SEALS_MAX: usize = 1_000;
-/// Commands of the audit trail, or orders, that one read of a list, a search or the sales examines.
-/// With a look-up for each, that takes tens of milliseconds.
+/// Most commands or orders that one read examines for a list, a search or the sales report. Each
+/// costs a look-up, so such a read takes tens of milliseconds.
 pub(crate) const CONSOLE_COMMANDS_EXAMINED_MAX: usize = 10_000;
-/// Refunds that one call sorts in memory. Each is three look-ups. With more, their list is read
-/// from the audit trail.
+/// Most refunds that one call sorts in memory, at three look-ups each. If there are more, the list
+/// is read from the audit trail instead.
 pub(crate) const CONSOLE_REFUNDS_SORTED_MAX: usize = 3_000;
-/// Portals whose sales are counted apart. Without roles, any account id can name a new one.
+/// Most portals whose sales are counted separately. If callers have no roles, the portal's name
+/// comes from the account id, so clients can create any number of portals.
 pub(crate) const CONSOLE_SALES_PORTALS_MAX: usize = 200;
-/// Hexadecimal digits from which a query is taken as the start of an order id: its first group.
+/// Fewest hexadecimal digits that a search treats as the start of an order id. The first group of a
+/// UUID has this many.
 pub(crate) const SEARCH_ORDER_DIGITS_MIN: usize = 8;
 /// Accounts, orders and mentions of each kind in one page of a search: a screenful.
 pub(crate) const SEARCH_MATCHES_MAX: usize = 20;
-/// Seeks with which a search looks for the portals' prefixes in the index of accounts. Each portal
-/// takes one, and so does each account without a dot.
+/// Most seeks that a search spends on finding the portals' prefixes in the index of accounts. Each
+/// portal costs one seek, and so does each account id without a dot.
 pub(crate) const SEARCH_PREFIX_SEEKS_MAX: usize = 200;
-/// Seeks with which a search looks for other spellings of an account: tens of milliseconds.
+/// Most seeks that a search spends on other spellings of an account. They take tens of
+/// milliseconds.
 pub(crate) const SEARCH_SPELLING_SEEKS_MAX: usize = 4_000;
-/// Commands of the audit trail that are decoded to name the callers in one order's history. In a
-/// rush, each of its events may lie in another full batch.
+/// Most commands of the audit trail that are decoded to name the callers in one order's history.
+/// Under heavy load, each event of the order may require decoding a full batch.
 pub(crate) const SEARCH_CALLER_COMMANDS_MAX: usize = 50_000;
 /// Disputed payments that the console lists with their count: a screenful.
 pub(crate) const CONSOLE_DISPUTES_LISTED_MAX: usize = 20;
@@ -75,14 +85,15 @@ pub(crate) const CONSOLE_DISPUTES_LISTED_MAX: usize = 20;
 pub(crate) const CONSOLE_LOAD_INTERVAL: Duration = Duration::from_secs(5);
 /// Samples that a node keeps for the charts: ten minutes, in about 5 KiB.
 pub(crate) const CONSOLE_LOAD_SAMPLES_MAX: usize = 120;
-/// Notable events that a node keeps: those of several elections.
+/// Notable log events that a node keeps for the console, enough to cover several elections.
 pub const CONSOLE_EVENTS_MAX: usize = 50;
-/// Characters of one field of such an event, which is enough for a change of membership.
+/// Most characters kept of one field of a notable event, enough to describe a membership change.
 pub const CONSOLE_EVENT_FIELD_CHARS_MAX: usize = 200;
 
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.
 
-/// Interval at which the leader looks whether a lease is due. It reads only its own ledger.
+/// How often the leader checks whether a serial lease is due. The check reads only the local
+/// ledger.
 pub const LEASE_TICK: Duration = Duration::from_millis(50);
 /// Longest wait of `series open` for the first lease. It is below a call's default deadline.
 pub(crate) const LEASE_FIRST_WAIT: Duration = Duration::from_secs(3);
@@ -100,7 +111,8 @@ pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 *
 
 // Webhooks.
 
-/// Bytes of a request that sets an endpoint. A whole system's CAs fit, and so get a clear error.
+/// Largest request that sets an endpoint. An operating system's whole CA bundle fits, so an
+/// operator who sends one gets a clear validation error instead of a transport error.
 pub(crate) const ENDPOINT_REQUEST_BYTES_MAX: usize = 1 << 20;
 
 // Quotas.
@@ -110,8 +122,8 @@ pub const QUOTAS_LISTED_MAX: usize = 1_000;
 
 // Limits of recovery receipts, and of the work after a restore.
 
-/// Refunds since a restore among which one call looks for payments that lack their order. It is
-/// about a second of reading.
+/// Most refunds that one call examines to find the payments whose order was lost in a restore.
+/// Reading this many takes about a second.
 pub(crate) const RECOVERY_REFUNDS_EXAMINED_MAX: usize = 100_000;
 
 // Limits of automatic refunds and payout links.
@@ -140,8 +152,9 @@ pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// Paginated lists that are open at a time. Each pins a ledger state, with its old records and
 /// files.
 pub const OPEN_LISTS_MAX: usize = 16;
-/// Write buffers that open lists and scans may pin before a new one must evict a list. With two
-/// more of the default size, they stay below 1 GiB.
+/// Most bytes of write buffers that open lists and scans may pin. Above this, a new list or scan
+/// must first evict a list. Even with two further buffers of the default size, the total stays
+/// below 1 GiB.
 pub(crate) const PINNED_BUFFER_BYTES_MAX: usize = 768 * 1024 * 1024;
 /// How long a list must be idle before a new list may evict it.
 pub const LIST_IDLE_BEFORE_EVICTION: Duration = Duration::from_secs(5);
@@ -152,7 +165,7 @@ pub const EXPORT_ENTRIES_PAGE: usize = 256;
 /// Digests in one `ListDigests` response.
 pub const DIGESTS_LISTED_MAX: usize = 4_096;
 
-// Payment gateways
+// Serial keys.
 
 /// How long a member has to say which serial keys it holds. It includes opening a connection.
 pub const SERIAL_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);

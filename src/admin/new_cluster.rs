@@ -1,8 +1,9 @@
-//! Guard that keeps a new cluster from replacing a lost one whose backups are in its target.
+//! Guard against starting a new cluster on a backup target that holds a lost cluster's backups.
 //!
-//! It applies to `Init` on an empty ledger, and again to the first series, because the target may
-//! have been configured or mounted in between. It never applies to a ledger that has a series or
-//! was restored, so a target that is away cannot stop a cluster that sells.
+//! The guard runs at `Init` on an empty ledger. It runs again when the first series is opened,
+//! because the target may have been configured or mounted in between. It never runs once the ledger
+//! has a series or was restored, so an unreachable target cannot make it block a cluster that
+//! already sells.
 
 use std::time::{Duration, Instant};
 
@@ -16,12 +17,12 @@ use crate::limits::LEASE_TICK;
 /// The result of a new node's latest read of its backup target.
 #[derive(Debug, Clone, Default)]
 pub enum TargetState {
-    /// The target is empty or this cluster's own, or the node has none.
+    /// The target is empty or belongs to this cluster, or no target is configured.
     #[default]
     Usable,
     Unread,
     Unreadable(String),
-    /// The text names the target and the other cluster.
+    /// Another cluster uses the target. The text names the target and that cluster.
     InUse(String),
 }
 
@@ -31,8 +32,8 @@ pub fn is_new(view: &RocksView) -> Result<bool, StorageError> {
 }
 
 impl Admin {
-    /// Checks that this node has read its target, and has found no other cluster there. It waits
-    /// for a read for up to half of `within`.
+    /// Checks that this node has read its backup target, and has found no other cluster there. It
+    /// waits up to half of `within` for the target to be read.
     pub(super) async fn check_target_is_usable(&self, within: Duration) -> Result<(), Failure> {
         let deadline = Instant::now() + within / 2;
         loop {

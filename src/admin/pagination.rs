@@ -25,7 +25,7 @@ use crate::limits;
 #[derive(Clone)]
 struct OpenList {
     view: RocksView,
-    mark: v1::ReadMark,
+    read_position: v1::ReadMark,
     filter: String,
     used_at: Instant,
     /// The last page has been read. The list is retained in case the client did not receive it.
@@ -72,8 +72,8 @@ impl PageToken {
 }
 
 impl Paginator {
-    /// Reads one page. Returns its read mark, its records and the next page's token, which is empty
-    /// after the last page.
+    /// Reads one page. Returns its read position, its records and the next page's token, which is
+    /// empty after the last page.
     pub async fn page<R: Send + 'static>(
         &self,
         handler: &Handler<ClusterNode>,
@@ -85,13 +85,13 @@ impl Paginator {
         let node_id = handler.node().status().node_id;
         if token.is_empty() {
             let first = move |view: &RocksView| Ok((view.clone(), read(view, &[])?));
-            let (mark, (view, page)) =
+            let (read_position, (view, page)) =
                 handler.read(Consistency::Linearizable, within, first).await?;
             let next =
-                page.next.map(|from| self.retain(node_id, view, mark, filter, from)).transpose()?;
-            return Ok((mark, page.records, next.unwrap_or_default()));
+                page.next.map(|from| self.retain(node_id, view, read_position, filter, from)).transpose()?;
+            return Ok((read_position, page.records, next.unwrap_or_default()));
         }
-        let (token, view, mark) = self.resume(node_id, token, &filter)?;
+        let (token, view, read_position) = self.resume(node_id, token, &filter)?;
         let from = token.from.clone();
         let page = handler.look_up(Instant::now() + within, move || read(&view, &from)).await?;
         let next = match page.next {
@@ -103,10 +103,11 @@ impl Paginator {
                 String::new()
             }
         };
-        Ok((mark, page.records, next))
+        Ok((read_position, page.records, next))
     }
 
-    /// Counts the scan's write buffers until it is dropped.
+    /// Admits a scan. The write buffers that it pins count against the limit until the scan is
+    /// dropped.
     ///
     /// # Errors
     /// `OVERLOADED` if the lists and scans in use pin too much memory.
@@ -155,7 +156,7 @@ impl Paginator {
             ));
         }
         list.used_at = Instant::now();
-        Ok((token, list.view.clone(), list.mark))
+        Ok((token, list.view.clone(), list.read_position))
     }
 
     /// Retains the first page's snapshot for later pages, and returns the second page's token.
@@ -166,7 +167,7 @@ impl Paginator {
         &self,
         node_id: u64,
         view: RocksView,
-        mark: v1::ReadMark,
+        read_position: v1::ReadMark,
         filter: String,
         from: Vec<u8>,
     ) -> Result<String, Failure> {
@@ -180,7 +181,7 @@ impl Paginator {
             }
             kept.lists.insert(
                 list,
-                OpenList { view, mark, filter, used_at: Instant::now(), is_fully_read: false },
+                OpenList { view, read_position, filter, used_at: Instant::now(), is_fully_read: false },
             );
         }
         tokio::spawn(self.clone().expire_when_idle(list));
@@ -251,15 +252,15 @@ mod tests {
         RocksLedger::open_with_memory(&dir.join("ledger"), &dir.join("snapshots"), memory).unwrap()
     }
 
-    /// Returns a list that pins a write buffer of its own. It looks in use however slowly the test
-    /// runs.
+    /// Returns a list that pins its own write buffer. The list never looks idle, however slowly the
+    /// test runs.
     async fn busy_list(ledger: &RocksLedger, index: u64) -> OpenList {
         ledger.flush().await.unwrap();
         let position = LogPosition { index, ..LogPosition::default() };
         ledger.apply(vec![CommittedEntry { position, body: EntryBody::Blank }]).await.unwrap();
         OpenList {
             view: ledger.view(),
-            mark: v1::ReadMark::default(),
+            read_position: v1::ReadMark::default(),
             filter: String::new(),
             used_at: Instant::now() + Duration::from_secs(3_600),
             is_fully_read: false,

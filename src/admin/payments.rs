@@ -29,7 +29,8 @@ impl Admin {
 }
 
 impl Payments {
-    /// Executes a request. `respond` returns `None` for the outcome of another command.
+    /// Executes a request. `respond` returns `None` if the outcome does not belong to this kind of
+    /// command.
     async fn execute<Q, A>(
         &self,
         request: Request<Q>,

@@ -109,11 +109,11 @@ fn services(
     let service_of = |admin| accepting!(AdminServiceServer::new(admin), CLIENT_MESSAGE_BYTES_MAX);
     let [for_service, for_payments, for_refunds, for_quotas, for_secrets] =
         [(); 5].map(|()| admin.clone());
-    let drills = Routes::new(PerDrill::new(move |drill| service_of(for_service.of_drill(drill))))
-        .add_service(PerDrill::new(move |drill| payments_of(&for_payments.of_drill(drill))))
-        .add_service(PerDrill::new(move |drill| refunds_of(for_refunds.of_drill(drill))))
-        .add_service(PerDrill::new(move |drill| quotas_of(&for_quotas.of_drill(drill))))
-        .add_service(PerDrill::new(move |drill| secrets_of(for_secrets.of_drill(drill))))
+    let drills = Routes::new(PerDrill::new(move |drill| service_of(for_service.for_drill(drill))))
+        .add_service(PerDrill::new(move |drill| payments_of(&for_payments.for_drill(drill))))
+        .add_service(PerDrill::new(move |drill| refunds_of(for_refunds.for_drill(drill))))
+        .add_service(PerDrill::new(move |drill| quotas_of(&for_quotas.for_drill(drill))))
+        .add_service(PerDrill::new(move |drill| secrets_of(for_secrets.for_drill(drill))))
         .add_service(support.clone());
     let real = standard_services(proto::OPERATOR_DESCRIPTORS, signals)?
         .add_service(accepting!(BackupServiceServer::new(admin.backups()), CALL_BYTES_MAX))

@@ -54,11 +54,11 @@ fn command(request: &admin::SetQuotaRequest) -> Result<PortalCommand, Failure> {
             "must be one higher than the version in force, is 0",
         ));
     }
-    let of_portal = limit("terms.portal_limit", portal_limit)?;
-    let account = limit("terms.account_limit", account_limit)?;
+    let portal_limit = limit("terms.portal_limit", portal_limit)?;
+    let account_limit = limit("terms.account_limit", account_limit)?;
     Ok(PortalCommand::SetQuota {
         portal: portal(&request.portal)?,
-        terms: QuotaTerms { version, portal: of_portal, account },
+        terms: QuotaTerms { version, portal: portal_limit, account: account_limit },
     })
 }
 
@@ -74,9 +74,8 @@ fn list(
     let incomplete = quotas.len() > limits::QUOTAS_LISTED_MAX;
     quotas.truncate(limits::QUOTAS_LISTED_MAX);
     let listed = |quota: Quota| {
-        let (QuotaHolder::Portal(portal), own) = (&quota.holder, quota.terms()) else {
-            return None;
-        };
+        let QuotaHolder::Portal(portal) = &quota.holder else { return None };
+        let own = quota.terms();
         Some(admin::PortalQuota {
             portal: portal.to_string(),
             terms: Some(quota_terms(own)),

@@ -1,8 +1,9 @@
 //! `stampede.admin.v1.RecoveryService`: the steps after a restore, and the sums of what it lost.
 //!
-//! The lost history may have paid out any refund, so an open recovery holds them all. The ledger
-//! refuses to settle one, but a payout script pays before it settles. The list of refunds due
-//! therefore withholds them too.
+//! Any refund may already have been paid in the history that the restore lost, so an open recovery
+//! holds all refunds. The ledger refuses to settle a held refund. That is not enough, because a
+//! payout script sends the money before it settles. The list of refunds due therefore omits held
+//! refunds too.
 
 use std::time::Duration;
 
@@ -56,10 +57,8 @@ pub(super) fn state(totals: &Totals) -> Option<admin::RecoveryState> {
 pub fn unexplained_gaps(all: &[Series]) -> (u64, Rupiah) {
     all.iter().fold((0, Rupiah::ZERO), |(count, value), series| {
         let serials = series.skipped().saturating_sub(series.recovery.restored);
-        (
-            count + serials,
-            value.plus(Rupiah::from_idr(series.face_value.as_idr().saturating_mul(serials))),
-        )
+        let gap_value = Rupiah::from_idr(series.face_value.as_idr().saturating_mul(serials));
+        (count + serials, value.plus(gap_value))
     })
 }
 
@@ -120,8 +119,9 @@ fn summarize(view: &RocksView) -> Result<admin::GetRecoveryResponse, StorageErro
     })
 }
 
-/// Refuses to finish a rehearsal, or to refund payments that may still issue stamps. The ledger
-/// accepts both, and must go on doing so for the replay of old logs.
+/// Refuses to finish the recovery of a rehearsal. Unless `refund_waiting` is set, it also refuses
+/// while payments wait for their orders, because finishing would refund those payments. The state
+/// machine cannot make these checks: old logs must replay with the same results.
 fn check_finish(
     recovery: &admin::GetRecoveryResponse,
     refund_waiting: bool,
@@ -130,7 +130,8 @@ fn check_finish(
     if state.rehearsal {
         return Err(Failure::refused(Refusal::Rehearsal, None));
     }
-    // The ledger checks this too. It comes first here, because no order can be placed until then.
+    // The ledger checks this too. It is reported before the waiting payments, because their orders
+    // cannot be placed while traffic is held.
     if state.traffic_held {
         return Err(Failure::refused(Refusal::TrafficHeld, None));
     }
@@ -289,7 +290,8 @@ impl RecoveryService for Admin {
         let finished = async {
             let started = Instant::now();
             let recovery = self.read_recovery(within).await?;
-            // Until the upgrade is finalized, a caller may not know `refund_waiting`.
+            // Below feature level 3, the caller may be an older program that cannot set
+            // `refund_waiting`, so the check is skipped.
             if self.handler.node().level() >= FeatureLevel::THREE {
                 check_finish(&recovery, request.get_ref().refund_waiting)?;
             }

@@ -31,9 +31,10 @@ use crate::limits;
 /// Which unpaid refunds a list has.
 pub(super) enum Listed {
     PayableByHand,
-    /// All of them while a recovery holds them, and otherwise none.
+    /// All unpaid refunds while a recovery holds them, and no refunds otherwise.
     Held,
-    /// Those that match, under this policy or else the one in force.
+    /// The refunds that match the filter. Their status is evaluated under the given policy, or else
+    /// under the policy in force.
     Matching(RefundFilter, Option<RefundPolicy>),
 }
 
@@ -89,9 +90,8 @@ impl Listed {
                 let is_listed = payment
                     .as_ref()
                     .is_none_or(|payment| self.has(&context.status(refund, payment)));
-                if (is_listed && page.refunds.len() == size)
-                    || examined == limits::REFUNDS_EXAMINED_PER_PAGE_MAX
-                {
+                let starts_next_page = is_listed && page.refunds.len() == size;
+                if starts_next_page || examined == limits::REFUNDS_EXAMINED_PER_PAGE_MAX {
                     page.next_page_token = after.map(|last| last.to_string()).unwrap_or_default();
                     return Ok(page);
                 }
@@ -180,10 +180,8 @@ impl Admin {
         let unknown = |failure: Failure| {
             Failure::new(Reason::OutcomeUnknown, failure.message).of_executed(receipt)
         };
-        Ok(admin::ClaimRefundResponse {
-            receipt: Some(receipt),
-            refund: read.await.map_err(unknown)?.1,
-        })
+        let (_, refund) = read.await.map_err(unknown)?;
+        Ok(admin::ClaimRefundResponse { receipt: Some(receipt), refund })
     }
 }
 

@@ -1,8 +1,9 @@
 //! Admin calls that depend on which serial keys the members hold: opening a series, and showing and
 //! rotating the keys.
 //!
-//! The ledger cannot know what a member holds, so each call asks the members first. A process keeps
-//! its keys for life. One that is restarted without a key refuses what needs it, and is not ready.
+//! The ledger does not know which keys a member holds, so each call asks the members first. An
+//! answer stays true until the member restarts. A member that restarts without a key refuses the
+//! calls that need that key, and reports that it is not ready.
 
 use std::time::{Duration, Instant};
 
@@ -28,13 +29,13 @@ struct MemberKeys {
 
 impl MemberKeys {
     /// Describes the first of `needed` that the member is known to lack.
-    fn lack(&self, needed: &[KeyCheck]) -> Option<String> {
+    fn describe_missing(&self, needed: &[KeyCheck]) -> Option<String> {
         let held = self.held.as_ref().ok()?;
         let missing = needed.iter().find(|check| !held.contains(check))?;
         Some(format!("node {} lacks serial key {}", self.node_id, hex::encode(missing)))
     }
 
-    fn silence(&self) -> Option<String> {
+    fn describe_unknown(&self) -> Option<String> {
         self.held
             .as_ref()
             .err()
@@ -42,7 +43,7 @@ impl MemberKeys {
     }
 }
 
-fn left(deadline: Instant) -> Duration {
+fn time_left(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(Instant::now())
 }
 
@@ -51,7 +52,7 @@ impl Admin {
     async fn survey_keys(&self, deadline: Instant) -> Vec<MemberKeys> {
         let status = self.node().status();
         let me = status.node_id;
-        let within = limits::SERIAL_KEY_SURVEY_TIMEOUT.min(left(deadline) / 4);
+        let within = limits::SERIAL_KEY_SURVEY_TIMEOUT.min(time_left(deadline) / 4);
         let ask = |MemberStatus { node_id, peer_address, .. }| async move {
             if node_id == me {
                 return MemberKeys { node_id, held: Ok(self.handler.keys().checks()) };
@@ -82,7 +83,8 @@ impl Admin {
         let (_, (series, keys, is_new)) =
             self.handler.read(Consistency::Linearizable, within, look_up).await?;
         let key_check = match series {
-            // A retry is the same request, even if the key was rotated in between.
+            // Use the key of the existing series, so that a retry gives the same command even if
+            // the key was rotated in between.
             Some(opened) => opened.key_check,
             None if self.handler.drill().is_some() => self.handler.key_check(),
             None => {
@@ -91,7 +93,7 @@ impl Admin {
                     .await
                     .map_err(|it| it.about("series", code.to_string()))?;
                 if is_new {
-                    self.check_target_is_usable(left(deadline)).await?;
+                    self.check_target_is_usable(time_left(deadline)).await?;
                 }
                 self.check_not_issued_by_another(&command(key_check)?, deadline).await?;
                 key_check
@@ -99,14 +101,15 @@ impl Admin {
         };
         let command = rights.attribute(command(key_check)?)?;
         let about = ("series", code.to_string());
-        let receipt = self.execute(command, &Outcome::SeriesOpened, about, left(deadline)).await?;
+        let receipt = self.execute(command, &Outcome::SeriesOpened, about, time_left(deadline)).await?;
         if self.handler.drill().is_none() {
-            self.wait_for_first_lease(code, left(deadline)).await;
+            self.wait_for_first_lease(code, time_left(deadline)).await;
         }
         Ok(receipt)
     }
 
-    /// A member that does not respond is no obstacle, because a majority must be enough to restock.
+    /// Returns the serial key for a new series, and fails if a member is known to lack it. Members
+    /// that do not respond are ignored, because a majority must be able to open a series.
     async fn key_of_new_series(
         &self,
         ledger_keys: &[KeyCheck],
@@ -114,7 +117,8 @@ impl Admin {
     ) -> Result<KeyCheck, Failure> {
         let key_check = match (ledger_keys.last(), &self.handler.keys().checks()[..]) {
             (Some(current), _) | (None, [current]) => *current,
-            // Foreign payments may already have ids from one of them.
+            // With several keys, the original key is ambiguous. The choice matters, because the
+            // order ids of foreign payments may already be derived from one of the keys.
             (None, _) => {
                 let message = "the first series fixes the ledger's original serial key, but this \
                                node holds several: restart it without serials.more_key_files";
@@ -125,7 +129,7 @@ impl Admin {
             .survey_keys(deadline)
             .await
             .iter()
-            .filter_map(|member| member.lack(&[key_check]))
+            .filter_map(|member| member.describe_missing(&[key_check]))
             .collect();
         if lacking.is_empty() {
             Ok(key_check)
@@ -177,7 +181,7 @@ impl Admin {
             .map_err(|error| Failure::from(&error))?;
         let (_, keys) = self
             .handler
-            .read(Consistency::Linearizable, left(deadline), serial_keys::of_ledger)
+            .read(Consistency::Linearizable, time_left(deadline), serial_keys::of_ledger)
             .await?;
         let from = match keys[..] {
             [] => {
@@ -186,7 +190,8 @@ impl Admin {
                     "the ledger has no series yet, and so no key to replace",
                 ));
             }
-            // A retry, which the ledger replays.
+            // This is a retry. Build the same command as before, so that the ledger replays its
+            // result.
             [.., previous, current] if current == to => previous,
             [.., current] => current,
         };
@@ -195,7 +200,7 @@ impl Admin {
             let members = self.survey_keys(deadline).await;
             let obstacles: Vec<_> = members
                 .iter()
-                .filter_map(|member| member.silence().or(member.lack(&needed)))
+                .filter_map(|member| member.describe_unknown().or(member.describe_missing(&needed)))
                 .collect();
             if !obstacles.is_empty() {
                 return Err(Failure::new(Reason::SerialKeyMissing, obstacles.join("; ")));
@@ -204,7 +209,7 @@ impl Admin {
         let command = rights.attribute(Command::RotateSerialKey { from, to })?;
         let about = ("key_check", hex::encode(to));
         let receipt =
-            self.execute(command, &Outcome::SerialKeyRotated, about, left(deadline)).await?;
+            self.execute(command, &Outcome::SerialKeyRotated, about, time_left(deadline)).await?;
         Ok(admin::RotateSerialKeyResponse {
             receipt: Some(receipt),
             rotation: Some(wire::key_rotation(from, to)),

@@ -405,7 +405,8 @@ impl AdminService for Admin {
             let permit = self.exports.try_acquire()?;
             audit_stream::end_index(&self.handler, from, within).await?;
             rights.record_export(Export::Audit).await?;
-            // The export includes its own record.
+            // Read the end again, so that the export includes the audit record of the export
+            // itself.
             let end = audit_stream::end_index(&self.handler, from, within).await?;
             let records = audit_stream::export(self.handler.clone(), from, end);
             Ok(permit.forward(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| {

@@ -22,10 +22,10 @@ pub(crate) async fn status(
     // appears to be ahead of the next.
     let earlier = handler.node().status();
     // Index, digest and totals must come from the same state.
-    let of_one_state = |view: &RocksView| {
+    let read_state = |view: &RocksView| {
         Ok((view.meta().clone(), view.totals()?, view.of_ledger(None).totals()?))
     };
-    let state = handler.read(Consistency::Stale, limits::CALL_DEADLINE_DEFAULT, of_one_state).await;
+    let state = handler.read(Consistency::Stale, limits::CALL_DEADLINE_DEFAULT, read_state).await;
     let status = handler.node().status();
     let recovery = state.as_ref().ok().and_then(|(_, (_, own, _))| super::recovery::state(own));
     // The other fields are useful even if the state cannot be read.

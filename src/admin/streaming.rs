@@ -114,17 +114,17 @@ impl ResponseStreamPermit {
                 answer = answers.next() => answer,
             } {
                 let answer = answer?;
-                let behind = next_index(&answer);
+                let after_answer = next_index(&answer);
                 if *stop.borrow() {
                     return Err(draining(next));
                 }
-                let given = tokio::select! {
+                let sent = tokio::select! {
                     biased;
-                    given = sender.send(answer) => given,
+                    sent = sender.send(answer) => sent,
                     () = stopped(stop.clone()) => return Err(draining(next)),
                 };
-                given.map_err(|unread| sender.send_error(&unread, Some(next)))?;
-                next = behind;
+                sent.map_err(|unread| sender.send_error(&unread, Some(next)))?;
+                next = after_answer;
             }
             Ok(())
         });
@@ -256,8 +256,8 @@ mod tests {
             assert_eq!(end.code(), Code::ResourceExhausted);
             // A stream of log entries reports where to resume.
             let next = end.get_details_error_info().unwrap().metadata.get("next_index").cloned();
-            let behind = limits::STREAMING_RECORDS_AHEAD.to_string();
-            assert_eq!(next, (!is_blocking).then_some(behind));
+            let resume_at = limits::STREAMING_RECORDS_AHEAD.to_string();
+            assert_eq!(next, (!is_blocking).then_some(resume_at));
             assert_eq!(read.len(), limits::STREAMING_RECORDS_AHEAD);
             assert!(
                 read.into_iter().map(Result::unwrap).eq(0..limits::STREAMING_RECORDS_AHEAD as u64)

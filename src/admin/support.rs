@@ -43,8 +43,8 @@ pub trait Diagnostics: Send + Sync + 'static {
     /// Adds what only the process knows to the node's report for the console. Must not block.
     fn complete_report(&self, _report: &mut admin::NodeReport) {}
 
-    /// Like [`Self::complete_report`], for the node's details. The compatibility promise does not
-    /// cover this method.
+    /// Returns the node's details that only the process knows. Must not block. The compatibility
+    /// promise does not cover this method.
     #[doc(hidden)]
     fn details(&self) -> admin::NodeDetails {
         admin::NodeDetails::default()

@@ -1,4 +1,5 @@
-//! Admin port of a node that waits without stores. It refuses every call, and says why.
+//! Admin port of a node that is waiting and has no open stores. It refuses every call, and says
+//! why.
 
 use std::convert::Infallible;
 use std::future::ready;
@@ -74,7 +75,8 @@ fn unavailable_page() -> Response<Body> {
 struct WaitingPort {
     access: AccessWithoutLedger,
     node: watch::Receiver<WaitingNode>,
-    /// Only the health service is reached, which needs neither TLS nor credentials.
+    /// The standard gRPC services. Only health checks are routed here, and they need neither TLS
+    /// nor credentials.
     standard: Routes,
 }
 

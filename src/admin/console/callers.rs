@@ -8,8 +8,9 @@ use stampede_storage::{RocksView, StorageError};
 
 use crate::limits;
 
-/// Returns the role and name of the caller at each place, which is empty if none was recorded.
-/// Once the work reaches [`limits::SEARCH_CALLER_COMMANDS_MAX`], the last places are left out.
+/// Returns the role and name of the caller of the command at each place. The text is empty if no
+/// caller was recorded. After examining [`limits::SEARCH_CALLER_COMMANDS_MAX`] commands, it skips
+/// the remaining places.
 pub(super) fn read(
     view: &RocksView,
     places: &[Place],
@@ -28,7 +29,8 @@ pub(super) fn read(
         let record = decode_audit_record(&bytes)?;
         examined += 1 + record.body.commands().len();
         for audited in record.body.commands() {
-            // A replay has the place of the first command, but may come from another caller.
+            // Skip replays: a replay reports the original command's place, but may come from
+            // another caller.
             if !audited.reply.replayed && wanted.contains(&audited.reply.place) {
                 let caller = audited.command.caller().map(ToString::to_string);
                 callers.insert(audited.reply.place, caller.unwrap_or_default());

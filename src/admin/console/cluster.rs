@@ -57,7 +57,7 @@ impl Survey {
         };
         let mut members: BTreeMap<_, _> =
             status.members.iter().map(|member| (member.node_id, listed(member))).collect();
-        // Before `init`, a node is not a member of anything.
+        // Always list this node, although the membership is empty before `init`.
         members.entry(me).or_default().node_id = me;
         let ask = |((node_id, _), probe): (Target, Arc<PeerProbe>)| async move {
             let response = probe.summary(limits::CONSOLE_PEER_TIMEOUT).await;
@@ -88,7 +88,7 @@ impl Survey {
         (cluster, details)
     }
 
-    /// Returns the probes of these members, and closes those of all others.
+    /// Returns a probe for each of these members, and closes the probes of former members.
     fn probes_of<'a>(
         &self,
         members: impl Iterator<Item = &'a MemberStatus>,

@@ -24,13 +24,13 @@ pub(super) struct History {
     pub(super) order: Option<Order>,
     pub(super) events: Vec<OrderEvent>,
     pub(super) refunds: Vec<v1::Refund>,
-    /// The time of the refunds' statuses.
+    /// The time at which the refunds' statuses were evaluated.
     pub(super) now: LedgerTime,
     /// A limit was reached, so events may be missing.
     pub(super) is_incomplete: bool,
 }
 
-type Timed = (Place, LedgerTime, Event);
+type TimedEvent = (Place, LedgerTime, Event);
 
 /// Returns `None` if no record names the order.
 pub(super) fn read(
@@ -48,28 +48,29 @@ pub(super) fn read(
     let stampings = order
         .as_ref()
         .map_or(Ok(Vec::new()), |order| view.stampings_of_order(order, usize::MAX))?;
-    let seals = seals_of(view, &stampings, shows_documents)?;
+    let seals = seal_events(view, &stampings, shows_documents)?;
     let is_incomplete =
         paid.has_more || corrections.next.is_some() || seals.len() > limits::SEARCH_SEALS_MAX;
     events.extend(order.iter().flat_map(changes));
-    events.extend(stampings.iter().map(|stamping| of_stamping(stamping, shows_documents)));
+    events.extend(stampings.iter().map(|stamping| stamping_event(stamping, shows_documents)));
     events.extend(seals.into_iter().take(limits::SEARCH_SEALS_MAX));
     for (payment, refund) in &paid.payments {
-        events.extend(of_payment(payment));
-        events.extend(refund.iter().flat_map(|refund| of_refund(refund, payment, order.as_ref())));
+        events.extend(payment_events(payment));
+        events.extend(refund.iter().flat_map(|refund| refund_events(refund, payment, order.as_ref())));
         refunds.extend(
             refund.iter().map(|refund| wire::refund_with_status(refund, payment, &context)),
         );
     }
     for correction in &corrections.records {
-        events.extend(of_correction(view, correction)?);
+        events.extend(correction_events(view, correction)?);
     }
-    // An order may have too many documents to look up every caller, so those come last.
+    // `callers::read` skips the last places when it reaches its limit. An order may have very many
+    // stampings and seals, so they go last.
     events.sort_by_key(|(_, _, event)| matches!(event, Event::Stamping(_) | Event::Seal(_)));
     let places: Vec<Place> = events.iter().map(|(place, ..)| *place).collect();
     let callers = callers::read(view, &places)?;
     events.sort_by_key(|(place, _, event)| (*place, rank(event)));
-    let to_wire = |(place, at, event): Timed| OrderEvent {
+    let to_wire = |(place, at, event): TimedEvent| OrderEvent {
         position: Some(wire::position(place)),
         at_ms: wire::ms(at.0),
         event: Some(event),
@@ -102,7 +103,7 @@ const fn rank(event: &Event) -> u8 {
     }
 }
 
-fn changes(order: &Order) -> impl Iterator<Item = Timed> {
+fn changes(order: &Order) -> impl Iterator<Item = TimedEvent> {
     let issued = order.issue().map(|issue| (issue.place, issue.at, OrderChange::Issued));
     let ended = match order.state {
         OrderState::Cancelled { place, at } => Some((place, at, OrderChange::Cancelled)),
@@ -114,7 +115,7 @@ fn changes(order: &Order) -> impl Iterator<Item = Timed> {
     all.into_iter().flatten().map(|(place, at, change)| (place, at, Event::Change(change.into())))
 }
 
-fn of_stamping(stamping: &Stamping, shows_documents: bool) -> Timed {
+fn stamping_event(stamping: &Stamping, shows_documents: bool) -> TimedEvent {
     let mut shown = wire::stamping(stamping);
     if !shows_documents {
         shown =
@@ -123,12 +124,13 @@ fn of_stamping(stamping: &Stamping, shows_documents: bool) -> Timed {
     (stamping.place, stamping.at, Event::Stamping(shown))
 }
 
-/// Stops reading once it has more than [`limits::SEARCH_SEALS_MAX`].
-fn seals_of(
+/// Returns the seals of these stampings. It stops reading once it has found more than
+/// [`limits::SEARCH_SEALS_MAX`].
+fn seal_events(
     view: &RocksView,
     stampings: &[Stamping],
     shows_documents: bool,
-) -> Result<Vec<Timed>, StorageError> {
+) -> Result<Vec<TimedEvent>, StorageError> {
     let mut events = Vec::new();
     for (series, number) in stampings.iter().flat_map(Stamping::serials) {
         let Some(seals) = view.seals(series, number)? else { continue };
@@ -147,7 +149,7 @@ fn seals_of(
     Ok(events)
 }
 
-fn of_payment(payment: &Payment) -> Vec<Timed> {
+fn payment_events(payment: &Payment) -> Vec<TimedEvent> {
     let recorded = v1::Payment {
         reversals: Vec::new(),
         failed_transfers: Vec::new(),
@@ -182,8 +184,9 @@ fn of_payment(payment: &Payment) -> Vec<Timed> {
         .collect()
 }
 
-fn of_refund(refund: &Refund, payment: &Payment, order: Option<&Order>) -> Vec<Timed> {
-    // Undoing a settlement moves `refund.due`, so the first position comes from its cause.
+fn refund_events(refund: &Refund, payment: &Payment, order: Option<&Order>) -> Vec<TimedEvent> {
+    // `refund.due` changes when a settlement is undone. To show when the refund first fell due, use
+    // the position of the command that caused the refund.
     let cause = match (refund.reason, payment.outcome.serials()) {
         (RefundReason::ReversalUndone, _) => {
             payment.failures.iter().find(|it| it.made_due > Rupiah::ZERO).map(|it| it.place)
@@ -220,8 +223,9 @@ fn of_refund(refund: &Refund, payment: &Payment, order: Option<&Order>) -> Vec<T
     events
 }
 
-/// The wrong entry has left the ledger, so its time comes from the audit trail.
-fn of_correction(view: &RocksView, correction: &Correction) -> Result<[Timed; 2], StorageError> {
+/// Returns two events: the wrong entry and its correction. The correction removed the wrong entry
+/// from the ledger, so that entry's time comes from the audit trail.
+fn correction_events(view: &RocksView, correction: &Correction) -> Result<[TimedEvent; 2], StorageError> {
     let entered_at = view.ledger_time_at(correction.entry.log_index)?;
     let shown = wire::correction(correction);
     Ok([

@@ -20,7 +20,8 @@ use crate::limits;
 
 /// Returns the calls that were shed since the process started.
 pub(super) fn shed(node: &ClusterNode, calls: &CallMetrics) -> Vec<ShedCalls> {
-    // Reads have no priority class. Only shedding ends one with this code.
+    // Reads have no priority class, so the counters by class miss them. Count the reads that ended
+    // with `RESOURCE_EXHAUSTED` instead, because a read gets that code only when it is shed.
     let reads = methods::all()
         .filter(|(_, method)| matches!(method.kind, Some(CallKind::Read | CallKind::Public)))
         .filter_map(|(service, method)| {

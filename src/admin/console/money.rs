@@ -22,7 +22,7 @@ use crate::recovery::holds_refunds;
 
 const MS_PER_HOUR: u64 = 3_600_000;
 
-/// The result is shared, so no single caller's deadline applies.
+/// Reads the summary with the default deadline, because several callers share the result.
 pub(super) async fn read(handler: Handler<ClusterNode>) -> Result<GetMoneyResponse, Failure> {
     let within = stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
     let deadline = Instant::now() + within;
@@ -37,7 +37,8 @@ fn summarize(view: &RocksView) -> Result<GetMoneyResponse, StorageError> {
     let context = wire::refund_context(&totals);
     let now_ms = context.now.0;
     let mut aged = view.refunds_due(None, limits::CONSOLE_REFUNDS_AGED_MAX)?;
-    // A refund whose settlement was corrected is last in the index, but keeps its age.
+    // The index is not quite in order of age: a refund whose settlement was corrected moves to the
+    // end of the index, but keeps its `due_at`.
     aged.sort_by_key(|refund| refund.due_at);
     let by_reason = || view.refunds_due_by_reason().by_reason();
     let all = sum(by_reason().map(|(_, due)| due));
@@ -46,7 +47,7 @@ fn summarize(view: &RocksView) -> Result<GetMoneyResponse, StorageError> {
         refunds: all.refunds - covered.refunds,
         amount_idr: all.amount_idr - covered.amount_idr,
     };
-    let of_reason = |(reason, due): (RefundReason, DueTotal)| DueByReason {
+    let reason_to_wire = |(reason, due): (RefundReason, DueTotal)| DueByReason {
         reason: wire::refund_reason(reason).into(),
         due: to_wire(due),
     };
@@ -61,7 +62,7 @@ fn summarize(view: &RocksView) -> Result<GetMoneyResponse, StorageError> {
         now_ms: wire::ms(now_ms),
         totals: Some(wire::totals(&totals)),
         paid_not_issued: totals.paid_not_issued(),
-        due_by_reason: by_reason().map(of_reason).collect(),
+        due_by_reason: by_reason().map(reason_to_wire).collect(),
         due_by_age: by_age(
             aged.iter().map(|refund| (now_ms.saturating_sub(refund.due_at.0), total_of(refund))),
         ),
@@ -81,7 +82,8 @@ struct Statuses {
     others: Vec<v1::Refund>,
 }
 
-/// Groups `refunds` by status, and lists the first `listed` that a clerk may pay and may not pay.
+/// Groups `refunds` by status. It also returns two lists of at most `listed` refunds each: the
+/// refunds that a clerk may pay by hand, and the others.
 fn statuses(
     view: &RocksView,
     context: &RefundContext,
@@ -92,7 +94,7 @@ fn statuses(
     let mut by_hand = Vec::new();
     let mut others = Vec::new();
     for refund in refunds {
-        // A refund without its payment is a finding of `check invariants`.
+        // Skip a refund whose payment is missing. `check invariants` reports that fault.
         let Some(payment) = view.payment(&refund.payment)? else { continue };
         let status = context.status(refund, &payment);
         let due = groups.entry((status.state, status.payer, status.obstacle)).or_default();
@@ -112,7 +114,7 @@ fn statuses(
     Ok(Statuses { groups: groups.collect(), by_hand, others })
 }
 
-/// Groups refunds, each with its age in milliseconds.
+/// Groups refunds by age. Each item is a refund's age in milliseconds and its total.
 fn by_age(refunds: impl Iterator<Item = (u64, DueTotal)>) -> Vec<DueByAge> {
     let mut groups =
         limits::CONSOLE_REFUND_AGES_HOURS.map(|hours| (hours * MS_PER_HOUR, DueTotal::default()));

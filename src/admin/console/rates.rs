@@ -9,8 +9,8 @@ use stampede_consensus::proto::SummaryResponse;
 /// The summaries of the members that responded to one survey, by node id, and when each arrived.
 pub(super) type Sample = BTreeMap<u64, (Instant, SummaryResponse)>;
 
-/// Returns the growth of the ledger's orders. Only nodes in contact with a leader count, because
-/// catching up would look like a burst of orders.
+/// Returns how fast the ledger's count of orders grew between the samples. Only nodes in contact
+/// with a leader count, because a node that catches up would look like a burst of orders.
 pub(super) fn orders_per_second(before: &Sample, now: &Sample) -> Option<f64> {
     let furthest = |sample: &Sample| {
         let current = sample
@@ -34,7 +34,7 @@ pub(super) fn p99_ms(
         |summary: &SummaryResponse| summary.report.as_ref().map(|report| report.started_at_ms);
     let mut finished = BTreeMap::<u64, u64>::new();
     for node in nodes {
-        // A restarted node counts from 0 again.
+        // Skip a node that restarted between the samples, because its counters were reset.
         let pair = before
             .get(&node)
             .zip(now.get(&node))
@@ -47,10 +47,8 @@ pub(super) fn p99_ms(
     }
     let cumulative = finished.into_iter().scan(0, |sum, (bound_us, calls)| {
         *sum += calls;
-        Some((
-            if bound_us == u64::MAX { f64::INFINITY } else { bound_us as f64 / 1e3 },
-            *sum as f64,
-        ))
+        let bound_ms = if bound_us == u64::MAX { f64::INFINITY } else { bound_us as f64 / 1e3 };
+        Some((bound_ms, *sum as f64))
     });
     quantile(0.99, &[], &cumulative.collect::<Vec<_>>())
 }
@@ -64,7 +62,8 @@ mod tests {
 
     use super::*;
 
-    /// Each node is its leader, start time, orders, and calls within 1 ms, within 2 ms and above.
+    /// Each tuple gives a node's leader, its start time, its count of orders, and its numbers of
+    /// calls that took up to 1 ms, up to 2 ms, and longer.
     fn sample(at: Instant, nodes: &[(u64, i64, u64, [u64; 3])]) -> Sample {
         let summary = |&(leader_id, started_at_ms, orders, calls): &(u64, i64, u64, [u64; 3])| {
             SummaryResponse {

@@ -18,12 +18,14 @@ use stampede_transport::wire;
 use super::history::{self, History};
 use crate::{Admin, limits};
 
-/// A caller gets the digests of documents only if this call would return them too.
+/// A search shows documents' digests only to callers that may call this method, which reveals the
+/// digests anyway.
 const SCAN_LEDGER: &str = "/stampede.admin.v1.AdminService/ScanLedger";
-/// A code has 22 letters and digits. Text with about as many was probably meant as one.
+/// A stamp's code has 22 letters and digits. Text of about that length is treated as a code.
 const CODE_LIKE_CHARS: RangeInclusive<usize> = 20..=24;
 
-/// The readings of one query. It may have several: Midtrans' payment ids are order ids.
+/// The possible interpretations of one search text. Several may apply: for example, Midtrans uses
+/// the order id as the payment id.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Query {
     code: Option<String>,
@@ -34,7 +36,8 @@ struct Query {
 impl Query {
     fn parse(typed: &str) -> Result<Self, Failure> {
         let text = cleaned(typed)?;
-        // A messenger may have added parameters to the address in a QR image.
+        // The text may be the URL from a stamp's QR image, to which a messaging app may have added
+        // parameters.
         let in_address =
             text.rsplit_once("/verify/").and_then(|(_, rest)| rest.split(['?', '#', '/']).next());
         let code = in_address.unwrap_or(text).trim_end_matches('.');
@@ -47,7 +50,7 @@ impl Query {
     }
 }
 
-/// Checks the length of a query, and returns it without what was copied along with it.
+/// Checks the length of a query, and trims the punctuation and spaces around it.
 pub(super) fn cleaned(typed: &str) -> Result<&str, Failure> {
     if typed.len() > limits::SEARCH_QUERY_BYTES_MAX {
         let limit = format!(
@@ -63,8 +66,8 @@ pub(super) fn cleaned(typed: &str) -> Result<&str, Failure> {
             "must be an id, a serial code, a reference or a digest",
         ));
     }
-    // Copied text often brings quotes, a full stop or invisible marks with it. No id has those
-    // around it, except that a payment id may end with a full stop.
+    // Pasted text often comes with quotes or invisible characters, which are never part of an id. A
+    // full stop is kept, because a payment id may end with one.
     Ok(typed.trim_matches(|c: char| !c.is_alphanumeric() && !"._-".contains(c)))
 }
 
@@ -128,7 +131,8 @@ pub(super) async fn run(
         incomplete: found.is_incomplete,
         ..SearchResponse::default()
     };
-    // A payment id may look like a code.
+    // A payment id may look like a stamp's code. If the search found an order, do not also report
+    // the text as a forged code.
     response.stamp =
         stamp.filter(|stamp| stamp.status() != v1::SerialStatus::Forged || found.history.is_none());
     let matched = |(name, order): &(_, OrderId)| PaymentMatch {
@@ -169,9 +173,8 @@ fn find(
         Some((gateway, id)) => find_payments(view, gateway.as_ref(), id)?,
         None => Found::default(),
     };
-    for id in
-        query.order.into_iter().chain(holder).chain(found.payments.first().map(|(_, order)| *order))
-    {
+    let paid_order = found.payments.first().map(|(_, order)| *order);
+    for id in query.order.into_iter().chain(holder).chain(paid_order) {
         found.history = history::read(view, id, shows_documents)?;
         if found.history.is_some() {
             break;
@@ -180,7 +183,7 @@ fn find(
     Ok(found)
 }
 
-/// Finds the payments that have this id, and then those that had it until they were corrected.
+/// Finds the payments that have this id, followed by the payments that had it before a correction.
 fn find_payments(
     view: &RocksView,
     gateway: Option<&Gateway>,

@@ -17,13 +17,13 @@ impl<T: Clone + Send + 'static> SharedResult<T> {
         Self { max_age, latest: Arc::default() }
     }
 
-    /// Returns the latest value, and runs `compute` only if that is too old.
+    /// Returns the cached value, or runs `compute` if the value is missing or too old.
     pub(super) async fn get(&self, compute: impl Future<Output = T> + Send + 'static) -> T {
         let mut latest = self.latest.clone().lock_owned().await;
         if let Some((_, value)) = latest.as_ref().filter(|(at, _)| at.elapsed() < self.max_age) {
             return value.clone();
         }
-        // In a task of its own, the work is not lost and repeated when its caller goes away.
+        // Compute in a separate task, so that the result is cached even if this caller goes away.
         let computing = tokio::spawn(async move {
             let value = compute.await;
             *latest = Some((Instant::now(), value.clone()));

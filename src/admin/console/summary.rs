@@ -1,4 +1,4 @@
-//! A node's summary of itself, for its own console and for those of its peers.
+//! A node's summary of itself, for its own console and for its peers' consoles.
 
 use std::collections::BTreeMap;
 

@@ -53,7 +53,8 @@ impl Members {
         })
     }
 
-    /// The audit record needs a leader, so it follows the removal that it explains.
+    /// Records in the audit trail who gave up the members. Writing the record needs a leader, so it
+    /// happens only after the removal.
     async fn record_give_up(
         &self,
         members: &BTreeSet<u64>,
@@ -80,7 +81,7 @@ impl RepairService for Members {
         &self,
         request: Request<GiveUpMembersRequest>,
     ) -> Result<Response<GiveUpMembersResponse>, Status> {
-        let context = CallContext::of(&request);
+        let context = CallContext::from_request(&request);
         let given_up =
             async { Ok(Response::new(self.give_up(request.into_inner(), context).await?)) };
         self.calls.give_up_members.count(given_up).await

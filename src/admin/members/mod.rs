@@ -37,7 +37,7 @@ struct CallContext {
 }
 
 impl CallContext {
-    fn of<T>(request: &Request<T>) -> Self {
+    fn from_request<T>(request: &Request<T>) -> Self {
         Self {
             caller: Rights::from_request(request).audited_caller(),
             deadline: Instant::now() + deadline::budget(request.metadata()),
@@ -79,7 +79,8 @@ impl Members {
             made.map(plan).map_err(|error| self.failure(error))
         };
         let removed = change.removes().filter(|_| self.identity.tls().is_some());
-        // A request is recorded only if it would change something, because commands poll with it.
+        // Record the request in the audit trail only if it would change something. The command line
+        // repeats the same request to poll for completion.
         if !dry_run
             && (context.caller.is_some() || removed.is_some())
             && !change_members(true).await?.was_done
@@ -221,14 +222,14 @@ impl Members {
     }
 }
 
-/// Converts a timestamp. Real ones are far below the maximum of either type.
+/// Converts a timestamp. Real timestamps are far below the maximum of either type.
 fn millis(time_ms: u64) -> i64 {
     i64::try_from(time_ms).unwrap_or(i64::MAX)
 }
 
-fn quorum(of: &Quorum) -> admin::Quorum {
-    let size = u32::try_from(of.size()).unwrap_or(u32::MAX);
-    admin::Quorum { voter_ids: of.voters.clone(), heard_ids: of.heard.clone(), size }
+fn quorum(quorum: &Quorum) -> admin::Quorum {
+    let size = u32::try_from(quorum.size()).unwrap_or(u32::MAX);
+    admin::Quorum { voter_ids: quorum.voters.clone(), heard_ids: quorum.heard.clone(), size }
 }
 
 fn plan(plan: MemberPlan) -> admin::MemberPlan {
@@ -259,7 +260,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::CreateJoinTokenRequest>,
     ) -> Result<Response<admin::CreateJoinTokenResponse>, Status> {
-        let context = CallContext::of(&request);
+        let context = CallContext::from_request(&request);
         let created =
             async { Ok(Response::new(self.create_token(request.into_inner(), context).await?)) };
         self.calls.create_join_token.count(created).await
@@ -269,7 +270,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::PromoteMemberRequest>,
     ) -> Result<Response<admin::PromoteMemberResponse>, Status> {
-        let context = CallContext::of(&request);
+        let context = CallContext::from_request(&request);
         let request = request.into_inner();
         let promoted = async {
             let change = MemberChange::Promote { node_id: node_id("node_id", request.node_id)? };
@@ -283,7 +284,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::RemoveMemberRequest>,
     ) -> Result<Response<admin::RemoveMemberResponse>, Status> {
-        let context = CallContext::of(&request);
+        let context = CallContext::from_request(&request);
         let request = request.into_inner();
         let removed = async {
             let change = MemberChange::Remove { node_id: node_id("node_id", request.node_id)? };
@@ -297,7 +298,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::ReplaceMemberRequest>,
     ) -> Result<Response<admin::ReplaceMemberResponse>, Status> {
-        let context = CallContext::of(&request);
+        let context = CallContext::from_request(&request);
         let request = request.into_inner();
         let replaced = async {
             let old = request.old_node_id;
@@ -321,7 +322,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::SetMemberAddressRequest>,
     ) -> Result<Response<admin::SetMemberAddressResponse>, Status> {
-        let context = CallContext::of(&request);
+        let context = CallContext::from_request(&request);
         let set =
             async { Ok(Response::new(self.set_address(request.into_inner(), context).await?)) };
         self.calls.set_member_address.count(set).await
@@ -341,7 +342,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::FinalizeUpgradeRequest>,
     ) -> Result<Response<admin::FinalizeUpgradeResponse>, Status> {
-        let context = CallContext::of(&request);
+        let context = CallContext::from_request(&request);
         let finalized = async {
             let (before, after) = self
                 .handler
@@ -350,7 +351,8 @@ impl MemberService for Members {
                 .await
                 .map_err(|error| self.failure(error))?;
             if after > before {
-                // Level 0 has no room for the record, so it follows the entry that it explains.
+                // Feature level 0 cannot record a request, so the request is recorded after the
+                // level was raised.
                 self.record(&format!("finalize the upgrade to level {after}"), context).await?;
             }
             Ok(Response::new(admin::FinalizeUpgradeResponse {

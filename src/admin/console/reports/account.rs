@@ -26,7 +26,8 @@ pub(super) async fn read(
     let summary = loop {
         let view = view.clone();
         let account = account.clone();
-        // The quota shares the last page's turn, so that most accounts queue only once.
+        // Read the quota together with the last page. Most accounts have one page, so they wait for
+        // the pacer only once.
         let read = move || {
             let page = view.balance_page(&account, from)?;
             let summary = page.next.is_none().then(|| quota(&view, account)).transpose()?;
@@ -41,14 +42,14 @@ pub(super) async fn read(
             break summary;
         }
     };
-    let of_series = |(series, unused): (&SeriesCode, &u64)| SeriesBalance {
+    let series_balance = |(series, unused): (&SeriesCode, &u64)| SeriesBalance {
         series_code: series.to_string(),
         unused: *unused,
     };
     Ok(GetAccountResponse {
         mark: Some(mark),
         unused: unused.values().sum(),
-        series: unused.iter().map(of_series).collect(),
+        series: unused.iter().map(series_balance).collect(),
         ..summary
     })
 }

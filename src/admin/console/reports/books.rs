@@ -73,8 +73,10 @@ impl Reports {
         self.pacer.read(deadline, read).await
     }
 
-    /// Returns the present state. The time of an idle ledger stays at its last write, and a slow
-    /// clock could still add to that day. So if `end` has passed, a write first takes it there.
+    /// Returns the current state of the ledger, for the books of a period that ends at `end`.
+    /// Ledger time advances only with writes, so an idle ledger may still be inside the period, and
+    /// a leader with a slow clock could add movements to it. If `end` has passed by this node's
+    /// clock, a write therefore first advances ledger time.
     async fn view_for_closing(
         &self,
         end: LedgerTime,
@@ -84,11 +86,12 @@ impl Reports {
         if has_reached(mark, end) || clock::unix_ms() < end.0 {
             return Ok((mark, view));
         }
-        // Every release knows this command, and it does only what the leader would do anyway.
+        // Any write advances ledger time. This command is harmless: every release knows it, and the
+        // leader expires overdue orders anyway.
         let tick = Command::ExpireOrders { limit: 1 };
         let within = deadline.saturating_duration_since(Instant::now()) / 2;
         if self.pacer.handler.submit(vec![tick], within).await.is_err() {
-            // A cluster that takes no writes still shows its books, as not ended.
+            // If the cluster accepts no writes, still show the books, with `ended` false.
             return Ok((mark, view));
         }
         self.pacer.view(deadline).await
@@ -124,7 +127,8 @@ impl Reports {
     }
 }
 
-/// An entry at exactly `end` belongs to the next day.
+/// Whether ledger time has reached `end`. Equality is enough, because an entry at exactly `end`
+/// belongs to the next day.
 fn has_reached(mark: ReadMark, end: LedgerTime) -> bool {
     mark.ledger_time_ms >= wire::ms(end.0)
 }
@@ -148,7 +152,7 @@ fn movement(movement: &Movement) -> admin::Movement {
         kind: movement.kind as i32,
         position: Some(wire::position(movement.place)),
         at_ms: wire::ms(movement.at.0),
-        day: Day::of(movement.at).to_string(),
+        day: Day::containing(movement.at).to_string(),
         payment: movement.payment.as_ref().map(wire::payment_name),
         series_code: movement.series.map(|code| code.to_string()).unwrap_or_default(),
         order_id: movement.order.map(|id| id.to_string()).unwrap_or_default(),

@@ -13,7 +13,7 @@ pub(super) const ZONE: &str = "Asia/Jakarta";
 /// The number that `chrono` gives to 1970-01-01.
 const EPOCH_DAYS_FROM_CE: i32 = 719_163;
 
-/// Counted from 1970-01-01.
+/// A calendar day, as the number of days since 1970-01-01.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Day(u32);
 
@@ -22,7 +22,7 @@ impl Day {
     /// 9999-12-31.
     const LAST: Self = Self(2_932_896);
 
-    pub(super) fn of(time: LedgerTime) -> Self {
+    pub(super) fn containing(time: LedgerTime) -> Self {
         u32::try_from(day_of(time)).map_or(Self::LAST, Self).min(Self::LAST)
     }
 
@@ -55,7 +55,7 @@ impl fmt::Display for Day {
     }
 }
 
-/// Parses the fields `first_day` and `last_day` of a request. An empty one sets no bound.
+/// Parses the fields `first_day` and `last_day` of a request. An empty field sets no bound.
 pub(super) fn period(first: &str, last: &str) -> Result<RangeInclusive<Day>, Failure> {
     let days =
         Day::parse("first_day", first, Day::FIRST)?..=Day::parse("last_day", last, Day::LAST)?;
@@ -80,12 +80,12 @@ mod tests {
     fn day_ends_at_midnight_in_jakarta() {
         // 2024-09-01T17:00:00Z.
         let midnight = LedgerTime(1_725_210_000_000);
-        let days = [LedgerTime(midnight.0 - 1), midnight].map(Day::of);
+        let days = [LedgerTime(midnight.0 - 1), midnight].map(Day::containing);
         assert_eq!(days.map(|day| day.to_string()), ["2024-09-01", "2024-09-02"]);
         assert_eq!([days[0].end(), days[1].start()], [midnight; 2]);
         assert_eq!(period("2024-09-01", " 2024-09-02 ").unwrap(), days[0]..=days[1]);
         assert_eq!(
-            [0, u64::MAX].map(|ms| Day::of(LedgerTime(ms)).to_string()),
+            [0, u64::MAX].map(|ms| Day::containing(LedgerTime(ms)).to_string()),
             ["1970-01-01", "9999-12-31"]
         );
     }

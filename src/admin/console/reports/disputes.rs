@@ -1,7 +1,9 @@
-//! Incremental count of the open disputes and the chargebacks, which no index or total has.
+//! Incremental count of the open disputes and the chargebacks. The ledger keeps no index or total
+//! of them.
 //!
-//! It reads all payments once, and reads one again whenever a command may have changed it. A read
-//! replaces what was known of that payment, so the two may overlap in any order.
+//! The count scans all payments once. It also follows the audit trail, and reads a payment again
+//! whenever a command may have changed it. Each read replaces what was known of that payment, so it
+//! does not matter whether the scan or the trail reaches a payment first.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +16,7 @@ use super::trail::Executed;
 use crate::limits;
 
 pub(super) struct DisputeCount {
-    /// The key at which the scan continues, until it has ended.
+    /// The key at which the scan of payments continues, or `None` once the scan has ended.
     scan: Option<Vec<u8>>,
     open: BTreeMap<PaymentName, Payment>,
     charged_back: BTreeMap<PaymentName, Rupiah>,
@@ -48,7 +50,8 @@ impl DisputeCount {
         command: &Executed<'_>,
     ) -> Result<(), StorageError> {
         let payment = if let Outcome::EntryCorrected(correction) = command.outcome {
-            // The payment may be gone, and then the command that ended its dispute found nothing.
+            // The correction may have removed the payment. An earlier command that ended its
+            // dispute then found no payment to read again, so the old entry must be dropped here.
             self.forget(&correction.payment);
             view.payment(&correction.payment)?
         } else {

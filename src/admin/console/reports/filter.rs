@@ -13,7 +13,8 @@ use stampede_transport::wire;
 use super::days::{self, Day};
 use super::{disputes, portal_of};
 
-// A payment has these beside its `PaymentState`, so their numbers are outside that enum.
+// Two extra states by which payments can be filtered. A payment has them in addition to its
+// `PaymentState`, so their numbers are negative to avoid that enum's values.
 const DISPUTED: i32 = -1;
 const CHARGED_BACK: i32 = -2;
 
@@ -25,7 +26,7 @@ pub(super) enum List {
 }
 
 impl List {
-    /// Returns the number and the name of each state that its records can have.
+    /// Returns the number and the name of each state that a record in this list can have.
     fn states(self) -> Vec<(i32, String)> {
         let name = |number: i32| match self {
             Self::Orders => OrderState::try_from(number).ok().map(|state| state.as_str_name()),
@@ -34,7 +35,8 @@ impl List {
         };
         let mut states: Vec<(i32, String)> = (1..)
             .map_while(|number| {
-                Some((number, name(number)?.split_once("_STATE_")?.1.to_ascii_lowercase()))
+                let (_, state) = name(number)?.split_once("_STATE_")?;
+                Some((number, state.to_ascii_lowercase()))
             })
             .collect();
         if self == Self::Payments {
@@ -47,7 +49,7 @@ impl List {
 
 pub(super) struct Filter {
     pub(super) days: RangeInclusive<Day>,
-    /// Numbers of the list's states. Empty matches all.
+    /// The wanted states, as numbered by `List::states`. An empty list matches every state.
     states: Vec<i32>,
     gateway: Option<Gateway>,
     portal: Option<PortalName>,
@@ -104,7 +106,7 @@ impl Filter {
     }
 
     pub(super) fn has_time(&self, at: LedgerTime) -> bool {
-        self.days.contains(&Day::of(at))
+        self.days.contains(&Day::containing(at))
     }
 
     pub(super) fn has_state(&self, state: impl Into<i32>) -> bool {
@@ -125,7 +127,8 @@ impl Filter {
         self.gateway.as_ref().is_none_or(|wanted| Some(wanted) == gateway)
     }
 
-    /// Checks the portal, the series and the account. An unknown order has none of them.
+    /// Whether the order matches the filters by portal, series and account. An unknown order
+    /// matches only if none of these filters is set.
     pub(super) fn has_order(&self, order: Option<&Order>) -> bool {
         self.portal.is_none_or(|portal| order.is_some_and(|order| portal_of(order) == portal))
             && self.series.is_none_or(|series| order.is_some_and(|order| order.series == series))

@@ -23,7 +23,7 @@ use super::similar;
 use super::trail::{self, Executed};
 use crate::limits;
 
-/// The readings of one query.
+/// The possible interpretations of one search text.
 #[derive(Debug, Default)]
 struct Query {
     account: Option<AccountId>,
@@ -67,7 +67,7 @@ impl Query {
         similar::is_quoted_as(account, self.account.as_ref()?).then_some(account)
     }
 
-    /// The payment that the command recorded, if the query is one of its ids in any case.
+    /// The payment that the command recorded, if the query equals one of its ids, ignoring case.
     fn quoted_payment<'a>(&self, executed: &'a Executed<'_>) -> Option<&'a PaymentName> {
         let (gateway, quoted) = self.payment.as_ref()?;
         let (name, ..) = executed.recorded()?;
@@ -134,7 +134,8 @@ fn search(
     Ok(found)
 }
 
-/// Adds the accounts that do not start with the query as it was typed. Whole matches come first.
+/// Adds the similar accounts to the response. It leaves out ids that start with exactly the typed
+/// text, because the search by prefix finds those. Complete matches come before partial matches.
 fn add_similar(found: &mut FindResponse, accounts: BTreeSet<AccountId>, quoted: &AccountId) {
     let mut others = Vec::from_iter(accounts);
     others.retain(|account| !account.as_str().starts_with(quoted.as_str()));
@@ -160,7 +161,8 @@ fn by_prefix(view: &RocksView, query: &Query) -> Result<FindResponse, StorageErr
         orders.retain(|order| hex::encode(order.id.as_bytes()).starts_with(prefix));
     }
     let has_more_ids = accounts.len() > max || orders.len() > max;
-    // In the index, `shop.a-1` comes before `shop.a`, so the whole id may be beyond the limit.
+    // The index sorts `shop.a-1` before `shop.a`, so the limit may have cut off the exact match.
+    // Look that account up separately.
     if let Some(whole) = query.account.as_ref().filter(|whole| !accounts.contains(whole))
         && !view.newest_orders_page(whole, None, 1, |_| true)?.0.is_empty()
     {

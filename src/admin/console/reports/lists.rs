@@ -1,8 +1,9 @@
 //! Lists of orders, payments and refunds, newest first.
 //!
-//! Each record is listed at the position of the command that created it. That never changes and is
-//! the same on every node, so it is the page token. A page comes from the audit trail, unless the
-//! account's index or a short table of refunds gives the same records with less work.
+//! Each record is listed at the position of the command that created it. This position never
+//! changes and is the same on every node, so it serves as the page token. A page is read from the
+//! audit trail, unless the account's index or a short table of refunds gives the same records with
+//! less work.
 
 use std::cmp::Reverse;
 use std::ops::ControlFlow;
@@ -116,7 +117,8 @@ impl Reader<'_> {
                 }
             }
             (List::Payments, Some((name, ..))) if self.filter.has_gateway(Some(&name.gateway)) => {
-                // After a correction, the name is free or belongs to a later payment.
+                // If this payment was corrected, its name now belongs to no payment or to a later
+                // payment. Comparing the positions rules out the later payment.
                 let payment =
                     view.payment(name)?.filter(|payment| payment.recorded == command.place);
                 payment.map_or(Ok(None), |payment| self.payment_record(payment))
@@ -165,14 +167,14 @@ impl Reader<'_> {
         if !self.filter.has_state(RefundState::Paid) && totals.refunds_due() <= max as u64 {
             return self.view.refunds_due(None, max).map(Some);
         }
-        // The count includes every refund that the ledger has, and some of them twice.
+        // `totals.refunds` is a safe upper bound: it counts every refund, and some of them twice.
         (totals.refunds <= max as u64).then(|| self.view.first_refunds(max)).transpose()
     }
 
     fn sorted_refunds(&self, refunds: &[Refund], from: Place) -> Result<RecordPage, StorageError> {
         let mut found = Vec::new();
         for refund in refunds {
-            // A refund without its payment is a finding of `check invariants`.
+            // Skip a refund whose payment is missing. `check invariants` reports that fault.
             let Some(payment) = self.view.payment(&refund.payment)? else { continue };
             found.extend(
                 self.refund_record(refund.clone(), payment)?.filter(|(place, _)| *place <= from),
@@ -251,7 +253,8 @@ impl Reader<'_> {
     }
 }
 
-/// Returns when a refund first fell due. Its own `due` moves whenever it falls due again.
+/// Returns when a refund first fell due. `refund.due` cannot tell, because it is overwritten each
+/// time the refund falls due again.
 fn first_due(refund: &Refund, payment: &Payment, order: Option<&Order>) -> (Place, LedgerTime) {
     if !matches!(payment.outcome, PaymentOutcome::Applied(_)) {
         return (payment.recorded, payment.recorded_at);

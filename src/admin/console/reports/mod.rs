@@ -54,7 +54,8 @@ impl Console {
     }
 }
 
-/// An order from below feature level 2 does not record its portal.
+/// Returns the order's portal. An order placed below feature level 2 does not record a portal, so
+/// the name is derived from its account.
 fn portal_of(order: &Order) -> PortalName {
     order.portal.unwrap_or_else(|| PortalName::for_order(None, &order.account))
 }
@@ -92,7 +93,9 @@ impl Reports {
             .await
     }
 
-    /// A slow disk must not hide the state of the nodes, so the time may stay unknown.
+    /// Returns the time of the restore, or `None` if the ledger was never restored. If the read
+    /// fails or is slow, the time is 0, so that a slow disk does not hold up the report on the
+    /// nodes.
     async fn restored_at_ms(&self) -> Option<i64> {
         let admin = &self.console.admin;
         let view = admin.node().ledger().view();

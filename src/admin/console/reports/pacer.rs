@@ -1,8 +1,8 @@
 //! Pacing of the console's long reads.
 //!
-//! They share the thread for pages with the portals' lists and the audit export. So they run one at
-//! a time, and each is followed by a pause as long as itself: however many consoles are open, they
-//! take at most half of that thread.
+//! These reads run on the same thread as the portals' lists and the audit export. So they run one
+//! at a time, and after each read comes a pause of the same length. However many consoles are open,
+//! they use at most half of that thread's time.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ impl Pacer {
         Self { handler, turn: Arc::new(Mutex::new(Instant::now())) }
     }
 
-    /// Returns the state of a linearizable read.
+    /// Does a linearizable read, and returns its read position and a view of the ledger.
     pub(super) async fn view(&self, deadline: Instant) -> Result<(ReadMark, RocksView), Failure> {
         let within = deadline.saturating_duration_since(Instant::now());
         self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await
@@ -39,7 +39,7 @@ impl Pacer {
         read: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
         let mut turn = take_turn(&self.turn, deadline).await?;
-        // The read keeps the turn, so its pause follows even if the caller has gone away.
+        // The closure owns the lock, so the pause is set even if the caller has gone away.
         let paced = move || {
             let begun = Instant::now();
             let found = read();
@@ -50,8 +50,9 @@ impl Pacer {
     }
 }
 
-/// Waits for at most half of the time that is left. Otherwise a long queue would give every turn to
-/// a call that is about to expire, and no read would end in time while the callers retry.
+/// Waits until the next read may start, for at most half of the time until `deadline`. Without that
+/// limit, each call in a long queue would get its turn just before its deadline. No read would then
+/// finish in time, and the callers' retries would keep the queue long.
 async fn take_turn(
     turn: &Arc<Mutex<Instant>>,
     deadline: Instant,

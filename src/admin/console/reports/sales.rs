@@ -1,7 +1,8 @@
 //! Sales report: keeps a [`Tally`] current on demand, and sums it for a period.
 //!
-//! A call takes one step of the count. If that is not enough, a background task finishes it, and
-//! the call returns the last complete count. A node whose sales no one asks for counts nothing.
+//! Each call advances the tally by one bounded step. If the tally is still behind the ledger, a
+//! background task continues the work, and the call returns the last complete result. A node does
+//! no counting until a client asks for the sales.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -31,7 +32,7 @@ pub(super) struct SalesCounter {
     stop: watch::Receiver<bool>,
     /// Locked only on a read thread.
     count: Mutex<Count>,
-    /// Its one permit is held by the background task.
+    /// Has one permit, so that at most one background task runs.
     background: Arc<Semaphore>,
 }
 
@@ -61,7 +62,7 @@ impl SalesCounter {
     ) -> Result<GetSalesResponse, Failure> {
         let days = days::period(&request.first_day, &request.last_day)?;
         let portal = optional("portal", &request.portal.to_ascii_lowercase(), PortalName::new)?;
-        // The step takes this state or a newer one.
+        // Wait for a linearizable read, so that the step below sees every acknowledged write.
         self.pacer.view(deadline).await?;
         let counter = self.clone();
         let read = move || {
@@ -85,7 +86,8 @@ impl SalesCounter {
         Ok(response)
     }
 
-    /// A step that is shed or fails ends the task. The next call starts it again.
+    /// Takes steps until the tally is complete. If a step is shed or fails, this task ends, and the
+    /// next call of `report` starts a new task.
     async fn finish(self: Arc<Self>) {
         while !*self.stop.borrow() {
             let counter = self.clone();
@@ -100,7 +102,8 @@ impl SalesCounter {
 
     fn step(&self, count: &mut Count) -> Result<GetSalesResponse, StorageError> {
         let view = self.pacer.handler.node().ledger().view();
-        // A step that fails has counted only a part of a record, so its tally is not put back.
+        // A step that fails may have counted only part of a record. The tally is taken out here, so
+        // that an error discards it and the next step starts over.
         let mut tally = count.tally.take().unwrap_or_else(|| Tally::starting_at(&view));
         let is_complete = tally.step(&view, limits::CONSOLE_COMMANDS_EXAMINED_MAX)?;
         let totals = view.totals()?;
@@ -121,27 +124,27 @@ impl SalesCounter {
 
 impl Complete {
     fn report(&self, period: &RangeInclusive<Day>, only: Option<PortalName>) -> SalesReport {
-        let today = Day::of(wire::refund_context(&self.totals).now);
+        let today = Day::containing(wire::refund_context(&self.totals).now);
         let mut days = BTreeMap::<Day, Sum>::new();
         let mut portals = BTreeMap::<Option<PortalName>, Sum>::new();
-        let [mut all, mut of_today, mut of_period] = [Sum::default(); 3];
+        let [mut all, mut today_sum, mut period_sum] = [Sum::default(); 3];
         for ((day, portal), sum) in &self.sums {
             all.add(sum);
             if only.is_some() && only != *portal {
                 continue;
             }
             if *day == today {
-                of_today.add(sum);
+                today_sum.add(sum);
             }
             if period.contains(day) {
-                of_period.add(sum);
+                period_sum.add(sum);
                 days.entry(*day).or_default().add(sum);
                 portals.entry(*portal).or_default().add(sum);
             }
         }
-        let of_day =
+        let day_to_wire =
             |(day, sum): (Day, Sum)| SalesOfDay { day: day.to_string(), sales: to_wire(sum) };
-        let of_portal = |(portal, sum): (Option<PortalName>, Sum)| SalesOfPortal {
+        let portal_to_wire = |(portal, sum): (Option<PortalName>, Sum)| SalesOfPortal {
             portal: portal.map(|name| name.to_string()).unwrap_or_default(),
             sales: to_wire(sum),
         };
@@ -150,10 +153,10 @@ impl Complete {
                 read_index: self.log_index,
                 ledger_time_ms: wire::ms(self.totals.ledger_time.0),
             }),
-            today: Some(of_day((today, of_today))),
-            period: to_wire(of_period),
-            days: days.into_iter().map(of_day).collect(),
-            portals: portals.into_iter().map(of_portal).collect(),
+            today: Some(day_to_wire((today, today_sum))),
+            period: to_wire(period_sum),
+            days: days.into_iter().map(day_to_wire).collect(),
+            portals: portals.into_iter().map(portal_to_wire).collect(),
             all: to_wire(all),
             totals: Some(wire::totals(&self.totals)),
             disputes: Some(self.disputes.clone()),

@@ -1,7 +1,9 @@
-//! Search for an account as a buyer quotes it: in any case, and without its portal's prefix.
+//! Search for an account as a buyer may quote it: in upper or lower case, and without its portal's
+//! prefix.
 //!
-//! The index of accounts finds most at once, however old they are. It cannot find one whose prefix
-//! does not end in a dot, so the search of the audit trail also tests each order's account.
+//! The index of accounts finds most accounts quickly, however old they are. It misses an account
+//! whose prefix does not end in a dot, so the search of the audit trail also tests each order's
+//! account.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +12,7 @@ use stampede_storage::{RocksView, StorageError};
 
 use crate::limits;
 
-/// Whether `quoted` is the whole id, or its end after a separator, in any case.
+/// Whether `quoted` equals the whole id, or the part of the id after a separator, ignoring case.
 pub(super) fn is_quoted_as(account: &AccountId, quoted: &AccountId) -> bool {
     let id = account.as_str();
     let Some(start) = id.len().checked_sub(quoted.as_str().len()) else { return false };
@@ -20,10 +22,11 @@ pub(super) fn is_quoted_as(account: &AccountId, quoted: &AccountId) -> bool {
     is_whole_part && rest.eq_ignore_ascii_case(quoted.as_str())
 }
 
-/// Returns accounts whose id starts with `quoted` in any case, with or without a portal's prefix.
+/// Returns accounts whose id starts with `quoted`, either directly or after a portal's prefix. The
+/// comparison ignores case.
 ///
-/// It extends each prefix by one character at a time, and follows only the spellings with which
-/// some id starts.
+/// The search extends each prefix by one character at a time, in upper and in lower case. It drops
+/// a spelling as soon as no id starts with it.
 pub(super) fn in_index(
     view: &RocksView,
     quoted: &AccountId,
@@ -40,7 +43,7 @@ pub(super) fn in_index(
         let Some((next, rest)) = unmatched.split_at_checked(1) else { continue };
         for character in BTreeSet::from([next.to_ascii_lowercase(), next.to_ascii_uppercase()]) {
             let longer = format!("{start}{character}");
-            // With the prefix, it may be longer than any id.
+            // The prefix and the quoted text together may be too long for an account id.
             let Ok(spelling) = AccountId::new(&longer) else { continue };
             let wanted = if rest.is_empty() { limits::SEARCH_MATCHES_MAX + 1 } else { 1 };
             let accounts = view.accounts_starting_with(&spelling, wanted)?;

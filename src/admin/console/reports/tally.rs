@@ -1,10 +1,10 @@
 //! Incremental count of the sales by day and portal.
 //!
-//! It reads all orders once, and then follows the audit trail. Each step takes the newest state of
-//! the ledger, so a long count pins no snapshot. That is exact for two reasons. An order's issue
-//! never changes, and is counted by the scan if it precedes the count's start and from the trail
-//! otherwise. Its void stamps are counted as the difference from those already counted, so a void
-//! that the scan saw early is not counted again when the trail reaches it.
+//! The tally scans all orders once, and then follows the audit trail. Each step reads the newest
+//! state of the ledger, so a long count pins no snapshot. Still, nothing is counted twice. A sale
+//! is counted by the scan if its stamps were issued before the tally started, and from the trail
+//! otherwise. For voids, the tally remembers how many stamps of each order it has counted and adds
+//! only the difference, so the trail does not repeat a void that the scan already saw.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,20 +38,22 @@ impl Sum {
     }
 }
 
-/// `None` stands for all portals beyond [`limits::CONSOLE_SALES_PORTALS_MAX`].
+/// Sales by day and portal. All portals beyond [`limits::CONSOLE_SALES_PORTALS_MAX`] share the key
+/// `None`.
 pub(super) type Sums = BTreeMap<(Day, Option<PortalName>), Sum>;
 
 pub(super) struct Tally {
     pub(super) sums: Sums,
     pub(super) orders_read: u64,
-    /// It shares the reading of the audit trail.
+    /// Disputes are counted here too, so that the audit trail is read only once.
     pub(super) disputes: DisputeCount,
-    /// The key at which the scan continues, until it has ended.
+    /// The key at which the scan of orders continues, or `None` once the scan has ended.
     scan: Option<Vec<u8>>,
-    /// The first audit record that is not counted. It stays the same during the scan.
+    /// The log index of the next audit record to count. It does not advance until the scan has
+    /// ended.
     next_index: u64,
     portals: BTreeSet<PortalName>,
-    /// The void stamps that are counted, for the orders that have any.
+    /// For each order with void stamps, how many of them have been counted.
     voided: BTreeMap<OrderId, u32>,
 }
 
@@ -68,8 +70,8 @@ impl Tally {
         }
     }
 
-    /// Reads about `work` each of orders, payments and commands. Returns whether the sums are now
-    /// those of `view`, which must not be older than that of any earlier step.
+    /// Reads up to about `work` orders, and as many payments and commands. Returns whether the sums
+    /// have caught up with `view`. The view must not be older than the view of an earlier step.
     pub(super) fn step(&mut self, view: &RocksView, work: usize) -> Result<bool, StorageError> {
         if let Some(from) = &self.scan {
             let page = view.orders_page(from, work, |_| true)?;
@@ -125,19 +127,21 @@ impl Tally {
         let void = order.issue().map_or(0, |_| order.quantity.get() - order.valid_stamps());
         if void > 0 {
             // A void stamp never becomes valid again.
-            let more = void.saturating_sub(self.voided.insert(order.id, void).unwrap_or(0));
+            let already_counted = self.voided.insert(order.id, void).unwrap_or(0);
+            let more = void.saturating_sub(already_counted);
             let void_value_idr = order.value_of(more).as_idr().into();
             self.add(order, &Sum { void_stamps: more.into(), void_value_idr, ..Sum::default() });
         }
     }
 
     fn add(&mut self, order: &Order, more: &Sum) {
-        let (Some(issue), portal) = (order.issue(), portal_of(order)) else { return };
+        let Some(issue) = order.issue() else { return };
+        let portal = portal_of(order);
         if self.portals.len() < limits::CONSOLE_SALES_PORTALS_MAX {
             self.portals.insert(portal);
         }
         self.sums
-            .entry((Day::of(issue.at), self.portals.get(&portal).copied()))
+            .entry((Day::containing(issue.at), self.portals.get(&portal).copied()))
             .or_default()
             .add(more);
     }

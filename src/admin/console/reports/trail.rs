@@ -23,7 +23,7 @@ pub(super) struct Executed<'a> {
     pub(super) at: LedgerTime,
 }
 
-/// Returns the commands of a record, without refusals, replays and those of drills.
+/// Returns the commands of a record, except those that were refused, replayed or sent by a drill.
 pub(super) fn executed(record: &AuditRecord) -> impl DoubleEndedIterator<Item = Executed<'_>> {
     record.body.commands().iter().filter_map(|audited| {
         let (drill, command) = audited.command.in_ledger();
@@ -45,7 +45,7 @@ pub(super) fn cost(record: &AuditRecord) -> usize {
 }
 
 impl Executed<'_> {
-    /// The order that it placed, or that it may have put back after a restore.
+    /// The order that this command placed, or may have put back after a restore.
     pub(super) fn placed(&self) -> Option<OrderId> {
         if let Command::PlaceOrder { order, .. } = self.command {
             return Some(*order);
@@ -57,7 +57,8 @@ impl Executed<'_> {
         }
     }
 
-    /// The payment that it recorded, with its order and whether it issued that.
+    /// The payment that this command recorded, the payment's order, and whether the payment caused
+    /// stamps to be issued.
     pub(super) fn recorded(&self) -> Option<(&PaymentName, OrderId, bool)> {
         let (name, order, outcome) = match self.outcome {
             Outcome::PaymentRecorded(outcome) => {
@@ -91,7 +92,8 @@ impl Executed<'_> {
         Some((name, order, matches!(outcome, PaymentOutcome::Applied(_))))
     }
 
-    /// The payment whose money it may have returned or made due, as the ledger has it now.
+    /// The current state of the payment for which this command may have returned money or made a
+    /// refund due.
     pub(super) fn affected_payment(
         &self,
         view: &RocksView,
@@ -138,9 +140,10 @@ impl Executed<'_> {
         payment_ids::find(view, name)
     }
 
-    /// The order whose stamps it may have voided, or whose money it moved.
+    /// The order for which this command may have voided stamps or moved money.
     pub(super) fn affected_order(&self, view: &RocksView) -> Result<Option<OrderId>, StorageError> {
-        // A payment may have been corrected since, so what the record itself says comes first.
+        // Prefer the order that the audit record names, because a later correction may have changed
+        // the payment in the ledger.
         if let Some(order) = self.command.as_void() {
             return Ok(Some(order));
         }
@@ -187,9 +190,9 @@ pub(super) const fn end_of(log_index: u64) -> Place {
     Place { log_index, offset: u32::MAX }
 }
 
-/// Visits the commands at or before `from` and not before the time `since`, newest first, until
-/// `visit` breaks or the work reaches [`limits::CONSOLE_COMMANDS_EXAMINED_MAX`]. The command at
-/// which it breaks is the next one.
+/// Visits commands newest first, from the place `from` back to the time `since`. It stops early if
+/// `visit` breaks, or after examining [`limits::CONSOLE_COMMANDS_EXAMINED_MAX`] commands, and then
+/// returns where to continue. The command at which `visit` broke starts the next page.
 pub(super) fn walk_back(
     view: &RocksView,
     from: Place,
