@@ -1,7 +1,7 @@
 //! Routing of calls to a drill's ledger. `proto/stampede/admin/v1/drill_ledger.proto` describes it.
 //!
-//! Such a call is served by its own instance of the service, whose handler reaches only that
-//! ledger. So no method can forget which ledger it is for.
+//! A drill's call is served by a separate instance of the service, whose handler can reach only
+//! that drill's ledger. So no method can use the real ledger by mistake.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};

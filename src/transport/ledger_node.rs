@@ -76,8 +76,8 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         FeatureLevel::BASE
     }
 
-    /// Whether the cluster may have reached `level` long ago, although this node has not. The
-    /// compatibility promise does not cover this method.
+    /// Whether this node is below `level` and still catching up, so that the cluster may already be
+    /// at that level. The compatibility promise does not cover this method.
     #[doc(hidden)]
     fn may_have_missed(&self, _level: FeatureLevel) -> bool {
         false

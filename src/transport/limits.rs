@@ -11,8 +11,8 @@ pub const CLUSTER_NAME_CHARS_MAX: usize = 64;
 
 // Log and replication
 
-/// Calls that check whether a leader is dead. One may use the broken connection, and one may arrive
-/// just before the port closes.
+/// Most calls made to check whether a leader is dead. Several are needed: the first may use the
+/// broken connection, and the next may arrive just before the port closes.
 pub(crate) const DEAD_LEADER_PROBES: u32 = 4;
 
 // Health
@@ -25,9 +25,11 @@ pub const PEERS_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 // Peer probes and timing
 
-/// Timeout of a probe. It is far beyond any profile, so that a long round trip is measured.
+/// Timeout of a probe. It is far longer than any timing profile expects, so that even a very slow
+/// round trip is measured.
 pub const PEER_PROBE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Pause before probing a peer again that declined, and logged that it did.
+/// Pause before the next probe of a peer that declined one. It is long because the peer logs each
+/// refusal.
 pub const PEER_PROBE_DECLINED_PAUSE: Duration = Duration::from_secs(60);
 /// Minimum age of a connection to the wrong node before it is replaced, which limits DNS queries.
 pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
@@ -36,7 +38,8 @@ pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Interval at which a refusal that a peer keeps causing is logged again.
 pub const LOG_REPEAT_INTERVAL: Duration = Duration::from_secs(60);
-/// Different refusals that are logged in that interval: several for each member.
+/// Most distinct refusals that are logged within `LOG_REPEAT_INTERVAL`, enough for several from
+/// each member.
 pub const LOG_REPEATS_REMEMBERED_MAX: usize = 64;
 /// How long a temporary log filter may override the configuration. At `debug` a node can write
 /// gigabytes a day.
@@ -58,45 +61,52 @@ pub(crate) const EVENTS_EXAMINED_PER_PAGE_MAX: usize = 32_768;
 pub(crate) const EVENT_CACHE_WEIGHT_MAX: usize = 32_768;
 /// The longest wait of a call. Proxies commonly close a connection that is silent for a minute.
 pub const EVENT_WAIT_MAX: Duration = Duration::from_secs(30);
-/// How often a waiting call or a webhook's task looks for new entries: the delay of an event.
+/// How often a waiting call or a webhook worker checks for new entries. Polling delays an event by
+/// up to this time.
 pub const EVENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Calls for events in flight at a node: half of its HTTP/1.1 connections.
 pub(crate) const EVENT_CALLS_MAX: usize = HTTP1_CONNECTIONS_MAX / 2;
-/// Those of one caller, which needs only one. The others are for replicas and abandoned calls.
+/// Most calls for events that one caller may have in flight. One is enough to read the feed, and
+/// the rest allow for the caller's replicas and abandoned calls.
 pub(crate) const EVENT_CALLS_PER_CALLER_MAX: usize = 16;
 /// How far a start time may be in the future, because the caller's clock may be fast.
 pub(crate) const EVENT_START_AHEAD_MS_MAX: u64 = 60_000;
 
 // Quotas.
 
-/// Unpaid stamps of one account in the samples: the largest order, so that every valid one fits.
+/// The limit on one account's unpaid stamps in the sample deployments. It equals the largest order,
+/// so that every valid order fits.
 pub const SAMPLE_ACCOUNT_STAMPS_MAX: u64 = stampede_domain::limits::ORDER_QUANTITY_MAX as u64;
-/// Unpaid stamps of one portal in the samples: a tenth of the million that their series have.
+/// The limit on one portal's unpaid stamps in the sample deployments. It is a tenth of the million
+/// stamps in a sample series.
 pub const SAMPLE_PORTAL_STAMPS_MAX: u64 = 100_000;
 /// Suggested delay after a quota's refusal. Any payment of the portal or the account makes room,
 /// and buyers pay within seconds or minutes.
 pub(crate) const RETRY_DELAY_QUOTA: Duration = Duration::from_secs(10);
 
-// Fair shares (`consensus::fair_share`). A caller below its share is admitted beyond a limit, up to
-// that limit's ceiling.
+// Fair shares (`consensus::fair_share`). A caller below its share is admitted even when a limit is
+// reached. This overdraft has a hard limit of its own.
 
-/// Ceiling of the calls in flight. It leaves 1,024 for payments alone.
+/// Hard limit on the calls in flight, including overdrafts. It reserves 1,024 calls for payments.
 pub(crate) const CALLS_OVERDRAFT_MAX: usize = CALLS_MAX - 1_024;
-/// Ceiling of the open streams, each of which may hold one partly received message.
+/// Hard limit on the open streams, including overdrafts. Each stream may hold one partly received
+/// message.
 pub(crate) const STREAM_CALLS_OVERDRAFT_MAX: usize = 2 * STREAM_CALLS_MAX;
-/// HTTP/2 connections beyond a port's limit: a few for each of some dozen portals.
+/// HTTP/2 connections that are admitted beyond a port's limit, from addresses below their share.
+/// This allows a few connections each for a dozen or more portals.
 pub(crate) const CONNECTIONS_OVERDRAFT_MAX: usize = 64;
-/// Reads in flight that the client port's callers share. As many again may be lists of events, and
-/// both together stay below `READS_WAITING_MAX`, at which everyone's orders are shed.
+/// Reads in flight that the client port's callers share. The same number of reads of the event feed
+/// may come on top. The sum stays below `READS_WAITING_MAX`, at which all callers' orders are shed.
 pub const READ_CALLS_MAX: usize = 1_536;
-/// Bytes of batches that portals share while admitted batches are still arriving. Its ceiling is
-/// `BATCHES_BYTES_MAX`.
+/// Bytes that portals divide fairly among their admitted batches that are still arriving. The hard
+/// limit is `BATCHES_BYTES_MAX`.
 pub(crate) const BATCHES_BYTES_ARRIVING_MAX: usize = BATCHES_BYTES_MAX / 4 * 3;
-/// Longest that a caller's orders are shed to make up for one batch above its share. It is what a
-/// full batch needs at the lowest limit, and bounds the cost of a batch that met an election.
+/// Longest time for which a caller's orders are shed to compensate for one batch above its share.
+/// It is enough for a full batch at the lowest limit on new orders. It also caps the penalty for a
+/// batch that was slow only because of an election.
 pub(crate) const BATCH_REST_MAX: Duration = Duration::from_secs(5);
-/// Addresses without credentials that have a share of their own at a time. At the lowest limit on
-/// new orders, each share is then still an order or two.
+/// Most addresses of callers without credentials that get their own share at a time. Even at the
+/// lowest limit on new orders, each share is then one or two orders.
 pub(crate) const SHARING_ADDRESSES_MAX: usize = 32;
 /// Portals with a label of their own in a node's metrics, at six series each.
 pub(crate) const PORTAL_LABELS_MAX: usize = 100;
@@ -134,8 +144,8 @@ pub const QR_MODULE_PIXELS: u32 = 8;
 
 // Deadlines and retries
 
-/// A read that times out after this long blames the disk, and a shorter one its deadline. A healthy
-/// disk responds in a few milliseconds.
+/// If a read had at least this long and still timed out, its error blames the disk. Otherwise the
+/// error blames the short deadline. A healthy disk responds in a few milliseconds.
 pub(crate) const READ_SLOW_AFTER: Duration = Duration::from_millis(100);
 /// Timeout for receiving a request body, counted from when the node starts to wait for it, unless
 /// the caller's deadline is sooner. It equals the default deadline.
@@ -144,7 +154,8 @@ pub const CALL_BODY_TIMEOUT: Duration = stampede_consensus::limits::CALL_DEADLIN
 pub const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// Retry delay for a call that was shed because of overload.
 pub const RETRY_DELAY_OVERLOADED: Duration = Duration::from_millis(250);
-/// Retry delay for a new order that was rejected for low disk space, which is not freed any sooner.
+/// Retry delay for a new order that was rejected for low disk space. It is long because space is
+/// freed slowly.
 pub const RETRY_DELAY_DISK_LOW: Duration = Duration::from_secs(1);
 /// Retry delays for new orders that are shed before decoding, used in rotation as jitter. They
 /// range from a fraction of the time needed to serve the orders in flight to twice that time. With
@@ -171,21 +182,22 @@ pub const CALLS_STAMPING_MAX: usize = 6_656;
 pub const CALLS_READ_MAX: usize = 6_144;
 /// Calls in flight at which new orders, batches and streams are shed.
 pub const CALLS_NEW_ORDER_MAX: usize = 4_096;
-/// Checks of stamps in flight that need no credentials. Each takes about a millisecond, and a flood
-/// of them must not get orders shed.
+/// Most public checks of stamps in flight. They need no credentials, so the limit is low enough
+/// that a flood of them cannot get orders shed. Each takes about a millisecond.
 pub const PUBLIC_CALLS_MAX: usize = 64;
 /// Upper bound of the adaptive concurrency limit on single new orders. Further orders are shed
 /// before decoding. Peak load needs about 300. It is well below `CONNECTION_CALLS_MAX`, so that a
 /// connection has capacity left for the payments of its orders.
 pub const NEW_ORDER_CALLS_MAX: usize = 600;
-/// Lower bound of that limit while responses are slow (`transport::admission::adaptive_limit`). It
-/// leaves enough orders to share a log entry and its sync.
+/// Lower bound of the adaptive limit on new orders (`transport::admission::adaptive_limit`). It
+/// leaves enough orders in flight to share the cost of a log entry and its sync.
 pub const NEW_ORDER_CALLS_MIN: usize = 64;
 /// Latency of a new order above which the limit falls. The slowest orders take two or three times
 /// this, which concurrent payments can afford (`WEBHOOK_RESPONSE_TIMEOUT`). A target of 250 ms
 /// gives smaller entries and an eighth less goodput in `overload-3x`.
 pub const NEW_ORDER_LATENCY_TARGET: Duration = Duration::from_millis(400);
-/// Lower bound of that target, so that one caller's short deadline cannot get other callers shed.
+/// Lower bound of the latency target, so that one caller's short deadline cannot get other callers
+/// shed.
 pub const NEW_ORDER_LATENCY_TARGET_MIN: Duration = Duration::from_millis(100);
 /// Bytes of batch calls in flight at which further batches are shed. This is hundreds of full
 /// batches, a few of which fill the proposal queue.
@@ -246,8 +258,8 @@ pub const CALL_BUFFER_BYTES: usize = 8 * 1024;
 /// HTTP/2 flow-control windows between peers, per stream and per connection.
 pub const HTTP2_STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 pub const HTTP2_CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
-/// The same windows on the client and operator ports. A stream's window fits four full batches, and
-/// a connection's fits four such streams.
+/// HTTP/2 flow-control windows on the client and operator ports. A stream's window fits four full
+/// batches, and a connection's window fits four such streams.
 pub const PUBLIC_STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
 pub const PUBLIC_CONNECTION_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 /// Backoff after a failed `accept`.
@@ -263,11 +275,14 @@ pub const HTTP2_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The period of the two budgets below, and the longest time that requests share one log line.
 pub(crate) const REQUEST_LOG_WINDOW: Duration = Duration::from_secs(60);
-/// Requests with one method and outcome that get a log line each in that period: an ordinary day's.
+/// Most requests with one method and outcome that get their own log line in each
+/// `REQUEST_LOG_WINDOW`. Ordinary traffic stays below this number.
 pub(crate) const REQUEST_LINES_OF_KIND_MAX: u32 = 300;
-/// The same for all requests together. At under 500 bytes each, a burst fits the log's queue.
+/// Most requests of all kinds that get their own log line in each `REQUEST_LOG_WINDOW`. A line has
+/// under 500 bytes, so such a burst fits the log's queue.
 pub(crate) const REQUEST_LINES_MAX: u32 = 1_200;
-/// Characters of a caller's own request id that is logged. Those of proxies have at most about 70.
+/// Longest request id of a caller that is logged, in characters. The ids that proxies generate have
+/// at most about 70.
 pub(crate) const CALLER_REQUEST_ID_CHARS_MAX: usize = 128;
 
 // Peers
@@ -286,20 +301,21 @@ pub const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 // Reads, lists and streaming responses
 
-/// Commands of one call whose records an async worker reads from memory itself. Each needs up to
-/// four look-ups. A longer read would delay other calls, and a hand-off adds little to it.
+/// Most commands in a call for which the async worker reads the records from memory itself, at up
+/// to four look-ups each. A longer read goes to the read pool, because it would delay other calls
+/// and the hand-off costs little by comparison.
 pub(crate) const INLINE_READ_COMMANDS_MAX: usize = 16;
 /// Threads that serve ledger reads. A point read takes microseconds, and the second thread keeps
 /// one slow read from blocking all others.
 pub const READ_THREADS: usize = 2;
-/// How many of those may read history pages for watches and audit exports at a time. A page of
-/// `AUDIT_PAGE_BYTES` takes far longer than a point read, so pages on all threads would delay every
-/// other read.
+/// How many read threads may read history pages at a time, such as for watches and audit exports. A
+/// page of `AUDIT_PAGE_BYTES` takes far longer than a point read, so pages on all threads would
+/// delay every other read.
 pub const HISTORY_READ_THREADS: usize = 1;
 const _: () =
     assert!(HISTORY_READ_THREADS < READ_THREADS, "one thread must be left for point reads");
-/// Payments in the response to `GetOrder`. An honest order has a handful. With all their reversals
-/// they take under 400 KiB, which leaves room for the order's codes.
+/// Most payments in the response to `GetOrder`. A normal order has only a few. This many payments
+/// with all their reversals take under 400 KiB, which leaves room for the order's codes.
 pub const ORDER_PAYMENTS_SHOWN_MAX: usize = 100;
 /// Records in one page of a list. At under 512 bytes each, a page is about 500 KiB at most.
 pub const PAGE_SIZE_MAX: u32 = 1_000;
@@ -308,31 +324,34 @@ pub const PAGE_SIZE_DEFAULT: u32 = 100;
 
 // Payment gateways
 
-/// The highest configurable rate of those questions, per second.
+/// The highest configurable rate at which Midtrans is polled for the status of payments, per
+/// second.
 pub const MIDTRANS_POLLS_PER_SECOND_MAX: u64 = 100;
 /// Notifications in flight to the ledger, which is far more than gateways send at a time. Further
 /// ones are shed and retried by the gateway.
 pub const WEBHOOKS_IN_FLIGHT_MAX: usize = 512;
 /// Time for a TLS handshake, including the wait for a connection's first byte.
 pub const TLS_HANDSHAKE_TIMEOUT: Duration = HTTP2_PREFACE_TIMEOUT;
-/// Wait for a server's first bytes after a handshake. With TLS 1.3, only they show that it accepted
-/// the client's certificate. A proxy may send none before the client does.
+/// How long a client waits for the server's first bytes after a handshake. With TLS 1.3, only those
+/// bytes show that the server accepted the client's certificate. The wait is short because a proxy
+/// may send nothing until the client does.
 pub const TLS_ACCEPTANCE_WAIT: Duration = Duration::from_millis(500);
 /// Time for the calls in flight on a connection whose certificate is no longer trusted.
 pub const TLS_DISTRUST_GRACE: Duration = Duration::from_secs(2);
-/// Interval at which the leader asks the members for their certificates. Renewals are rare, and a
-/// removal asks again first.
+/// Interval at which the leader asks the members for their certificates. It can be long: renewals
+/// are rare, and the leader asks again just before it removes a member.
 pub(crate) const NODE_KEY_SURVEY_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a member has to answer that question. It includes opening a connection.
+/// How long a member has to report its certificate, including the time to open a connection.
 pub(crate) const NODE_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval at which an idle stream checks whether its credentials were revoked.
 pub const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// A key's use is recorded again after this long. Each record stays in the audit trail.
+/// Shortest interval between two records of an API key's use. It is long because each record stays
+/// in the audit trail permanently.
 pub(crate) const KEY_USE_PRECISION_MS: u64 = 10 * 60 * 1_000;
 /// Pause before a node tries again to record a key's use.
 pub(crate) const KEY_USE_RETRY_DELAY: Duration = Duration::from_millis(500);
-/// Time to commit the record of a key's use or of an export. An export that needs no quorum then
-/// begins without it, within `CLI_ATTEMPT_TIMEOUT`.
+/// Time limit for committing the record of a key's use or of an export. After a timeout, an export
+/// that needs no quorum starts without its record, and still within `CLI_ATTEMPT_TIMEOUT`.
 pub(crate) const RECORD_TIMEOUT: Duration = Duration::from_secs(2);
-/// Time from the first denial that is left out of the log to the line that counts them.
+/// When denials are left out of the log, a line with their count follows this long after the first.
 pub(crate) const DENIALS_LEFT_OUT_DELAY: Duration = Duration::from_secs(5);

@@ -1,10 +1,10 @@
 //! Adaptive concurrency limit for new orders: as many in flight as this node can serve in time.
 //!
-//! By Little's law, each order beyond that only adds latency for all of them, and for their
-//! payments, which share log entries with them. No fixed number suits every machine, so the limit
-//! follows latency. A response faster than the target raises it and a slower one lowers it, each by
-//! at most half an order. Orders that waited through an election therefore halve the limit at
-//! worst, and the same number of fast responses restores it.
+//! By Little's law, admitting more orders than the node can serve only adds latency, both for
+//! orders and for the payments that share log entries with them. No fixed number suits every
+//! machine, so the limit follows latency. A response faster than the target raises the limit, and a
+//! slower response lowers it, by at most half an order each. Orders that waited through an election
+//! therefore halve the limit at worst, and the same number of fast responses restores it.
 
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
@@ -14,7 +14,7 @@ use crate::limits;
 
 /// Fixed-point scale of the limit: units per order.
 const SCALE: usize = 256;
-/// Largest change that one response makes, in those units.
+/// Largest change that one response makes to the limit, in units of `1 / SCALE` orders.
 const STEP: usize = SCALE / 2;
 
 pub(crate) struct AdaptiveLimit(AtomicUsize);
@@ -32,9 +32,9 @@ impl AdaptiveLimit {
 
     /// Records an order that completed or was abandoned.
     ///
-    /// An order that takes half of its client's `deadline` also counts as slow. Otherwise all
-    /// orders could settle at waiting just too long. An order that was not served is no evidence of
-    /// spare capacity, however quickly it ended.
+    /// An order also counts as slow if it takes more than half of its client's `deadline`.
+    /// Otherwise the latency could settle just above the deadline, and every order would time out.
+    /// An order that was not served never raises the limit, however quickly it ended.
     pub(crate) fn record(&self, took: Duration, deadline: Duration, was_served: bool) {
         let target = (deadline / 2)
             .clamp(limits::NEW_ORDER_LATENCY_TARGET_MIN, limits::NEW_ORDER_LATENCY_TARGET);

@@ -1,7 +1,7 @@
 //! Size limit and timeout for request bodies.
 //!
-//! An incomplete body stays in memory, so without them a client that withholds the last byte would
-//! pin all the others.
+//! An incomplete body stays in memory. Without these limits, a client could hold that memory
+//! forever by withholding the last byte.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -18,7 +18,7 @@ use crate::errors::{Failure, Reason};
 
 /// Length of the gRPC message prefix: a compression flag and the message length.
 pub(crate) const PREFIX_BYTES: usize = 5;
-/// The metadata of the error for an oversized request, whose value is the limit.
+/// The metadata key under which the error for an oversized request states the limit.
 pub(crate) const TOO_LARGE_KEY: &str = "bytes_max";
 
 pub(super) fn too_large(bytes_max: usize) -> Failure {
@@ -26,7 +26,8 @@ pub(super) fn too_large(bytes_max: usize) -> Failure {
         .with(TOO_LARGE_KEY, bytes_max)
 }
 
-/// Discards the part of an unwanted body that has already arrived. Returns whether that was all.
+/// Discards the part of an unwanted body that has already arrived. Returns whether the body has
+/// ended.
 pub(crate) fn discard_received(body: &mut (impl HttpBody + Unpin)) -> bool {
     loop {
         match body.frame().now_or_never() {

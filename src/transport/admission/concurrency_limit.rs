@@ -1,11 +1,12 @@
 //! Concurrency limits on the calls in flight, by kind of call.
 //!
 //! The limits on the total are nested by priority (see `load_shed`), and callers share them fairly
-//! (see `in_flight`). While webhook notifications, or its own batches, are being shed, none of a
-//! caller's new orders is admitted, whether as a unary call or on a stream that is already open:
-//! both may contain payments. Batches are therefore limited by the bytes received and not by their
-//! number: otherwise many small or slow batches would block the orders. Streams are limited like
-//! connections: an excess stream is not opened, and nothing else is affected.
+//! (see `in_flight`). Webhook notifications and batches may contain payments, which outrank new
+//! orders. So while notifications are shed, all new orders are shed too, and while a caller's
+//! batches are shed, so are that caller's new orders. This also holds on streams that are already
+//! open. Batches are limited by their bytes rather than their number, so that many small or slow
+//! batches do not block the orders. Streams are limited like connections: an excess stream is not
+//! opened, and nothing else is affected.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -47,8 +48,8 @@ impl CallKind {
         }
     }
 
-    /// Whether callers share the limits of this kind. Payments have priority over every share, and
-    /// public checks are too few to matter.
+    /// Whether the limits of this kind are divided into fair shares among the callers. Payments are
+    /// exempt because they have priority, and public checks because they are few.
     pub(super) fn is_shared(self) -> bool {
         !matches!(self, Self::Confirmation | Self::Webhook | Self::Public)
     }
@@ -122,7 +123,7 @@ impl ConcurrencyLimiter {
         kind: CallKind,
     ) -> Option<Permit> {
         let mut in_flight = self.in_flight.lock();
-        let sharer = in_flight.place_of(sharer);
+        let sharer = in_flight.counted_as(sharer);
         in_flight.has_room(sharer, kind, self.order_limit.get()).then(|| {
             in_flight.start_call(sharer, kind);
             Permit {
@@ -149,9 +150,9 @@ impl ConcurrencyLimiter {
             && !in_flight.has_room(sharer, CallKind::NewOrder, order_limit)
     }
 
-    /// Admits the `orders` of a decoded batch, all or none. A batch that also `has_payments` is
-    /// counted in its caller's share, but not held to it: payments outrank fairness. A portal's
-    /// credentials allow no payment, so this is no way round its share.
+    /// Admits all `orders` of a decoded batch, or none of them. A batch that `has_payments` counts
+    /// towards its caller's share of orders, but is admitted even above that share, because
+    /// payments outrank fairness. A portal cannot exploit this, because it may not record payments.
     pub(crate) fn try_acquire_orders(
         &self,
         sharer: Sharer,
@@ -160,7 +161,7 @@ impl ConcurrencyLimiter {
     ) -> Option<OrdersPermit<'_>> {
         let mut in_flight = self.in_flight.lock();
         let order_limit = self.order_limit.get();
-        let sharer = in_flight.place_of(sharer);
+        let sharer = in_flight.counted_as(sharer);
         let is_contested = in_flight.is_contested(sharer, order_limit);
         let kind = if has_payments { CallKind::Batch } else { CallKind::NewOrder };
         in_flight.has_room(sharer, kind, order_limit).then(|| {
@@ -203,14 +204,14 @@ impl Permit {
 
     /// Charges a batch for the `wire_bytes` received so far. Returns false if it no longer fits.
     pub(crate) fn try_grow_to(&mut self, wire_bytes: usize) -> bool {
-        // Add the memory of the commands that these bytes could hold. The shortest takes two bytes.
-        let takes = wire_bytes
-            + (wire_bytes / 2).min(stampede_domain::limits::BATCH_COMMANDS_MAX)
-                * limits::BATCH_COMMAND_BYTES;
-        let fits = takes == self.batch_bytes
-            || self.limiter.in_flight.lock().try_add_bytes(self.sharer, takes - self.batch_bytes);
+        // Also charge for the decoded commands. A command takes at least two bytes on the wire,
+        // which bounds their number.
+        let commands_max = (wire_bytes / 2).min(stampede_domain::limits::BATCH_COMMANDS_MAX);
+        let needed = wire_bytes + commands_max * limits::BATCH_COMMAND_BYTES;
+        let fits = needed == self.batch_bytes
+            || self.limiter.in_flight.lock().try_add_bytes(self.sharer, needed - self.batch_bytes);
         if fits {
-            self.batch_bytes = takes;
+            self.batch_bytes = needed;
         }
         fits
     }
@@ -219,8 +220,8 @@ impl Permit {
 impl Drop for Permit {
     fn drop(&mut self) {
         self.limiter.in_flight.lock().end_call(self.sharer, self.kind, self.batch_bytes);
-        if let Some((came, deadline)) = self.timed {
-            self.limiter.order_limit.record(came.elapsed(), deadline, self.was_served);
+        if let Some((admitted_at, deadline)) = self.timed {
+            self.limiter.order_limit.record(admitted_at.elapsed(), deadline, self.was_served);
         }
     }
 }
@@ -230,7 +231,8 @@ pub(crate) struct OrdersPermit<'a> {
     limiter: &'a ConcurrencyLimiter,
     sharer: Sharer,
     orders: usize,
-    /// If callers were contending for the capacity: this one's share, and when it was admitted.
+    /// The caller's share of orders and the time of admission. It is set only if callers were
+    /// competing for capacity at that time.
     contested: Option<(usize, Instant)>,
 }
 
@@ -238,7 +240,7 @@ impl Drop for OrdersPermit<'_> {
     fn drop(&mut self) {
         let rest = self
             .contested
-            .map_or(Duration::ZERO, |(share, came)| rest_after(self.orders, share, came.elapsed()));
+            .map_or(Duration::ZERO, |(share, admitted_at)| rest_after(self.orders, share, admitted_at.elapsed()));
         self.limiter.in_flight.lock().end_orders(self.sharer, self.orders, rest);
     }
 }

@@ -21,12 +21,12 @@ use crate::errors::{Failure, Reason};
 
 pub type Convert = dyn Fn(&[u8]) -> Result<Vec<u8>, Failure> + Send + Sync;
 
-/// The way from a unary call's body to its protobuf message.
+/// The conversion from a unary call's body to its protobuf message.
 #[derive(Clone)]
 pub enum Decoder {
     Gzip,
     Deflate,
-    /// Attached to a request by the layer that knows its format.
+    /// A custom conversion, such as from JSON. The REST layer attaches it to the request.
     Converted(Arc<Convert>),
 }
 
@@ -74,7 +74,8 @@ fn compressed_message(body: &[u8]) -> Option<Result<&[u8], Failure>> {
     (body.first() == Some(&1)).then(|| only_message(body))
 }
 
-/// Checks that no second message follows, which the service would decompress without our limit.
+/// Checks that the body has only one message. A second message could be compressed, and the service
+/// would decompress it without our size limit.
 fn uncompressed(body: Bytes) -> Result<Bytes, Failure> {
     only_message(&body)?;
     Ok(body)
@@ -94,7 +95,7 @@ fn only_message(body: &[u8]) -> Result<&[u8], Failure> {
     }
 }
 
-/// Reads at most one byte past the limit.
+/// Decompresses at most `bytes_max + 1` bytes, so that the caller can detect an oversized message.
 fn inflate(compressed: impl Read, bytes_max: usize) -> Result<Vec<u8>, Failure> {
     let mut message = Vec::new();
     let read = compressed.take(bytes_max as u64 + 1).read_to_end(&mut message);

@@ -1,12 +1,13 @@
 //! Accounting of what each caller has in flight on the client port, and of its room for more.
 //!
-//! Every limit that can shed an order is divided by `consensus::fair_share`. Payments are outside
-//! the shares: they have priority, so the callers divide what payments leave. A caller's new orders
-//! are shed whenever its own reads or batches are.
+//! `consensus::fair_share` divides among the callers every limit that can shed an order. Payments
+//! have priority and belong to no share, so the callers divide the capacity that payments leave.
+//! While a caller's reads or batches are shed, its new orders are shed too.
 //!
-//! Single orders and the commands of batches are counted together, so that the framing gains a
-//! caller nothing. Only single orders fill the adaptive limit, however: batches are far cheaper for
-//! each order, and while they delay nobody, only the proposal queue limits them.
+//! A caller's share counts both single orders and the commands in its batches, so batching does not
+//! get it a larger share. The adaptive limit, however, counts only single orders. An order in a
+//! batch is far cheaper, so as long as batches delay no other caller, only the proposal queue
+//! limits them.
 
 use std::time::{Duration, Instant};
 
@@ -31,13 +32,14 @@ pub(super) struct InFlight {
     bounds: [CallLimits; KINDS],
     by_kind: [usize; KINDS],
     all: usize,
-    /// Calls of the kinds that are shared.
+    /// Each caller's calls of the kinds for which `CallKind::is_shared` holds.
     calls: Shares<Sharer>,
     reads: Shares<Sharer>,
     streams: Shares<Sharer>,
     batch_bytes: Shares<Sharer>,
     orders: Shares<Sharer>,
-    /// Callers whose batch exceeded their share, and until when they make up for it.
+    /// Callers whose batch exceeded their share, each with the time until which its orders are shed
+    /// to compensate. See `rest_after`.
     resting: Vec<(Sharer, Instant)>,
 }
 
@@ -61,9 +63,9 @@ impl InFlight {
         self.bounds[kind as usize].own_max
     }
 
-    /// Returns the identity to count `sharer` under. Anyone can have many addresses, so only a
-    /// bounded number of them have a share of their own.
-    pub(super) fn place_of(&self, sharer: Sharer) -> Sharer {
+    /// Returns the identity under which `sharer` is counted. One client can use many addresses, so
+    /// only a bounded number of addresses get their own share.
+    pub(super) fn counted_as(&self, sharer: Sharer) -> Sharer {
         let addresses = || {
             self.calls.holders().filter(|(holder, _)| matches!(holder, Sharer::Address(_))).count()
         };
@@ -76,7 +78,8 @@ impl InFlight {
         }
     }
 
-    /// `order_limit` is the present value of the adaptive limit.
+    /// Whether a further call of this kind from `sharer` can be admitted. `order_limit` is the
+    /// current value of the adaptive limit.
     pub(super) fn has_room(&self, sharer: Sharer, kind: CallKind, order_limit: usize) -> bool {
         let CallLimits { all_max, own_max } = self.bounds[kind as usize];
         let own = self.by_kind[kind as usize];
@@ -105,8 +108,8 @@ impl InFlight {
             }
     }
 
-    /// Whether the capacity for orders is short, and other callers have orders in flight. It is
-    /// short while single orders fill their limit, or are so slow that the limit has fallen.
+    /// Whether capacity for orders is scarce while other callers have orders in flight. Capacity is
+    /// scarce if single orders fill their limit, or are so slow that the adaptive limit has fallen.
     pub(super) fn is_contested(&self, sharer: Sharer, order_limit: usize) -> bool {
         let is_slow = order_limit < limits::NEW_ORDER_CALLS_MAX
             && self.by_kind[CallKind::NewOrder as usize] > 0;
@@ -157,8 +160,9 @@ impl InFlight {
         kind.is_shared().then_some(&mut self.calls).into_iter().chain(own)
     }
 
-    /// Adds the bytes of an admitted batch that is still arriving, if they fit. Only a portal's
-    /// batch is known to have no payments, so only it is held to a share.
+    /// Adds the bytes of an admitted batch that is still arriving, and returns whether they fit.
+    /// Only portals are limited to a fair share, because any other caller's batch may contain
+    /// payments.
     pub(super) fn try_add_bytes(&mut self, sharer: Sharer, bytes: usize) -> bool {
         let fits = self.batch_bytes.total() + bytes <= limits::BATCHES_BYTES_MAX
             && (sharer.portal().is_none()
@@ -181,13 +185,15 @@ impl InFlight {
     }
 }
 
-/// Returns how long a caller rests after a batch of `orders` that `took` so long. A batch is
-/// admitted whole, even if it is larger than the caller's `share`. The rest is the further time
-/// that its orders would have taken one share at a time.
+/// Returns how long a caller's orders are shed after a batch that exceeded its `share`. A batch is
+/// admitted whole, so the caller afterwards waits for the extra time that its `orders` would have
+/// needed at one share at a time. For example, if the share is 100 and 300 orders `took` 10 ms, the
+/// caller waits 20 ms.
 pub(super) fn rest_after(orders: usize, share: usize, took: Duration) -> Duration {
     let count = |orders: usize| u32::try_from(orders).unwrap_or(u32::MAX);
-    (took.saturating_mul(count(orders.saturating_sub(share))) / count(share.max(1)))
-        .min(limits::BATCH_REST_MAX)
+    let excess_orders = count(orders.saturating_sub(share));
+    let extra_time = took.saturating_mul(excess_orders) / count(share.max(1));
+    extra_time.min(limits::BATCH_REST_MAX)
 }
 
 #[cfg(test)]
@@ -328,9 +334,9 @@ mod tests {
         let address =
             |host: usize| Sharer::Address([192, 0, 2, u8::try_from(host).unwrap()].into());
         for host in 0..2 * limits::SHARING_ADDRESSES_MAX {
-            node.start_call(node.place_of(address(host)), CallKind::Read);
+            node.start_call(node.counted_as(address(host)), CallKind::Read);
         }
         assert_eq!(node.calls.held_by(Sharer::Others), limits::SHARING_ADDRESSES_MAX);
-        assert_eq!([address(0), named].map(|sharer| node.place_of(sharer)), [address(0), named]);
+        assert_eq!([address(0), named].map(|sharer| node.counted_as(sharer)), [address(0), named]);
     }
 }

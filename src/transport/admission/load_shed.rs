@@ -7,11 +7,11 @@
 //! orders already placed. So a call is counted as soon as its headers arrive, and an excess call
 //! gets a precomputed response without its body being decoded.
 //!
-//! Priorities match those of the proposal queue. Each class has a limit on the total of calls in
-//! flight. The limits are nested, so payments are shed last, and no new order is admitted while a
-//! payment, or a read of the same caller, is shed. New orders, reads, batches and streams also have
-//! limits of their own. The contents of a batch are unknown until it is decoded, so a caller's new
-//! orders are shed whenever its batches are.
+//! The priorities are the same as in the proposal queue. Each class has a limit on the total of
+//! calls in flight. The limits are nested, so payments are shed last. No new order is admitted
+//! while payments are shed, or while the same caller's reads are shed. New orders, reads, batches
+//! and streams also have limits of their own. A batch that is not yet decoded may contain payments,
+//! so while a caller's batches are shed, its new orders are shed too.
 //!
 //! Shed orders get varying retry delays. With a single delay, portals that honour it would all
 //! retry at once and leave the node idle until then.
@@ -133,7 +133,8 @@ fn status_headers(status: &Status) -> HeaderMap {
 
 impl Shared {
     fn admit(&self, sharer: Sharer, kind: CallKind) -> Option<Permit> {
-        // A portal may record no payment, so its batch can be shed without being decoded.
+        // A portal may not record payments, so its batch can be shed without decoding it to look
+        // for them.
         let is_excess = kind == CallKind::Batch
             && sharer.portal().is_some()
             && self.limiter.is_above_share(sharer);
@@ -192,7 +193,7 @@ where
         if kind == CallKind::NewOrder && (self.shared.callbacks.refuses_new_orders)() {
             return self.reject(self.shared.reject_disk_low(path), request.into_body());
         }
-        let sharer = Sharer::of(request.extensions());
+        let sharer = Sharer::from_extensions(request.extensions());
         let Some(permit) = self.shared.admit(sharer, kind) else {
             let headers = self.shared.shed(sharer, kind, path);
             // A stream's body does not end before the response, so do not wait for it.
@@ -259,7 +260,7 @@ where
     ) -> Result<Response<Body>, Infallible> {
         let decoder = Decoder::take_from(&mut request);
         let (head, body) = request.into_parts();
-        let sharer = Sharer::of(&head.extensions);
+        let sharer = Sharer::from_extensions(&head.extensions);
         let mut body = LimitedBody::unary(
             body,
             limits::CLIENT_MESSAGE_BYTES_MAX,
@@ -276,7 +277,7 @@ where
                 let refusal =
                     self.reject(self.shared.shed(sharer, CallKind::Batch, head.uri.path()), body);
                 return match refusal {
-                    Ok(behind_the_rest) => behind_the_rest.await,
+                    Ok(after_draining) => after_draining.await,
                     Err(headers) => Ok(headers_only_response(headers)),
                 };
             }

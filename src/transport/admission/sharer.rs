@@ -7,9 +7,11 @@ use stampede_domain::{Caller, Role};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Sharer {
-    /// All keys and certificates of one role and name, from whichever address.
+    /// An authenticated caller. All keys and certificates with the same role and name use one
+    /// share.
     Named(Role, PortalName),
-    /// A caller without credentials. An IPv6 address stands for its /64, which one host may own.
+    /// A caller without credentials. IPv6 addresses are grouped by /64, because one host may own a
+    /// whole /64.
     Address(IpAddr),
     /// Callers without an address, and those beyond `limits::SHARING_ADDRESSES_MAX`.
     #[default]
@@ -21,7 +23,8 @@ tokio::task_local! {
 }
 
 impl Sharer {
-    /// Runs a call, so that what it waits for deep in its service can tell [`Self::current`].
+    /// Runs `call` with this sharer in a task-local, so that code deep in the service, such as the
+    /// read pool, can get it from [`Self::current`].
     pub(crate) fn scope<F: Future>(self, call: F) -> impl Future<Output = F::Output> {
         CURRENT.scope(self, call)
     }
@@ -44,7 +47,7 @@ impl Sharer {
     }
 
     /// Returns the sharer that the client port attached to a request.
-    pub(crate) fn of(extensions: &tonic::Extensions) -> Self {
+    pub(crate) fn from_extensions(extensions: &tonic::Extensions) -> Self {
         extensions.get().copied().unwrap_or_default()
     }
 

@@ -37,8 +37,8 @@ use crate::security::Remote;
 #[derive(Debug, Clone, Copy)]
 pub struct ConnectionLimits {
     pub connections_max: usize,
-    /// Time that a new connection has to send its request even while others are waiting. It is also
-    /// the interval of later checks.
+    /// Time that a new connection has to send its request, even while other connections are
+    /// waiting. After that, it checks at this interval whether it must close to make room.
     pub grace_period: Duration,
     /// Timeout from opening a connection, or from its last response, to the end of a request head.
     pub head_timeout: Duration,
@@ -53,7 +53,8 @@ pub struct Server {
     permits: Arc<Semaphore>,
     on_evicted: Arc<dyn Fn() + Send + Sync>,
     stop: watch::Receiver<bool>,
-    /// Each open connection holds a receiver.
+    /// Each open connection holds a receiver of this channel, so the channel closes when the last
+    /// connection ends.
     open: watch::Sender<()>,
 }
 

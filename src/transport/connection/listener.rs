@@ -75,9 +75,9 @@ pub struct Connection {
     pub(super) remote: Remote,
     /// `None` once the whole preface has arrived.
     preface: Option<Preface>,
-    /// Bytes that were read to tell the protocol, and are still to be passed on.
+    /// Bytes that were read to detect the HTTP version. The next read returns them first.
     peeked: Bytes,
-    /// `None` once the first request's outcome is known.
+    /// Detects whether the first request is reset as malformed. It is `None` once that is known.
     reset_watch: Option<ResetWatch>,
     permits: Vec<Box<dyn Send + Sync>>,
 }
@@ -104,15 +104,17 @@ impl Connection {
         }
     }
 
-    /// Adds the permit of a further limit.
+    /// Makes the connection hold another permit until it is closed.
     pub(super) fn holding(mut self, permit: impl Send + Sync + 'static) -> Self {
         self.permits.push(Box::new(permit));
         self
     }
 
-    /// Tells HTTP/2 from HTTP/1.1, by the TLS handshake or else by the first bytes.
+    /// Whether the client speaks HTTP/2 rather than HTTP/1.1, going by the TLS handshake or else by
+    /// the first bytes.
     pub(super) async fn speaks_http2(&mut self) -> io::Result<bool> {
-        // After a handshake, a client may wait for the server's first frame.
+        // If TLS has negotiated HTTP/2, do not wait for bytes: the client may be waiting for the
+        // server's first frame.
         if self.stream.has_negotiated_http2().await? {
             return Ok(true);
         }

@@ -1,7 +1,8 @@
 //! Separation of HTTP/1.1 from HTTP/2 on one port.
 //!
-//! An HTTP/1.1 client needs a connection for each request in flight, and a gRPC client needs one in
-//! all. So each version has its own connection limit, and neither can crowd out the other.
+//! An HTTP/1.1 client needs a connection for each request in flight, whereas a gRPC client sends
+//! all its calls over one connection. Each HTTP version therefore has its own connection limit, so
+//! that neither can crowd out the other.
 
 use std::sync::Arc;
 
@@ -59,8 +60,8 @@ where
     })
 }
 
-/// Yields each connection once it is known whether it speaks HTTP/2. Each waits in a task of its
-/// own, which also runs its TLS handshake.
+/// Yields each connection with a flag that says whether it speaks HTTP/2. The TLS handshake and the
+/// detection run in a separate task for each connection, so a slow client delays no other.
 fn identified(
     incoming: impl Stream<Item = Connection> + Send + 'static,
 ) -> impl Stream<Item = (Connection, bool)> + Send {

@@ -1,9 +1,10 @@
 //! Request ids, and the log lines by which an operator finds them.
 //!
-//! A line for each request would flood the log in a surge. So the id is chosen when the response is
-//! ready. The first requests of a minute with one method and outcome get a line each. The rest
-//! share one line, and their ids are that line's id and a number. Such a request costs one look-up
-//! in a small table, and the part of every id before its dash is in the log.
+//! A log line for each request would flood the log in a surge. So in each minute, only the first
+//! requests with a given method and outcome get their own line. Later requests share one line, and
+//! get ids of the form `LINE_ID-NUMBER`. An operator can therefore always find the part of an id
+//! before the dash in the log. Because the id depends on the outcome, it is chosen when the
+//! response is ready.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -21,13 +22,14 @@ use crate::security::Remote;
 use crate::{limits, methods};
 
 pub(crate) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
-/// The target of these lines, which a debug bundle leaves out so that they evict no rarer ones.
+/// The log target of the request lines. A debug bundle leaves them out, so that they do not crowd
+/// out rarer lines.
 pub const LOG_TARGET: &str = module_path!();
 /// The outcome of a request that succeeded.
 pub(crate) const OK: &str = "OK";
-/// The method of a request that names none.
+/// The method that is logged for a request whose path names no known method.
 pub(crate) const UNKNOWN_METHOD: &str = "Unknown";
-/// The first words of the methods that change nothing. Their successes always share a line.
+/// The name prefixes of read-only methods. Successful reads never get their own log line.
 const READS: [&str; 6] = ["Get", "List", "Search", "Check", "Verify", "ServerReflection"];
 
 /// A process has one log, so it has one budget of lines.
@@ -116,7 +118,8 @@ impl Trace {
             }
         };
         let mut value = HeaderValue::try_from(id).expect("an id is ASCII");
-        // HPACK then keeps it out of its table, where it would evict the headers of a shed call.
+        // HPACK keeps sensitive values out of its table. Unique ids would otherwise evict the
+        // headers that all shed calls repeat.
         value.set_sensitive(true);
         value
     }
@@ -143,7 +146,8 @@ fn text_of(id: u64) -> String {
     format!("req_{id:016x}")
 }
 
-/// Returns a caller's id if it may be logged. An API key in the wrong header may not.
+/// Returns the caller's own request id if it is safe to log. Text that looks like an API key is
+/// never logged, in case the caller put its key into the wrong header.
 fn well_formed(id: &HeaderValue) -> Option<&str> {
     let is_plain = |text: &&str| {
         text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._:/=+-".contains(&byte))
@@ -156,7 +160,7 @@ fn well_formed(id: &HeaderValue) -> Option<&str> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Turn {
     OwnLine,
-    /// The request is the `number`th under the line `id`, from 1.
+    /// The request shares the log line `id`. `number` counts that line's requests, starting at 1.
     Shared {
         id: u64,
         number: u64,
@@ -167,14 +171,15 @@ enum Turn {
 struct Window {
     began: Option<Instant>,
     own_lines: u32,
-    /// By method and outcome. Both are from our own tables, which bounds the size.
+    /// The counts by method and outcome. Clients cannot invent values for either, so the map stays
+    /// small.
     kinds: BTreeMap<(&'static str, &'static str), Kind>,
 }
 
 #[derive(Default)]
 struct Kind {
     own_lines: u32,
-    /// The shared line's id, and its requests so far.
+    /// The shared line's id, and the number of requests that have shared it so far.
     shared: Option<(u64, u64)>,
 }
 

@@ -27,8 +27,8 @@ static LOGGED: LazyLock<Mutex<Repeats>> = LazyLock::new(Mutex::default);
 pub(super) struct ResetWatch(Vec<u8>);
 
 impl ResetWatch {
-    /// Takes bytes that were sent. Once the outcome is known, returns whether the first request
-    /// was reset as malformed. Any other protocol than HTTP/2 has the outcome false.
+    /// Examines bytes that the server has sent. Returns whether the first request was reset as
+    /// malformed, or `None` while that is not yet known. For HTTP/1.1 the result is `Some(false)`.
     pub(super) fn sent(&mut self, bytes: impl Iterator<Item = u8>) -> Option<bool> {
         for byte in bytes {
             self.0.push(byte);

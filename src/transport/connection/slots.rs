@@ -1,7 +1,7 @@
 //! Limit on a port's HTTP/2 connections, shared fairly by source address.
 //!
-//! Credentials come with the first call, so a new connection is known only by its address. A client
-//! that has opened every connection does not lock out those at other addresses.
+//! Credentials arrive only with the first call, so a new connection is identified by its address.
+//! Even if one client uses up the whole limit, clients at other addresses can still connect.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -31,9 +31,9 @@ impl Slots {
 
     pub(super) fn try_acquire(&self, address: Option<IpAddr>) -> Option<Slot> {
         let mut open = self.open.lock();
-        let is_below_ceiling =
+        let is_below_hard_limit =
             open.total() < self.connections_max.saturating_add(limits::CONNECTIONS_OVERDRAFT_MAX);
-        (is_below_ceiling && open.has_room(address, self.connections_max)).then(|| {
+        (is_below_hard_limit && open.has_room(address, self.connections_max)).then(|| {
             open.add(address, 1);
             Slot { open: self.open.clone(), address }
         })

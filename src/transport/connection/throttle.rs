@@ -15,7 +15,8 @@ impl Throttle {
         Self { bytes_per_second, next: Instant::now() }
     }
 
-    /// The size of each of `per_second` transfers that use up the rate, at most `bytes_max`.
+    /// Returns the transfer size at which `per_second` transfers a second use the full rate, but at
+    /// most `bytes_max`.
     pub fn step_bytes(&self, per_second: u64, bytes_max: u64) -> u64 {
         match self.bytes_per_second {
             0 => bytes_max,
@@ -34,10 +35,8 @@ impl Throttle {
 
     fn reserve(&mut self, bytes: u64, now: Instant) -> Instant {
         let start = self.next.max(now);
-        self.next = start
-            + Duration::from_micros(
-                bytes.saturating_mul(1_000_000).checked_div(self.bytes_per_second).unwrap_or(0),
-            );
+        let transfer_us = bytes.saturating_mul(1_000_000).checked_div(self.bytes_per_second);
+        self.next = start + Duration::from_micros(transfer_us.unwrap_or(0));
         start
     }
 }

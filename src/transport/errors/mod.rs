@@ -24,7 +24,8 @@ use crate::limits;
 
 /// The `domain` of `google.rpc.ErrorInfo`.
 pub const ERROR_DOMAIN: &str = "stampede";
-/// Metadata that repeats the reason, for a reader that cannot afford to decode the details.
+/// The metadata key that repeats the reason, so that the request log can read it without decoding
+/// the error details.
 pub(crate) const REASON_KEY: &str = "stampede-reason";
 
 /// Effect that a failed call may have had.
@@ -149,7 +150,7 @@ reasons! {
     CallerUnknown "CALLER_UNKNOWN" FailedPrecondition None;
     ReceiptConflict "RECEIPT_CONFLICT" FailedPrecondition None;
     ApprovalRequired "APPROVAL_REQUIRED" FailedPrecondition None;
-    /// A code is not that of an issued stamp.
+    /// The code does not belong to an issued stamp.
     StampUnknown "STAMP_UNKNOWN" NotFound None;
     /// Xendit will not make a payout link.
     GatewayRejected "GATEWAY_REJECTED" FailedPrecondition None;
@@ -194,7 +195,7 @@ reasons! {
     LedgerDiffers "LEDGER_DIFFERS" Unavailable Retry;
     CatchingUp "CATCHING_UP" Unavailable Retry;
     NotLeader "NOT_LEADER" FailedPrecondition Retry;
-    // Refusals by the ledger that end without the caller's help: retry.
+    // Temporary refusals by the ledger. The caller only needs to retry.
     TrafficHeld "TRAFFIC_HELD" Unavailable Retry;
     LeaseExhausted "LEASE_EXHAUSTED" Unavailable Retry;
     // May have taken effect.
@@ -317,22 +318,22 @@ impl Failure {
     fn metadata(&self) -> HashMap<String, String> {
         let mut metadata =
             HashMap::from([("effect".to_owned(), self.reason.effect().name().to_owned())]);
-        let mut tell = |key: &str, value: String| drop(metadata.insert(key.to_owned(), value));
+        let mut insert = |key: &str, value: String| drop(metadata.insert(key.to_owned(), value));
         if let Some(field) = &self.field {
-            tell("field", field.clone());
+            insert("field", field.clone());
         }
         if let Some(receipt) = self.receipt {
             let position = receipt.position.unwrap_or_default();
-            tell("log_index", position.log_index.to_string());
-            tell("offset", position.offset.to_string());
-            tell("replayed", receipt.replayed.to_string());
-            tell("term", receipt.term.to_string());
+            insert("log_index", position.log_index.to_string());
+            insert("offset", position.offset.to_string());
+            insert("replayed", receipt.replayed.to_string());
+            insert("term", receipt.term.to_string());
         }
         if let Some((id, address)) = self.leader.as_deref() {
-            tell("leader_id", id.to_string());
-            address.iter().for_each(|address| tell("leader_address", address.clone()));
+            insert("leader_id", id.to_string());
+            address.iter().for_each(|address| insert("leader_address", address.clone()));
         }
-        self.extra_metadata.iter().for_each(|(key, value)| tell(key, value.clone()));
+        self.extra_metadata.iter().for_each(|(key, value)| insert(key, value.clone()));
         metadata
     }
 
@@ -350,7 +351,8 @@ impl Failure {
         if let Some(field) = &self.field
             && self.reason == Reason::InvalidField
         {
-            // The violation names the field itself, and clients print the two together.
+            // Strip the field's name from the message. The violation has the name separately, and
+            // clients would print it twice.
             let limit = self
                 .message
                 .strip_prefix(field.as_str())
@@ -482,7 +484,7 @@ mod tests {
     fn refusal_keeps_its_name_and_has_no_effect() {
         for refusal in Refusal::all("quantity") {
             let failure = Failure::refused(refusal, None);
-            // These two end without the caller's help.
+            // These two refusals are temporary, so the caller should retry.
             let is_retried = matches!(refusal, Refusal::TrafficHeld | Refusal::LeaseExhausted);
             let effect = if is_retried { Effect::Retry } else { Effect::None };
             assert_eq!(

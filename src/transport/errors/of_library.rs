@@ -9,27 +9,28 @@ use tonic::{Code, Status};
 
 use super::{Failure, Reason};
 
-/// Adds a reason to a response that consists of the library's rejection. Every error of a service
-/// has one already, and a response that cannot be encoded fails later, in the trailers.
+/// Adds a reason to a response if it is the gRPC library's rejection of the request. Other errors
+/// are not affected: a service's errors already have a reason, and a failure to encode a response
+/// arrives later, in the trailers.
 pub(crate) fn explain(mut response: Response<Body>) -> Response<Body> {
     let headers = response.headers_mut();
     if headers.contains_key(Status::GRPC_STATUS)
         && !headers.contains_key(Status::GRPC_STATUS_DETAILS)
         && let Some(status) = Status::from_header_map(headers)
     {
-        // It fails only for invalid metadata, and the original status then stays.
-        let _ = of_unread_request(status).add_header(headers);
+        // `add_header` fails only for invalid metadata. The original status then stays.
+        let _ = with_reason(status).add_header(headers);
     }
     response
 }
 
 /// Adds a reason to the library's error from reading a request.
-pub(crate) fn of_unread_request(status: Status) -> Status {
+pub(crate) fn with_reason(status: Status) -> Status {
     let reason = match status.code() {
         _ if !status.details().is_empty() => return status,
         Code::Unimplemented => Reason::Unsupported,
         Code::Internal => Reason::MalformedRequest,
-        // The second is for a message that is too large once decompressed.
+        // The library uses `ResourceExhausted` for a message that is too large once decompressed.
         Code::OutOfRange | Code::ResourceExhausted => Reason::MessageTooLarge,
         _ => return status,
     };

@@ -5,12 +5,13 @@ use std::time::Instant;
 
 use crate::limits::{LOG_REPEAT_INTERVAL, LOG_REPEATS_REMEMBERED_MAX};
 
-/// Remembers several messages, because those of different peers alternate.
+/// The recently logged messages. Remembering only the last message would not do, because messages
+/// about different peers alternate.
 #[derive(Debug, Default)]
 pub(crate) struct Repeats(HashMap<String, Instant>);
 
 impl Repeats {
-    /// Whether `message` was new within the interval.
+    /// Whether `message` was logged within the last `LOG_REPEAT_INTERVAL`.
     pub(crate) fn has(&self, message: &str) -> bool {
         self.0.get(message).is_some_and(|logged| logged.elapsed() < LOG_REPEAT_INTERVAL)
     }

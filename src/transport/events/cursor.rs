@@ -14,13 +14,14 @@ use crate::errors::{Failure, Reason};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Cursor {
     pub(super) position: FeedPosition,
-    /// The time, and the start of the hash, of the last audit record that was read.
+    /// The time of the last audit record that was read. `record` is the start of that record's
+    /// hash.
     time: LedgerTime,
     record: [u8; 8],
 }
 
-/// 64 hexadecimal digits. The last 8 are a checksum, so that a damaged cursor is not taken for one
-/// of another history.
+/// A cursor is written as 64 hexadecimal digits. The last 8 are a checksum, so that a damaged
+/// cursor is not mistaken for a cursor from another history.
 impl fmt::Display for Cursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let FeedPosition { log_index, event } = self.position;
@@ -62,7 +63,7 @@ impl FromStr for Cursor {
 }
 
 impl Reader {
-    /// Returns `None` if the position is beyond this state.
+    /// Returns the cursor for `position`, or `None` if this view of the ledger has not reached it.
     pub(super) fn cursor(&self, position: FeedPosition) -> Result<Option<Cursor>, StorageError> {
         let last_read = if position.event == 0 {
             position.log_index.saturating_sub(1)
@@ -75,7 +76,8 @@ impl Reader {
         }))
     }
 
-    /// Returns the error for a cursor that is not of this history. The state must be current.
+    /// Checks that the cursor belongs to this ledger's history. The view must be up to date, or a
+    /// valid cursor could be rejected.
     pub(super) fn check(&self, cursor: Cursor) -> Result<Result<(), Failure>, StorageError> {
         if self.cursor(cursor.position)? == Some(cursor) {
             return Ok(Ok(()));
@@ -86,10 +88,12 @@ impl Reader {
                            without a cursor";
             return Ok(Err(Failure::new(Reason::PositionGone, message)));
         }
-        // The ledger names only its latest restore. An earlier one came after the cursor's time.
+        // The ledger records only its latest restore, but an earlier restore may be the one that
+        // lost the cursor's history. That restore happened after the cursor's time, so resume at
+        // the latest restore or at the cursor's time, whichever comes first.
         let restored = FeedPosition::start_of(totals.restored_at_index.max(FIRST_INDEX));
-        let resume = self
-            .cursor(restored.min(self.position_at(cursor.time)?))?
+        let resume_at = restored.min(self.position_at(cursor.time)?);
+        let resume = self.cursor(resume_at)?
             .map(|it| it.to_string())
             .unwrap_or_default();
         let message = format!(

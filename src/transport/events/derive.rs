@@ -1,10 +1,12 @@
 //! Derivation of the portals' events from an audit record.
 //!
-//! The record says what happened, and the ledger whose order it was. Every look-up asks for a fact
-//! that held at the event's position, so later commands change no event.
+//! The audit record says what happened, and a look-up in the ledger says whose order it was. The
+//! look-ups use only facts that already held at the event's position, so an event comes out the
+//! same whenever it is derived.
 //!
-//! A refund's state at that position is not such a fact. So every command that can leave a refund
-//! in need of a destination has an event, and the portal reads the state.
+//! The state that a refund had at that position cannot be looked up later, so events do not include
+//! it. Instead, every command that can leave a refund in need of a destination produces an event,
+//! and the portal then reads the refund's current state.
 
 use std::iter::once;
 
@@ -37,7 +39,8 @@ pub struct Event {
 }
 
 impl Event {
-    /// Whether every portal gets it, although it has no account.
+    /// Whether this event concerns the whole ledger. Such an event has no account, and goes to
+    /// every portal.
     pub fn is_for_all(&self) -> bool {
         [LEDGER_RESTORED, REFUNDS_RELEASED].contains(&self.message.r#type.as_str())
     }
@@ -47,7 +50,8 @@ impl Event {
 struct Fact {
     kind: &'static str,
     order: Option<OrderId>,
-    /// `None` for an event of a void, whose payment is the one that issued the order.
+    /// `None` if the command names no payment, as for a void. If the event needs a payment, it then
+    /// gets the one that paid for the order.
     payment: Option<PaymentName>,
     amount: Rupiah,
     stamping: Option<LostStamping>,
@@ -88,12 +92,9 @@ impl Fact {
         amount: Rupiah,
         outcome: &PaymentOutcome,
     ) -> Self {
-        Self::money(
-            if matches!(outcome, PaymentOutcome::Applied(_)) { ORDER_PAID } else { REFUND_DUE },
-            order,
-            payment,
-            amount,
-        )
+        let is_applied = matches!(outcome, PaymentOutcome::Applied(_));
+        let kind = if is_applied { ORDER_PAID } else { REFUND_DUE };
+        Self::money(kind, order, payment, amount)
     }
 
     fn stamped(stamping: LostStamping) -> Self {
@@ -109,7 +110,7 @@ impl Fact {
 
 /// Returns the events of one record in a drill's ledger or the real one. `view` shows that ledger,
 /// at the record's index or any later one.
-pub(super) fn of_record(
+pub(super) fn events_in_record(
     view: &RocksView,
     drill: Option<DrillId>,
     record: &AuditRecord,
@@ -118,13 +119,15 @@ pub(super) fn of_record(
     let mut events = Vec::new();
     for (offset, audited) in (0..).zip(record.body.commands()) {
         let place = Place { log_index: record.position.index, offset };
-        if audited.command.in_ledger().0 == drill && !audited.reply.replayed {
+        let (ledger, _) = audited.command.in_ledger();
+        if ledger == drill && !audited.reply.replayed {
             for (sequence, fact) in (1..).zip(facts(view, audited, place, record.ledger_time)?) {
                 events.push(event(view, fact, hash, place, sequence, record.ledger_time)?);
             }
         }
     }
-    // Stored cursors count the events of an entry, so a newer type must not move an older one.
+    // A stored cursor identifies an event by its number within the entry. Types that a later
+    // release added go last, so that the older events keep their numbers.
     events.sort_by_key(|event| generation(&event.message.r#type));
     Ok(events)
 }
@@ -135,7 +138,7 @@ fn facts(
     place: Place,
     now: LedgerTime,
 ) -> Result<Vec<Fact>, StorageError> {
-    let command = audited.command.in_ledger().1;
+    let (_, command) = audited.command.in_ledger();
     Ok(match &audited.reply.outcome {
         Outcome::PaymentRecorded(outcome) => {
             let Some((payment, order, amount, _)) = command.as_payment() else {
@@ -168,7 +171,8 @@ fn facts(
                     failed.failure.made_due,
                 )]
             }
-            // It may have ended a dispute, which held the refund.
+            // No money fell due, but the command may have ended a dispute that was blocking the
+            // refund.
             RefundOutcome::TransferFailed(failed) => {
                 vec![Fact::refund_updated(failed.order, &failed.payment)]
             }
@@ -218,7 +222,8 @@ fn corrected(correction: &Correction) -> Option<Fact> {
     if correction.stamps_voided > 0 {
         return Some(Fact::partly_voided(*order, correction.stamps_voided));
     }
-    // With a loss, every stamp is used and stays valid. Otherwise the payment's refund is removed.
+    // No stamp was voided. If there is a loss, all stamps were already used and stay valid, so
+    // nothing changes for the portal. Otherwise the correction removed the payment's refund.
     (correction.loss == Rupiah::ZERO).then(|| Fact::refund_updated(*order, payment))
 }
 
@@ -244,7 +249,7 @@ fn refund_step(
     }
 }
 
-/// Whether this step can hand a refund to its portal.
+/// Whether this step can leave a refund waiting for its portal to supply a destination.
 fn may_need_destination(step: &RefundStep) -> bool {
     match step {
         RefundStep::Defer { obstacle, .. } => obstacle.remedy() == Remedy::Destination,
@@ -264,7 +269,8 @@ fn may_need_destination(step: &RefundStep) -> bool {
     }
 }
 
-/// A recovery's events are those of the ordinary commands that it stands for.
+/// Returns the events of a recovery command, which are the same as for the ordinary commands that
+/// it replaces.
 fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Fact> {
     match command {
         RecoveryCommand::RestoreSale(_) | RecoveryCommand::ReapplyPayment { .. } => {
@@ -305,8 +311,8 @@ fn settled(
     Ok(Some(Fact { amount, ..paid }))
 }
 
-/// Looks up the order and the payment's recorded name, for an outcome that has neither. `present`
-/// is the payment that has `name` in `view`.
+/// Builds the event for an outcome that names neither the order nor the payment's recorded name, by
+/// looking both up. `present` is the payment that `name` refers to in `view`.
 fn about_payment(
     view: &RocksView,
     kind: &'static str,
@@ -324,7 +330,8 @@ fn about_payment(
     Ok(Fact { order, payment: Some(name), ..Fact::new(kind) })
 }
 
-/// Returns the correction that has since removed the payment which had `name` at `place`.
+/// Finds the payment that had `name` at `place` but has been removed since, and returns the
+/// correction that removed it.
 fn removed_payment(
     view: &RocksView,
     name: &PaymentName,
@@ -335,7 +342,8 @@ fn removed_payment(
     if let Some(own) = removed.iter().find(|correction| correction.payment == *name) {
         return Ok(Some(own.clone()));
     }
-    // An alias belongs to the first payment that reported it.
+    // `name` may be an alternative id. Such an id belongs to the first payment that was reported
+    // with it.
     for correction in removed {
         let mut ids =
             once(correction.payment.payment_id.clone()).chain(further_ids(view, correction.entry)?);
@@ -361,7 +369,8 @@ fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, Storage
     {
         return further_ids(view, first.entry);
     }
-    let details = match audited.command.in_ledger().1 {
+    let (_, command) = audited.command.in_ledger();
+    let details = match command {
         Command::RecordDetailedPayment { details, .. } => Some(&**details),
         Command::Recovery(command) => match &**command {
             RecoveryCommand::RestoreSale(sale) => Some(&sale.details),
@@ -411,7 +420,8 @@ fn event(
     sequence: u32,
     now: LedgerTime,
 ) -> Result<Event, StorageError> {
-    // An order may be placed after its payment, or in the same step by a recovery.
+    // Ignore an order that was placed after this event, as happens when its payment came first. The
+    // positions may be equal, because a recovery places and pays an order in one command.
     let order = fact
         .order
         .map(|id| view.order(id))
@@ -424,7 +434,8 @@ fn event(
     let payment = fact.payment.or_else(paid_by);
     let account = order.map(|order| order.account);
     let order_id = fact.order.map(|id| id.to_string()).unwrap_or_default();
-    // The record's hash commits to the whole history. A command has one event of a type per order.
+    // The id is unique: the record's hash covers the whole history, and a command has at most one
+    // event of each type for each order.
     let mut id = blake3::Hasher::new_keyed(record.as_bytes());
     id.update(&place.offset.to_be_bytes()).update(fact.kind.as_bytes()).update(order_id.as_bytes());
     let message = v1::Event {

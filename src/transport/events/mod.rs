@@ -1,8 +1,8 @@
 //! Event feed: the events of portals, derived from the audit trail as they are read.
 //!
-//! Nothing is stored for the feed, so it costs a write nothing and covers the whole history. The
-//! readers that follow the end of the log share one cache, so each entry is derived once per node.
-//! All reads here block, and belong on the handler's history thread.
+//! Nothing is stored for the feed, so it adds no cost to writes and covers the whole history.
+//! Readers near the end of the log share one cache, so a node derives each new entry only once. All
+//! reads here block, so they must run on the handler's read pool.
 
 mod cursor;
 mod derive;
@@ -57,7 +57,7 @@ impl Entry {
     }
 }
 
-/// One ledger in one state, with the cache of its node.
+/// A reader of the feed: a view of one ledger, and the node's cache of derived events.
 pub struct Reader {
     pub feed: Arc<Feed>,
     /// Shows the ledger of `drill`.
@@ -132,7 +132,7 @@ impl Reader {
         let Some(stored) = self.view.audit_record(index)? else { return Ok(None) };
         let record = decode_audit_record(&stored)?;
         let hash = AuditHash::of(&stored);
-        let events = derive::of_record(&self.view, self.drill, &record, hash)?
+        let events = derive::events_in_record(&self.view, self.drill, &record, hash)?
             .into_iter()
             .map(Arc::new)
             .collect();
@@ -148,7 +148,8 @@ impl Reader {
 }
 
 impl Cache {
-    /// Evicts the oldest entries of the log, so that a reader of old history displaces nothing.
+    /// Inserts an entry. A full cache evicts the lowest log indexes first, so a reader of old
+    /// history does not displace the recent entries that other readers need.
     fn insert(&mut self, key: (u64, Option<DrillId>), entry: Arc<Entry>) {
         self.weight += entry.weight();
         self.weight -= self.entries.insert(key, entry).map_or(0, |replaced| replaced.weight());

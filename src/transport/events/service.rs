@@ -1,7 +1,7 @@
 //! `stampede.v1.EventService`: pages of the event feed, with long polling.
 //!
-//! A call holds a permit of the limiter that orders use while it reads, but not while it waits.
-//! Each caller has a limit of its own on the calls in flight.
+//! While a call reads the ledger, it holds a permit of the client port's concurrency limiter. It
+//! holds none while it waits for events. A separate limit bounds each caller's calls in flight.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,11 +40,14 @@ pub struct Events<N> {
     pub stop: watch::Receiver<bool>,
 }
 
-/// The calls in flight, by caller. Without roles, all are under `None`.
+/// The number of calls in flight for each caller. Callers without credentials share the key `None`.
 #[derive(Default)]
 pub struct InFlight(Mutex<BTreeMap<Option<String>, usize>>);
 
-struct Slot<'a>(&'a InFlight, Option<String>);
+struct Slot<'a> {
+    in_flight: &'a InFlight,
+    caller: Option<String>,
+}
 
 impl InFlight {
     fn enter(&self, caller: Option<String>) -> Result<Slot<'_>, Failure> {
@@ -59,7 +62,7 @@ impl InFlight {
             format!("{all} calls for events are in flight")
         } else {
             calls.insert(caller.clone(), own + 1);
-            return Ok(Slot(self, caller));
+            return Ok(Slot { in_flight: self, caller });
         };
         Err(overloaded(message))
     }
@@ -67,9 +70,9 @@ impl InFlight {
 
 impl Drop for Slot<'_> {
     fn drop(&mut self) {
-        let mut calls = self.0.0.lock();
-        if let Some(own) = calls.remove(&self.1).filter(|own| *own > 1) {
-            calls.insert(self.1.take(), own - 1);
+        let mut calls = self.in_flight.0.lock();
+        if let Some(own) = calls.remove(&self.caller).filter(|own| *own > 1) {
+            calls.insert(self.caller.take(), own - 1);
         }
     }
 }
@@ -86,7 +89,8 @@ enum Start {
     UnixMs(i64),
 }
 
-/// Returns where the events since a caller's time start. A future time could not be honoured.
+/// Returns the feed position at which the events since `unix_ms` start. A time in the future is
+/// rejected, because its position is not known yet.
 pub fn position_since(
     reader: &Reader,
     field: &str,
@@ -96,7 +100,8 @@ pub fn position_since(
         Some(applied) => reader.view.ledger_time_at(applied)?.0,
         None => 0,
     };
-    // The node's clock may be slow, and the time of an idle ledger stays at its last write.
+    // Take the later of the two times, because either may lag: the node's clock may be slow, and
+    // ledger time does not advance without writes.
     let now_ms = clock::unix_ms().max(ledger_ms);
     let latest_ms = now_ms.saturating_add(limits::EVENT_START_AHEAD_MS_MAX);
     let Some(time_ms) = u64::try_from(unix_ms).ok().filter(|ms| *ms <= latest_ms) else {
@@ -121,7 +126,7 @@ fn start(request: &v1::ListEventsRequest) -> Result<Start, Failure> {
     }
 }
 
-/// Returns the time for one read, and how long the call may wait.
+/// Returns the time limit of one read, and how long the call may wait for events.
 fn timing(request: &Request<v1::ListEventsRequest>) -> Result<(Duration, Duration), Failure> {
     let wait = Duration::from_millis(request.get_ref().wait_ms.into());
     let max = limits::EVENT_WAIT_MAX;
@@ -132,15 +137,10 @@ fn timing(request: &Request<v1::ListEventsRequest>) -> Result<(Duration, Duratio
         ));
     }
     let within = deadline::budget(request.metadata());
-    // An eighth of a deadline is left for the last read and the response.
-    Ok((
-        within,
-        if deadline::requested(request.metadata()).is_some() {
-            wait.min(within - within / 8)
-        } else {
-            wait
-        },
-    ))
+    // If the caller set a deadline, keep an eighth of it for the last read and the response.
+    let has_deadline = deadline::requested(request.metadata()).is_some();
+    let wait = if has_deadline { wait.min(within - within / 8) } else { wait };
+    Ok((within, wait))
 }
 
 type Listed = (v1::ListEventsResponse, Cursor);
@@ -195,7 +195,7 @@ impl<N: LedgerNode> Events<N> {
         deadline: Instant,
     ) -> Result<Listed, Failure> {
         let rights = Rights::from_request(request);
-        let sharer = Sharer::of(request.extensions());
+        let sharer = Sharer::from_extensions(request.extensions());
         let permit = self.handler.limiter().try_acquire_for(sharer, CallKind::Read);
         let _permit = permit.ok_or_else(|| overloaded("too many reads are in flight"))?;
         let within = deadline.saturating_duration_since(Instant::now());
@@ -227,10 +227,12 @@ impl<N: LedgerNode> Events<N> {
             && Instant::now() < until
             && !*self.stop.borrow()
         {
-            // A pause, and not a wake-up for each entry, of which a surge has thousands a second.
+            // Poll at intervals instead of waking up for each entry, because a surge has thousands
+            // of entries a second.
             sleep_until(until.min(Instant::now() + limits::EVENT_POLL_INTERVAL)).await;
             if self.handler.node().applied_index() >= Some(next.position.log_index) {
-                // The page so far is a valid response, and the next call reports a lasting error.
+                // If this read fails, return the empty page from before, which is still valid. If
+                // the error persists, the next call reports it.
                 let Ok(later) = self
                     .read(Consistency::Stale, (Start::Cursor(next), size), request, until)
                     .await

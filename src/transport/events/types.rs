@@ -29,10 +29,10 @@ pub const TYPES: [&str; 11] = [
     REFUNDS_RELEASED,
 ];
 
-/// The number of [`TYPES`] in each release that added some, starting with 0.3.0.
+/// The length of [`TYPES`] in each release that added event types, starting with 0.3.0.
 const TYPES_BY_RELEASE: [usize; 2] = [7, 11];
 
-/// Returns how many releases of the feed lack this type.
+/// Returns the index in `TYPES_BY_RELEASE` of the release that introduced this type.
 pub(super) fn generation(kind: &str) -> usize {
     TYPES_BY_RELEASE.iter().take_while(|count| !TYPES[..**count].contains(&kind)).count()
 }

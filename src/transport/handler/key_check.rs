@@ -1,8 +1,8 @@
 //! Choice of the serial key for each use, by the key checks in the ledger.
 //!
-//! A node that lacks the key fails with `SERIAL_KEY_MISMATCH`, because a wrong code, verdict or id
-//! is worse than none. Key checks are cached: that of a series never changes, and the ledger's list
-//! only grows.
+//! A node that lacks the key fails with `SERIAL_KEY_MISMATCH`, because a wrong code, verification
+//! result or id is worse than an error. Key checks are safe to cache: a series' key never changes,
+//! and the ledger's list of keys only grows.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -30,7 +30,7 @@ impl Keys {
     }
 
     /// Every series of every drill has the same key, so one cache serves them all.
-    pub(super) fn of_drills() -> Self {
+    pub(super) fn for_drills() -> Self {
         let known = KnownKeys {
             series: BTreeMap::new(),
             ledger: vec![drill::SERIAL_KEY.key_check()],
@@ -45,10 +45,10 @@ impl Keys {
 struct KnownKeys {
     /// Holds only opened series, so its size is bounded by what operators open.
     series: BTreeMap<SeriesCode, KeyCheck>,
-    /// The original key first.
+    /// The ledger's keys, starting with the original key.
     ledger: Vec<KeyCheck>,
-    /// A linearizable read has returned `ledger`. A rotation needs every member to hold its key, so
-    /// this process holds every key that is added later.
+    /// Whether `ledger` was confirmed by a linearizable read. One such read is enough: a rotation
+    /// requires every member to hold the new key, so this process holds every key added later.
     is_confirmed: bool,
 }
 
@@ -115,8 +115,8 @@ impl<N: LedgerNode> Handler<N> {
         if let Some(check) = self.cached_key_check(series) {
             return self.held_key(series, check);
         }
-        // A forwarded command is answered before this node has applied it, and the series may be
-        // just as recent. Only then is a quorum needed.
+        // Try the local state first. It may lack a very recent series, because a forwarded command
+        // is answered before this node has applied it. Only that case needs a linearizable read.
         for consistency in [Consistency::Stale, Consistency::Linearizable] {
             let within = deadline.saturating_duration_since(Instant::now());
             let looked_up = self.read(consistency, within, move |view| view.series(series)).await;
@@ -158,11 +158,11 @@ impl<N: LedgerNode> Handler<N> {
         Ok(())
     }
 
-    /// Checks that this node holds every key of the ledger, before it calls a code of `series`
-    /// forged.
+    /// Checks that this node holds every key of the ledger. Without that, it must not report a code
+    /// of `series` as forged.
     ///
-    /// A series that is not cached may have a key that this replica has not heard of, so the first
-    /// such code needs a quorum. After that, made-up codes cause no read.
+    /// A series that is not cached may use a key that this replica does not know of yet. So the
+    /// first code of such a series causes a linearizable read, and later codes cause no read.
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`, or the error of the read.
@@ -180,8 +180,9 @@ impl<N: LedgerNode> Handler<N> {
         self.missing_keys().first().map_or(Ok(()), |missing| Err(lacks(*missing)))
     }
 
-    /// Returns the ledger's original key if it is cached and held, and otherwise a guess.
-    /// [`Self::check_original_key`] must pass before anything that derives from it is used.
+    /// Returns the ledger's original key if this node knows and holds it, and otherwise the node's
+    /// first key as a guess. Call [`Self::check_original_key`] before using anything derived from
+    /// the result.
     pub fn presumed_original_key(&self) -> &SerialKey {
         let original = self.key_state().known.read().ledger.first().copied();
         original.and_then(|check| self.keys().get(check)).unwrap_or(self.keys().first())
@@ -202,7 +203,8 @@ impl<N: LedgerNode> Handler<N> {
             Some(original) if original == key.key_check() => return Ok(()),
             Some(original) if !self.keys().holds(original) => return Err(lacks(original)),
             Some(_) => "this node has only now learnt the ledger's original serial key",
-            // The first series will be opened with the only key.
+            // The ledger has no series yet. This node has only one key, so that key will become the
+            // original.
             None if self.keys().keys().count() == 1 => return Ok(()),
             None => {
                 "this node holds several serial keys, and no series shows yet which is the \

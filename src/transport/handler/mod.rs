@@ -33,8 +33,8 @@ use crate::{limits, wire};
 /// error concerns only derived data, which it rebuilds.
 pub type OnStorageError = Arc<dyn Fn(&StorageError) + Send + Sync>;
 
-/// Reports a storage error to the node. This is the only way to a `STORAGE_FAILED`, so
-/// what that error tells a client is true.
+/// Reports a storage error to the node, and returns `STORAGE_FAILED` for the client. Doing both
+/// here ensures that the node reacts to the error that the client is told about.
 pub fn stop_for(on_storage_error: &OnStorageError, error: &StorageError) -> Failure {
     on_storage_error(error);
     Failure::new(Reason::StorageFailed, error.to_string())
@@ -54,7 +54,8 @@ pub struct Handler<N> {
     inner: Arc<Inner<N>>,
     /// The drill whose ledger every write and read uses in place of the real one.
     drill: Option<DrillId>,
-    /// The caller on the client port whose share the writes use, and where its orders are counted.
+    /// For a call on the client port: the caller whose fair share the writes use, and the metrics
+    /// that count its orders.
     caller: Option<(Sharer, Arc<CallMetrics>)>,
 }
 
@@ -83,7 +84,7 @@ impl<N: LedgerNode> Handler<N> {
     ) -> std::io::Result<Self> {
         let reads = ReadPool::start()?;
         let real_keys = Keys::new(keys);
-        let drill_keys = Keys::of_drills();
+        let drill_keys = Keys::for_drills();
         let inner =
             Inner { node, real_keys, drill_keys, reads, limiter: Arc::default(), on_storage_error };
         Ok(Self { inner: Arc::new(inner), drill: None, caller: None })
@@ -97,12 +98,12 @@ impl<N: LedgerNode> Handler<N> {
 
     /// Returns the handler for the writes of one call to the client port.
     #[must_use]
-    pub(super) fn of_caller<T>(
+    pub(super) fn for_caller<T>(
         &self,
         request: &tonic::Request<T>,
         calls: &Arc<CallMetrics>,
     ) -> Self {
-        Self { caller: Some((Sharer::of(request.extensions()), calls.clone())), ..self.clone() }
+        Self { caller: Some((Sharer::from_extensions(request.extensions()), calls.clone())), ..self.clone() }
     }
 
     pub const fn drill(&self) -> Option<DrillId> {
@@ -182,13 +183,14 @@ impl<N: LedgerNode> Handler<N> {
         look_up: impl FnOnce(&N::View) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<(v1::ReadMark, T), Failure> {
         let deadline = tokio::time::Instant::now() + within;
-        let (mark, view) = self.state(consistency, within).await?;
+        let (read_position, view) = self.state(consistency, within).await?;
         // The view holds a store snapshot, so it is dropped on the read thread too.
         let found = self.look_up(deadline, move || look_up(&view)).await?;
-        Ok((mark, found))
+        Ok((read_position, found))
     }
 
-    /// Like [`Self::read`], for a few look-ups. They run on this thread unless one needs the disk.
+    /// Like [`Self::read`], for a read of only a few records. It runs on the current thread if the
+    /// records are in memory, and on the read pool otherwise.
     pub(super) async fn short_read<T: Send + 'static>(
         &self,
         consistency: Consistency,
@@ -196,16 +198,16 @@ impl<N: LedgerNode> Handler<N> {
         look_up: impl Fn(&N::View) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<(v1::ReadMark, T), Failure> {
         let deadline = tokio::time::Instant::now() + within;
-        let (mark, view) = self.state(consistency, within).await?;
+        let (read_position, view) = self.state(consistency, within).await?;
         if let Some(found) = Self::find_in_memory(&view, &look_up) {
-            return Ok((mark, found));
+            return Ok((read_position, found));
         }
         let found = self.look_up(deadline, move || look_up(&view)).await?;
-        Ok((mark, found))
+        Ok((read_position, found))
     }
 
-    /// Returns `None` after any failure. The read pool then repeats the look-up, and reports a
-    /// failure that was not a cache miss.
+    /// Runs `look_up` without touching the disk, and returns `None` on any failure. The caller then
+    /// repeats it on the read pool, which reports the failure unless it was only a cache miss.
     fn find_in_memory<T>(
         view: &N::View,
         look_up: &impl Fn(&N::View) -> Result<T, StorageError>,
@@ -214,7 +216,7 @@ impl<N: LedgerNode> Handler<N> {
         catch_unwind(AssertUnwindSafe(|| look_up(&view))).ok()?.ok()
     }
 
-    /// Returns a state of this handler's ledger, with its mark.
+    /// Returns a view of this handler's ledger, with its read position.
     async fn state(
         &self,
         consistency: Consistency,
@@ -227,10 +229,10 @@ impl<N: LedgerNode> Handler<N> {
             };
             self.with_leader(Failure::from(&error), leader)
         })?;
-        // A view keeps the real ledger's totals in memory.
+        // This does not block, because a view keeps the real ledger's totals in memory.
         let ledger_time = read.view.totals().map_err(|error| self.stop_for(error))?.ledger_time;
-        let mark = v1::ReadMark { read_index: read.index, ledger_time_ms: wire::ms(ledger_time.0) };
-        Ok((mark, self.own_ledger(read.view)?))
+        let read_position = v1::ReadMark { read_index: read.index, ledger_time_ms: wire::ms(ledger_time.0) };
+        Ok((read_position, self.own_ledger(read.view)?))
     }
 
     /// Reads the ledger for the response to a write at `log_index`. The write was executed, so
@@ -241,10 +243,12 @@ impl<N: LedgerNode> Handler<N> {
         deadline: Instant,
         look_up: impl FnOnce(&N::View) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        Ok(self.read_from(log_index, deadline, look_up).await?.1)
+        let (_, found) = self.read_from(log_index, deadline, look_up).await?;
+        Ok(found)
     }
 
-    /// Like [`Self::read_after_write`], for look-ups as in [`Self::short_read`].
+    /// Like [`Self::read_after_write`], but tries the current thread first, as [`Self::short_read`]
+    /// does.
     pub(super) async fn short_read_after_write<T: Send + 'static>(
         &self,
         log_index: u64,
@@ -271,7 +275,7 @@ impl<N: LedgerNode> Handler<N> {
         Ok((index, found))
     }
 
-    /// Returns a state that includes the write at `log_index`, with its own index.
+    /// Returns a view that includes the write at `log_index`, and the view's last applied index.
     async fn state_from(
         &self,
         log_index: u64,
@@ -326,7 +330,7 @@ impl<N: LedgerNode> Handler<N> {
         self.await_read(deadline, self.inner.reads.run_page(look_up)).await
     }
 
-    /// Like [`Self::look_up_page`], in a lane of its own.
+    /// Like [`Self::look_up_page`], but queues in `lane` instead of the lane for lists.
     pub async fn look_up_in<T: Send + 'static>(
         &self,
         lane: read_pool::Lane,

@@ -17,7 +17,7 @@ use crate::admission::sharer::Sharer;
 use crate::limits;
 
 type Job = Box<dyn FnOnce() + Send>;
-/// A lane and a caller, and the semaphore for which that caller's pages wait.
+/// The semaphore at which one caller's page reads wait in one lane, keyed by lane and caller.
 type Gate = ((usize, Sharer), Weak<Semaphore>);
 
 /// Reason why a read produced no result.
@@ -30,7 +30,8 @@ pub enum ReadPoolError {
     Panicked,
 }
 
-/// Kinds of page, which take turns, so that a flood of one kind does not starve the others.
+/// A queue for one kind of page read. The lanes take turns, so that a flood of one kind does not
+/// starve the others.
 #[derive(Debug, Clone, Copy)]
 pub enum Lane {
     Lists,
@@ -43,11 +44,12 @@ pub enum Lane {
 pub struct ReadPool {
     jobs: Arc<Sender>,
     history: Arc<Semaphore>,
-    /// By [`Lane`]. Only the holder of a lane's permit queues for `history`.
+    /// One semaphore for each [`Lane`]. A read needs its lane's only permit to queue for `history`,
+    /// so the lanes take turns.
     lanes: Arc<[Semaphore; 3]>,
     /// Only the holder of a gate's permit queues for its lane, so callers take turns within a lane.
     gates: Arc<Mutex<Vec<Gate>>>,
-    /// Each waiting job holds one, which bounds the queue.
+    /// Each waiting job holds a permit, which bounds the queue.
     queue_slots: Arc<Semaphore>,
 }
 
@@ -90,8 +92,9 @@ impl ReadPool {
         self.run_in(slot, read).await
     }
 
-    /// Like [`Self::run`], but waits for room in the queue. It is for a write that has taken
-    /// effect, and whose admission bounds the waiting.
+    /// Like [`Self::run`], but waits for room in the queue instead of failing. It serves the
+    /// response to a write that has already taken effect. Admission control on writes limits how
+    /// many such reads can wait.
     pub(super) async fn run_unshed<T: Send + 'static>(
         &self,
         read: impl FnOnce() -> T + Send + 'static,
@@ -111,7 +114,8 @@ impl ReadPool {
         let (done, result) = oneshot::channel();
         let job: Job = Box::new(move || {
             drop(slot);
-            // An abandoned read is in no caller's share, so it must not keep the queue full.
+            // Skip a read whose caller has gone away. It no longer counts towards any caller's
+            // share, so such reads could otherwise keep the queue full.
             if !done.is_closed() {
                 drop(done.send(read()));
             }
@@ -120,8 +124,8 @@ impl ReadPool {
         result.await.map_err(|_| ReadPoolError::Panicked)
     }
 
-    /// Runs the read of a history page. These queue for at most [`limits::HISTORY_READ_THREADS`] of
-    /// the threads.
+    /// Runs the read of a page of history or of a list. Page reads use at most
+    /// [`limits::HISTORY_READ_THREADS`] threads at a time.
     ///
     /// # Errors
     /// See [`ReadPoolError`].
@@ -132,7 +136,8 @@ impl ReadPool {
         self.run_page_in(Lane::Lists, read).await
     }
 
-    /// Like [`Self::run_page`]. The first page of a lane waits for at most one of each other lane.
+    /// Like [`Self::run_page`], in the given lane. The read at the front of a lane waits for at
+    /// most one read from each other lane.
     pub(super) async fn run_page_in<T: Send + 'static>(
         &self,
         lane: Lane,
@@ -152,11 +157,12 @@ impl ReadPool {
         self.run(move || (read(), turn).0).await
     }
 
-    /// A gate exists only while a page waits at it or holds it.
+    /// Returns the gate of a lane and a caller, creating it if needed. A gate is freed once no read
+    /// waits for it or holds it.
     fn gate(&self, key: (usize, Sharer)) -> Arc<Semaphore> {
         let mut gates = self.gates.lock();
         gates.retain(|(_, gate)| gate.strong_count() > 0);
-        let open = gates.iter().filter(|(of, _)| *of == key).find_map(|(_, gate)| gate.upgrade());
+        let open = gates.iter().filter(|(owner, _)| *owner == key).find_map(|(_, gate)| gate.upgrade());
         open.unwrap_or_else(|| {
             let gate = Arc::new(Semaphore::new(1));
             gates.push((key, Arc::downgrade(&gate)));

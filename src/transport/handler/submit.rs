@@ -1,5 +1,5 @@
-//! The handler's write path: sheds what only the decoded commands reveal, submits the rest to the
-//! node, and counts each portal's orders.
+//! The handler's write path: applies the load shedding that needs decoded commands, submits the
+//! commands to the node, and counts each portal's orders.
 
 use std::time::Duration;
 
@@ -37,10 +37,11 @@ impl<N: LedgerNode> Handler<N> {
         let class = PriorityClass::for_commands(&commands);
         let orders = orders_in(&commands);
         let sharer = self.caller.as_ref().map_or(Sharer::Others, |(sharer, _)| *sharer);
-        // Cancelling or stamping in a batch costs the log as much as ordering does.
+        // Every command except a confirmation counts towards the caller's share, because a
+        // cancellation or a stamping costs the log as much as an order.
         let charged = commands.iter().filter(|command| !command.is_confirmation()).count();
-        let acquire =
-            || self.inner.limiter.try_acquire_orders(sharer, charged, charged < commands.len());
+        let has_payments = charged < commands.len();
+        let acquire = || self.inner.limiter.try_acquire_orders(sharer, charged, has_payments);
         let permit = class.is_shed_with_reads().then(acquire);
         let submitted = match &permit {
             Some(None) => Err(self.shed(
@@ -86,7 +87,7 @@ impl<N: LedgerNode> Handler<N> {
         Failure::new(Reason::Overloaded, message)
     }
 
-    /// Counts the fate of a request's `orders` for its caller.
+    /// Adds a request's `orders` to its caller's metrics, as admitted, shed or refused by a quota.
     fn counted(
         &self,
         orders: u64,

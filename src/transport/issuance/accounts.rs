@@ -1,7 +1,7 @@
 //! A portal's reads: the orders and the balance of one account, and the stock.
 //!
-//! The size of an account has no bound, so its indexes are read a page at a time, and never on all
-//! of the read threads.
+//! An account can have any number of orders. So its indexes are read one page at a time, which
+//! always leaves a read thread free for other calls.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,8 +19,9 @@ use crate::wire::filters::matches_any;
 use crate::wire::{self, validate};
 
 impl<N: LedgerNode> Issuance<N> {
-    /// A page token is the position at which an order was placed. That is the same on every node
-    /// and never changes, so a node keeps nothing between pages.
+    /// Lists an account's orders. The page token is the position at which an order was placed.
+    /// Positions never change and are the same on every node, so a node keeps no state between
+    /// pages.
     pub(super) async fn account_orders(
         &self,
         request: &v1::ListAccountOrdersRequest,
@@ -73,14 +74,14 @@ impl<N: LedgerNode> Issuance<N> {
                 break;
             }
         }
-        let of_series = |(series, unused): (&SeriesCode, &u64)| v1::SeriesBalance {
+        let series_balance = |(series, unused): (&SeriesCode, &u64)| v1::SeriesBalance {
             series_code: series.to_string(),
             unused: *unused,
         };
         Ok(v1::GetBalanceResponse {
             mark: Some(mark),
             unused: unused.values().sum(),
-            series: unused.iter().map(of_series).collect(),
+            series: unused.iter().map(series_balance).collect(),
         })
     }
 

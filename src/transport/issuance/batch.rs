@@ -7,14 +7,14 @@ use stampede_domain::Command;
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 
-use super::new_ids::Doubt;
+use super::new_ids::BrokenRule;
 use crate::errors::Failure;
 use crate::handler::{CodeBudget, Handler, unexpected_reply};
 use crate::ledger_node::LedgerNode;
 use crate::security::Rights;
 use crate::wire::{self, validate};
 
-/// A batch with the error of each command that is not to be proposed.
+/// A validated batch. Each item is either a command to propose or the error that rejects it.
 pub(super) struct CheckedBatch {
     batch_id: u64,
     commands: Vec<Result<Command, Failure>>,
@@ -22,7 +22,8 @@ pub(super) struct CheckedBatch {
 }
 
 impl<N: LedgerNode> Handler<N> {
-    /// This may wait for a read, so a stream must finish it before it takes the next batch.
+    /// Validates a batch, which may need a read of the ledger. To keep its batches in order, a
+    /// stream must await this before it takes the next batch.
     pub(super) async fn check_batch(
         &self,
         batch: v1::SubmitBatchRequest,
@@ -32,19 +33,20 @@ impl<N: LedgerNode> Handler<N> {
         let deadline = Instant::now() + within;
         let check = |(index, command)| rights.attribute(validate::batch_command(index, command)?);
         let mut commands: Vec<_> = batch.commands.iter().enumerate().map(check).collect();
-        let doubt = |(index, command): (usize, &Result<Command, _>)| {
-            Some((index, Doubt::of(command.as_ref().ok()?, rights)?))
+        let broken_rule = |(index, command): (usize, &Result<Command, _>)| {
+            Some((index, BrokenRule::find(command.as_ref().ok()?, rights)?))
         };
-        let (doubted, doubts): (Vec<_>, Vec<_>) =
-            commands.iter().enumerate().filter_map(doubt).unzip();
-        match self.resolve(doubts, deadline).await {
-            Ok(resolved) => (doubted.into_iter().zip(resolved))
-                .filter_map(|(index, bad)| Some((index, bad?)))
-                .for_each(|(index, bad)| {
-                    commands[index] = Err(bad.in_batch(index, &batch.commands[index]))
-                }),
+        let (indexes, broken_rules): (Vec<_>, Vec<_>) =
+            commands.iter().enumerate().filter_map(broken_rule).unzip();
+        match self.excuse_known_ids(broken_rules, deadline).await {
+            Ok(resolved) => {
+                for (index, bad) in indexes.into_iter().zip(resolved) {
+                    let Some(bad) = bad else { continue };
+                    commands[index] = Err(bad.in_batch(index, &batch.commands[index]));
+                }
+            }
             Err(failure) => {
-                doubted.into_iter().for_each(|index| commands[index] = Err(failure.clone()))
+                indexes.into_iter().for_each(|index| commands[index] = Err(failure.clone()))
             }
         }
         CheckedBatch { batch_id: batch.batch_id, commands, deadline }

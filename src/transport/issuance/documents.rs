@@ -37,7 +37,7 @@ impl<N: LedgerNode> Issuance<N> {
         let asked = query.clone();
         let page =
             self.handler.look_up_page(deadline.into(), move || view.stamps_page(&asked)).await?;
-        // The console does not show a clerk digests or references either.
+        // A clerk sees no digests or references, here as in the console.
         let shows_documents = rights.caller().is_none_or(|caller| caller.role != Role::Clerk);
         let mut stamps = Vec::with_capacity(page.stamps.len());
         for stamp in &page.stamps {
@@ -60,7 +60,8 @@ impl<N: LedgerNode> Issuance<N> {
     ) -> Result<v1::CheckSealingResponse, Failure> {
         let node = self.handler.node();
         if node.level() < FeatureLevel::TWO {
-            // This node may not have applied a rise that was already acknowledged.
+            // The cluster may have raised its level without this node having applied that yet, so
+            // catch up before refusing.
             self.handler.read(Consistency::Linearizable, within, |_| Ok(())).await?;
             node.level()
                 .require(FeatureLevel::TWO)
@@ -100,7 +101,8 @@ impl<N: LedgerNode> Issuance<N> {
         Ok(v1::RecordSealResponse {
             receipt: Some(receipt),
             present,
-            // Receipts can put back more seals than a sealer may record.
+            // `count` can exceed the maximum, because recovery receipts may put back more seals
+            // than a sealer may record.
             seals_left: stampede_domain::limits::SEALS_MAX.saturating_sub(count),
             recovery_receipt: recovery_receipt.map_err(|failure| failure.of_executed(receipt))?,
         })

@@ -1,8 +1,9 @@
 //! The header `Idempotency-Key` on a stamping without a reference.
 //!
-//! A node cannot refuse the header, as a sealer does: released clients may send it with every
-//! request, and are correct if they repeat the same digest. So the key becomes a reference with
-//! which the ledger refuses another digest, and still replays a known one.
+//! A sealer rejects this header, but a node cannot: released clients may send it with every
+//! request, and they work correctly as long as a retry has the same digest. So the node turns the
+//! key into the stamping's reference. The ledger then refuses the same key with another digest, and
+//! still replays the result for a digest that it knows.
 
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ use crate::errors::Failure;
 use crate::handler::Handler;
 use crate::ledger_node::LedgerNode;
 
-/// Returns the command with the request's key as its reference, if it can take one.
+/// Sets the request's idempotency key as the reference of a stamping that has none. Other commands
+/// are returned unchanged.
 pub(super) async fn attach<N: LedgerNode>(
     command: Command,
     metadata: &MetadataMap,
@@ -27,7 +29,8 @@ pub(super) async fn attach<N: LedgerNode>(
     if handler.node().may_have_missed(FeatureLevel::THREE) {
         handler.read(Consistency::Linearizable, within, |_| Ok(())).await?;
     }
-    // Below level 3, each new key would use a stamp.
+    // Ignore the key below feature level 3. There, a retry of the same document with a new key
+    // would use up another stamp.
     if key.is_empty() || handler.node().level() < FeatureLevel::THREE {
         return Ok(command);
     }

@@ -45,7 +45,8 @@ impl<N: LedgerNode> Issuance<N> {
                 Some((payment, _)) => LostSale::from_order(&order, Some(payment)),
                 None => receipts::sale_of(view, &order)?,
             };
-            // A receipt would bring back stamps that are void.
+            // Give no recovery receipt if any stamp is void, because redeeming it after a restore
+            // would make that stamp valid again.
             let sale = sale.filter(|_| order.valid_stamps() == order.quantity.get());
             let totals = view.totals()?;
             let recovery = &totals.recovery;
@@ -111,7 +112,8 @@ impl<N: LedgerNode> Issuance<N> {
     }
 }
 
-/// A claim names one of the seller's staff, so callers from outside do not get it.
+/// Converts a payment and its refund. Portals and gateways do not see the refund's claim, because
+/// it names one of the seller's staff.
 fn with_refund(
     found: &(Payment, Option<Refund>),
     context: &RefundContext,
@@ -126,8 +128,8 @@ fn with_refund(
     payment
 }
 
-/// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its
-/// orders.
+/// Reads a payment if the caller may see it. A gateway sees only its own payments, and a portal
+/// sees only the payments for its orders.
 fn visible_payment<V: LedgerView>(
     view: &V,
     name: &PaymentName,

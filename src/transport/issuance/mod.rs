@@ -66,7 +66,7 @@ impl<N: LedgerNode> Issuance<N> {
         let within = deadline::budget(request.metadata());
         let command = validate(request.get_ref()).map_err(Failure::from)?;
         let deadline = Instant::now() + within;
-        let handler = self.handler.of_caller(&request, &self.calls);
+        let handler = self.handler.for_caller(&request, &self.calls);
         let metadata = request.metadata();
         let responded = async {
             let command = idempotency_key::attach(command, metadata, &self.handler, within).await?;
@@ -202,8 +202,8 @@ impl<N: LedgerNode> Handler<N> {
         }
     }
 
-    /// Builds the response to a stamping from its records, so that a repeat gets the same one. The
-    /// request may lack the reference of the stamping that it repeats.
+    /// Builds the response to a stamping from the ledger's records, so that a retry gets the same
+    /// response. The request is not enough, because a retry may omit the original reference.
     async fn stamped(
         &self,
         (series, number): (SeriesCode, StampNumber),
@@ -413,7 +413,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .submit_batch
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let handler = self.handler.of_caller(&request, &self.calls);
+                let handler = self.handler.for_caller(&request, &self.calls);
                 let rights = Rights::from_request(&request);
                 let batch = request.into_inner();
                 validate::batch_size(batch.commands.len()).map_err(Failure::from)?;

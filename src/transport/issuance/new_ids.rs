@@ -1,8 +1,9 @@
 //! Check of the ids that a command would add to the permanent ledger.
 //!
-//! [`validate`](crate::wire::validate) sees only the request. The rules here also need
-//! the caller, whose prefix may hide a personal number, and the ledger: an account or an order that
-//! it already has stays usable. Only an id that breaks a rule costs a read.
+//! [`validate`](crate::wire::validate) sees only the request, but these rules need more. They need
+//! the caller's account prefix, to find a personal number that follows it. They also need the
+//! ledger, because an existing account or order stays usable even if its id breaks a rule. The
+//! ledger is read only for an id that breaks a rule.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -33,23 +34,24 @@ enum Id {
     Order(OrderId),
 }
 
-/// A broken rule. If it has an id, it applies only while the ledger lacks that id.
-pub(super) struct Doubt {
+/// A rule that a command breaks. If `id` is set and the ledger already has that id, the command is
+/// accepted anyway.
+pub(super) struct BrokenRule {
     id: Option<Id>,
     bad: BadField,
 }
 
-impl Doubt {
-    pub(super) fn of(command: &Command, rights: &Rights) -> Option<Self> {
+impl BrokenRule {
+    pub(super) fn find(command: &Command, rights: &Rights) -> Option<Self> {
         let caller = rights.caller();
         let prefix = caller.as_ref().and_then(|caller| caller.accounts());
         match command.action() {
             Command::PlaceOrder { order, account, .. } => {
-                Self::of_account(account, prefix).or_else(|| Self::about_order(*order))
+                Self::about_account(account, prefix).or_else(|| Self::about_order(*order))
             }
             Command::Recovery(command) => match &**command {
                 RecoveryCommand::RestoreSale(sale) => {
-                    Self::of_account(sale.account.as_ref()?, prefix)
+                    Self::about_account(sale.account.as_ref()?, prefix)
                 }
                 RecoveryCommand::Begin(_)
                 | RecoveryCommand::Resume
@@ -66,7 +68,7 @@ impl Doubt {
                 (_, _, Some(reference)) if personal::follows_prefix(reference.as_str(), prefix) => {
                     Some(Self { id: None, bad: BadField::new("document_ref", PERSONAL) })
                 }
-                (StampSource::Account(account), ..) => Self::of_account(&account, prefix),
+                (StampSource::Account(account), ..) => Self::about_account(&account, prefix),
                 (StampSource::Order(_), ..) => None,
             },
             Command::OpenSeries(_)
@@ -97,7 +99,7 @@ impl Doubt {
         Some(Self { id: Some(Id::Order(order)), bad: BadField::new("order_id", BLANK) })
     }
 
-    fn of_account(account: &AccountId, prefix: Option<&str>) -> Option<Self> {
+    fn about_account(account: &AccountId, prefix: Option<&str>) -> Option<Self> {
         let limit = match account.as_str() {
             "." | ".." => DOTS,
             id if personal::has_personal_length(id) || personal::follows_prefix(id, prefix) => {
@@ -113,25 +115,26 @@ impl Doubt {
 }
 
 impl<N: LedgerNode> Handler<N> {
-    /// Checks the ids of a command that its caller may give.
+    /// Checks the new ids of a command. The caller's right to give the command was checked before.
     pub(super) async fn check_new_ids(
         &self,
         command: &Command,
         rights: &Rights,
         deadline: Instant,
     ) -> Result<(), Failure> {
-        let Some(doubt) = Doubt::of(command, rights) else { return Ok(()) };
-        self.resolve(vec![doubt], deadline).await?.remove(0).map_or(Ok(()), |bad| Err(bad.into()))
+        let Some(rule) = BrokenRule::find(command, rights) else { return Ok(()) };
+        self.excuse_known_ids(vec![rule], deadline).await?.remove(0).map_or(Ok(()), |bad| Err(bad.into()))
     }
 
-    /// Returns the error of each doubt that the ledger does not dispel.
-    pub(super) async fn resolve(
+    /// Returns the error for each broken rule, or `None` where the ledger already has the id.
+    pub(super) async fn excuse_known_ids(
         &self,
-        doubts: Vec<Doubt>,
+        broken_rules: Vec<BrokenRule>,
         deadline: Instant,
     ) -> Result<Vec<Option<BadField>>, Failure> {
-        let mut unknown: BTreeSet<_> = doubts.iter().filter_map(|doubt| doubt.id.clone()).collect();
-        // An id never goes away, so only a refusal needs a quorum.
+        let mut unknown: BTreeSet<_> = broken_rules.iter().filter_map(|rule| rule.id.clone()).collect();
+        // Ids are never removed, so a stale read can prove that an id exists. Only ids that seem to
+        // be missing need a linearizable read.
         for consistency in [Consistency::Stale, Consistency::Linearizable] {
             if unknown.is_empty() {
                 break;
@@ -152,12 +155,11 @@ impl<N: LedgerNode> Handler<N> {
                 }
                 Ok(rest)
             };
-            unknown = self
-                .read(consistency, deadline.saturating_duration_since(Instant::now()), look_up)
-                .await?
-                .1;
+            let within = deadline.saturating_duration_since(Instant::now());
+            let (_, still_unknown) = self.read(consistency, within, look_up).await?;
+            unknown = still_unknown;
         }
-        Ok(doubts
+        Ok(broken_rules
             .into_iter()
             .map(|it| it.id.is_none_or(|id| unknown.contains(&id)).then_some(it.bad))
             .collect())

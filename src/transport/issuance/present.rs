@@ -1,8 +1,8 @@
 //! The present state of what a write is about: its order, its payment and refund, and its stamp.
 //!
-//! A repeat returns the first result, which says nothing of what has happened since. So it also
-//! gets the state from a linearizable read, which includes the repeat's own log entry. A first
-//! execution gets only what its outcome shows, so that it costs no read.
+//! A repeated command returns its original result, which does not show what has happened since. So
+//! the response also gets the present state from a linearizable read. For a first execution, the
+//! state is derived from the outcome alone, which needs no read.
 
 use std::time::{Duration, Instant};
 
@@ -29,20 +29,21 @@ pub(crate) type Executed<'a> = (&'a Command, v1::Receipt, &'a Outcome);
 #[derive(Default)]
 struct Subject {
     order: Option<OrderId>,
-    /// A payment may be recorded under any of these.
+    /// The names under which the payment may be recorded.
     payment: Vec<PaymentName>,
-    /// Tells the payment from another that has one of those names.
+    /// The position at which the payment was recorded. It rules out another payment that has one of
+    /// the same names.
     recorded: Option<v1::Position>,
     stamp: Option<(SeriesCode, StampNumber)>,
 }
 
 impl Subject {
-    fn of((command, receipt, outcome): Executed<'_>) -> Self {
-        let of_order = |order: OrderId| Self { order: Some(order), ..Self::default() };
-        let of_payment =
+    fn from_executed((command, receipt, outcome): Executed<'_>) -> Self {
+        let with_order = |order: OrderId| Self { order: Some(order), ..Self::default() };
+        let with_payment =
             |payment: &PaymentName| Self { payment: vec![payment.clone()], ..Self::default() };
         if let Outcome::StampedFromAccount { order, series, number } = outcome {
-            return Self { stamp: Some((*series, *number)), ..of_order(*order) };
+            return Self { stamp: Some((*series, *number)), ..with_order(*order) };
         }
         if let Outcome::DocumentStamped { series, number } = outcome
             && let Some((source, ..)) = command.action().as_stamp()
@@ -54,7 +55,7 @@ impl Subject {
             return Self { order, stamp: Some((*series, *number)), ..Self::default() };
         }
         match command.action() {
-            Command::RecordPayment { payment, .. } => of_payment(payment),
+            Command::RecordPayment { payment, .. } => with_payment(payment),
             Command::RecordDetailedPayment { payment, details, .. } => {
                 let others = details
                     .other_ids
@@ -67,12 +68,12 @@ impl Subject {
             Command::PlaceOrder { order, .. }
             | Command::CancelOrder { order }
             | Command::VoidOrder { order }
-            | Command::VoidForSellerFault { order } => of_order(*order),
+            | Command::VoidForSellerFault { order } => with_order(*order),
             Command::SettleRefund { payment, .. }
             | Command::ReversePayment { payment, .. }
-            | Command::CorrectEntry { payment, .. } => of_payment(payment),
+            | Command::CorrectEntry { payment, .. } => with_payment(payment),
             Command::Refund(command) => match &**command {
-                RefundCommand::Of(payment, _) => of_payment(payment),
+                RefundCommand::Of(payment, _) => with_payment(payment),
                 RefundCommand::SetPolicy(_) => Self::default(),
             },
             Command::Document(command) => match &**command {
@@ -82,14 +83,14 @@ impl Subject {
                 DocumentCommand::Stamp { .. } => Self::default(),
             },
             Command::Recovery(command) => match &**command {
-                RecoveryCommand::RestoreSale(sale) => of_order(sale.order),
+                RecoveryCommand::RestoreSale(sale) => with_order(sale.order),
                 RecoveryCommand::RestoreStamping(it) => {
-                    Self { stamp: Some((it.series, it.number)), ..of_order(it.order) }
+                    Self { stamp: Some((it.series, it.number)), ..with_order(it.order) }
                 }
                 RecoveryCommand::RestoreSeal(seal) => {
                     Self { stamp: Some((seal.series, seal.number)), ..Self::default() }
                 }
-                RecoveryCommand::RecordLostPayout { payment, .. } => of_payment(payment),
+                RecoveryCommand::RecordLostPayout { payment, .. } => with_payment(payment),
                 RecoveryCommand::Begin(_)
                 | RecoveryCommand::Resume
                 | RecoveryCommand::Finish
@@ -111,16 +112,17 @@ impl Subject {
     }
 
     fn named_payment<V: LedgerView>(&self, view: &V) -> Result<Option<Payment>, V::Error> {
-        let is_it = |payment: &Payment| {
+        let is_same_payment = |payment: &Payment| {
             self.recorded.is_none_or(|position| position == wire::position(payment.recorded))
         };
         let find =
-            |name| payment_ids::find(view, name).map(|found| found.filter(is_it)).transpose();
+            |name| payment_ids::find(view, name).map(|found| found.filter(is_same_payment)).transpose();
         self.payment.iter().find_map(find).transpose()
     }
 
-    /// A caller that may give a command on a payment may read that payment. It gets an order, and
-    /// the payment that issued it, only if it may read the order.
+    /// Reads the present state. A payment that the command names is always shown, because the
+    /// caller was allowed to give that command. The order, and a payment found through the order,
+    /// are shown only if the caller may read the order.
     fn read<V: LedgerView>(
         &self,
         view: &V,
@@ -137,7 +139,8 @@ impl Subject {
             .map_or(Ok(None), |id| view.order(id))?
             .filter(|order| rights.sees_account(&order.account));
         let payment = match order.as_ref().and_then(|order| order.issue()) {
-            // After a correction, the name is free or belongs to a later payment.
+            // If the payment was corrected, its name may now belong to a later payment, so compare
+            // the positions.
             Some(issue) if named.is_none() => {
                 view.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place)
             }
@@ -183,25 +186,27 @@ fn present_order(state: OrderState, unused: u32) -> v1::PresentOrder {
     v1::PresentOrder { state: state.into(), unused }
 }
 
-/// A stamp that is on a document is never voided.
+/// Returns the state of a stamp that is on a document. Its status is final, because such a stamp is
+/// never voided.
 fn on_document(seals: u32) -> v1::PresentStamp {
     v1::PresentStamp { status: v1::SerialStatus::Stamped.into(), seals }
 }
 
 /// Returns the state that a first execution has left, as far as its outcome shows it.
-fn left_by(outcome: &Outcome, rights: &Rights) -> PresentState {
-    let of_order =
+fn state_from_outcome(outcome: &Outcome, rights: &Rights) -> PresentState {
+    let with_order =
         |state| PresentState { order: Some(present_order(state, 0)), ..PresentState::default() };
-    let of_stamp =
+    let with_stamp =
         |seals| PresentState { stamp: Some(on_document(seals)), ..PresentState::default() };
     match outcome {
-        Outcome::OrderPlaced { .. } => of_order(OrderState::AwaitingPayment),
-        Outcome::OrderCancelled => of_order(OrderState::Cancelled),
-        Outcome::OrderVoided { .. } => of_order(OrderState::Voided),
+        Outcome::OrderPlaced { .. } => with_order(OrderState::AwaitingPayment),
+        Outcome::OrderCancelled => with_order(OrderState::Cancelled),
+        Outcome::OrderVoided { .. } => with_order(OrderState::Voided),
         Outcome::PaymentRecorded(outcome) => {
             let Some(serials) = outcome.serials() else { return PresentState::default() };
             PresentState {
-                // Of those who record payments, the same roles get codes and read orders.
+                // The order's account is not known here, so `sees_codes` stands in for the right to
+                // read the order. The two agree for every role that may record payments.
                 order: rights
                     .sees_codes()
                     .then(|| present_order(OrderState::Issued, serials.quantity.get())),
@@ -209,8 +214,8 @@ fn left_by(outcome: &Outcome, rights: &Rights) -> PresentState {
                 ..PresentState::default()
             }
         }
-        Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => of_stamp(0),
-        Outcome::SealRecorded { count } => of_stamp(*count),
+        Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => with_stamp(0),
+        Outcome::SealRecorded { count } => with_stamp(*count),
         Outcome::SeriesOpened
         | Outcome::RefundSettled
         | Outcome::PolicySet
@@ -237,7 +242,7 @@ impl<N: LedgerNode> Handler<N> {
     ) -> Result<PresentState, Failure> {
         let (_, receipt, outcome) = executed;
         if !receipt.replayed {
-            return Ok(left_by(outcome, rights));
+            return Ok(state_from_outcome(outcome, rights));
         }
         self.present_states(&[executed], rights, deadline).await.remove(0)
     }
@@ -253,7 +258,7 @@ impl<N: LedgerNode> Handler<N> {
             .iter()
             .filter(|(_, receipt, _)| receipt.replayed)
             .copied()
-            .map(Subject::of)
+            .map(Subject::from_executed)
             .collect();
         let mut read = Ok((0, Vec::new().into_iter()));
         if !repeats.is_empty() {
@@ -265,14 +270,15 @@ impl<N: LedgerNode> Handler<N> {
                     .map(|subject| subject.read(view, &rights, &context))
                     .collect::<Result<Vec<_>, _>>()
             };
-            // A reply has only the position of the first execution, so no stale state is enough.
+            // `u64::MAX` forces a linearizable read. A replayed reply has only the position of the
+            // first execution, so there is no index to show that the local state is recent enough.
             read = self
                 .read_from(u64::MAX, deadline, look_up)
                 .await
                 .map(|(index, states)| (index, states.into_iter()));
         }
         let state_of = |(_, receipt, outcome): &Executed<'_>| match &mut read {
-            _ if !receipt.replayed => Ok(left_by(outcome, rights)),
+            _ if !receipt.replayed => Ok(state_from_outcome(outcome, rights)),
             Ok((read_index, states)) => {
                 Ok(PresentState { read_index: *read_index, ..states.next().unwrap_or_default() })
             }

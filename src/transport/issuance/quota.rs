@@ -10,7 +10,8 @@ use super::records::{CommandRecords, Records};
 use crate::errors::Failure;
 use crate::limits;
 
-/// The figures are read just after the refusal. Without them, the refusal itself still stands.
+/// Builds the error, with the limit and the usage that were read just after the refusal. If that
+/// read failed, the refusal is returned without the numbers.
 pub(super) fn failure(
     command: &Command,
     refusal: Refusal,
@@ -25,21 +26,22 @@ pub(super) fn failure(
     explain(failure, *limit, quota, quantity.get().into())
 }
 
-/// Returns the limit and the quota of `account`, or else of the portal.
+/// Returns the limit and the quota of `account` if it is given, and otherwise of the portal.
 pub(super) fn limit_of<V: LedgerView>(
     view: &V,
     portal: PortalName,
     account: Option<AccountId>,
 ) -> Result<Option<(u64, Quota)>, V::Error> {
-    let of_portal = view.quota_or_unused(QuotaHolder::Portal(portal))?;
+    let portal_quota = view.quota_or_unused(QuotaHolder::Portal(portal))?;
     let default = view.quota_or_unused(QuotaHolder::Default)?.terms();
-    let own = of_portal.terms();
+    let own = portal_quota.terms();
     Ok(match account {
-        Some(account) => own
-            .account
-            .or(default.account)
-            .zip(Some(view.quota_or_unused(QuotaHolder::Account(account))?)),
-        None => own.portal.or(default.portal).zip(Some(of_portal)),
+        Some(account) => {
+            let limit = own.account.or(default.account);
+            let account_quota = view.quota_or_unused(QuotaHolder::Account(account))?;
+            limit.zip(Some(account_quota))
+        }
+        None => own.portal.or(default.portal).zip(Some(portal_quota)),
     })
 }
 
@@ -61,7 +63,7 @@ fn explain(
         "{holder} may have {limit} unpaid stamps, and has {unpaid}: retry when one of its orders \
          is paid, cancelled or expired"
     );
-    // RFC 3339 ends with the year 9999.
+    // RFC 3339 cannot express a time after the year 9999.
     if (1..253_402_300_000_000).contains(&expires_by.0) {
         let at = humantime::format_rfc3339_seconds(
             UNIX_EPOCH + Duration::from_secs(expires_by.0.div_ceil(1_000)),

@@ -1,5 +1,5 @@
-//! Recovery receipts: their place in responses, and `stampede.v1.ReceiptService`, which puts a lost
-//! sale, stamping or seal back with one.
+//! Recovery receipts: builds them for responses, and implements `stampede.v1.ReceiptService`, which
+//! redeems a receipt to put back a lost sale, stamping or seal.
 
 use std::time::{Duration, Instant};
 
@@ -32,23 +32,25 @@ pub(super) fn sale_of<V: LedgerView>(
     order: &Order,
 ) -> Result<Option<LostSale>, V::Error> {
     let Some(issue) = order.issue() else { return Ok(None) };
-    // After a correction, the name is free or belongs to a later payment.
+    // If the payment was corrected, its name may now belong to a later payment, so compare the
+    // positions.
     let payment =
         view.payment(&issue.paid_by)?.filter(|payment: &Payment| payment.recorded == issue.place);
     Ok(LostSale::from_order(order, payment.as_ref()))
 }
 
-/// What the ledger has on a serial that is on a document.
+/// The ledger's records about a stamp that is on a document.
 pub(super) struct StampRecords {
-    /// With that serial, which after a restore may not be the stamping's first.
+    /// The stamping, with this stamp's serial number. After a restore, one stamping may have
+    /// several serial numbers.
     pub(super) stamping: LostStamping,
-    /// Only a stamping that a receipt has put back can lack its sale.
+    /// The stamp's sale. It can be missing only if a recovery receipt put the stamping back.
     sale: Option<LostSale>,
     pub(super) face_value: Rupiah,
 }
 
 impl StampRecords {
-    pub(super) fn of<V: LedgerView>(
+    pub(super) fn read<V: LedgerView>(
         view: &V,
         order: OrderId,
         series: SeriesCode,
@@ -66,7 +68,8 @@ impl StampRecords {
     }
 }
 
-/// Returns the sale that a payment made. It needs no read, and so lacks the account.
+/// Returns the sale that a payment made, from the command alone. The command does not name the
+/// account, so the result has none.
 pub(super) fn sale_by(command: &Command, serials: SerialRange) -> Option<LostSale> {
     let (payment, order, amount, details) = command.action().as_payment()?;
     let details = details.cloned().unwrap_or_default();
@@ -74,17 +77,20 @@ pub(super) fn sale_by(command: &Command, serials: SerialRange) -> Option<LostSal
 }
 
 impl<N: LedgerNode> Handler<N> {
-    /// A drill's ledger gives no receipts, because test stamps need none.
+    /// Returns the recovery receipt of a sale. It is empty in a drill's ledger, because test stamps
+    /// need not be recovered.
     pub(super) async fn receipt_of_sale(
         &self,
         sale: Option<LostSale>,
         deadline: Instant,
     ) -> Result<String, Failure> {
         let Some(sale) = sale.filter(|_| self.drill().is_none()) else { return Ok(String::new()) };
-        Ok(receipt::encode((&sale, self.key_of_series(sale.serials.series, deadline).await?), None))
+        let key = self.key_of_series(sale.serials.series, deadline).await?;
+        Ok(receipt::encode((&sale, key), None))
     }
 
-    /// Returns the receipt of the sale that a payment made, at `executed`.
+    /// Returns the recovery receipt of the sale that a payment made. `executed` is the payment's
+    /// commit info.
     pub(super) async fn receipt_of_payment(
         &self,
         mut sale: Option<LostSale>,
@@ -92,7 +98,8 @@ impl<N: LedgerNode> Handler<N> {
         records: CommandRecords<'_>,
         deadline: Instant,
     ) -> Result<String, Failure> {
-        // A repeat may state the amount without its fee, or without naming the fee.
+        // For a replay, use the amount and the fee that the ledger recorded. The repeated request
+        // may state them differently, for example without the fee.
         if let Some(sale) = sale.as_mut().filter(|_| executed.replayed && self.drill().is_none())
             && let Some(Records::Sale(recorded)) = records.map_err(Failure::clone)?
         {
@@ -127,7 +134,7 @@ impl<N: LedgerNode> Handler<N> {
         let SealedFile { series, number, file, .. } = sealed;
         let look_up = move |view: &N::View| {
             view.holder(series, number)?
-                .map_or(Ok(None), |order| StampRecords::of(view, order, series, number))
+                .map_or(Ok(None), |order| StampRecords::read(view, order, series, number))
         };
         let log_index = executed.position.unwrap_or_default().log_index;
         let records = self
@@ -137,8 +144,9 @@ impl<N: LedgerNode> Handler<N> {
         self.receipt_of_stamping(&records, Some(file), deadline).await
     }
 
-    /// Checks that each part of a receipt was made with the key of its series, and that its order
-    /// has not gone to another account. The ledger cannot see either for a stamping.
+    /// Checks that each part of a recovery receipt was made with the key of its series, and that
+    /// its order does not now belong to another account. The command that restores a stamping lacks
+    /// the data for the ledger to make these checks.
     async fn check_receipt(
         &self,
         sale: &LostSale,
@@ -148,22 +156,22 @@ impl<N: LedgerNode> Handler<N> {
     ) -> Result<(), Failure> {
         let order = sale.order;
         let look_up = move |view: &N::View| {
-            let is_right = |(code, key): &(SeriesCode, KeyCheck)| {
+            let key_matches = |(code, key): &(SeriesCode, KeyCheck)| {
                 Ok(view.series(*code)?.map(|series| series.key_check == *key))
             };
-            let are_right =
-                keys.iter().map(is_right).collect::<Result<Option<Vec<_>>, StorageError>>()?;
-            Ok((are_right, view.order(order)?.map(|order| order.account)))
+            let keys_match =
+                keys.iter().map(key_matches).collect::<Result<Option<Vec<_>>, StorageError>>()?;
+            Ok((keys_match, view.order(order)?.map(|order| order.account)))
         };
-        let (_, (are_right, account)) =
+        let (_, (keys_match, account)) =
             self.read(Consistency::Linearizable, within, look_up).await?;
-        if are_right.ok_or_else(|| Failure::refused(Refusal::SeriesUnknown, None))?.contains(&false)
-        {
+        let keys_match = keys_match.ok_or_else(|| Failure::refused(Refusal::SeriesUnknown, None))?;
+        if keys_match.contains(&false) {
             return Err(Failure::invalid(FIELD, "was not made with the key of its series"));
         }
-        match account
-            .filter(|account| sale.account.as_ref().is_some_and(|stated| stated != account))
-        {
+        let other_account =
+            account.filter(|account| sale.account.as_ref().is_some_and(|stated| stated != account));
+        match other_account {
             Some(account) if rights.sees_account(&account) => {
                 Err(Failure::refused(Refusal::ReceiptConflict, None))
             }
@@ -203,7 +211,8 @@ impl<N: LedgerNode> Handler<N> {
             .flatten()
             .map(|command| rights.attribute(command.into()))
             .collect::<Result<_, _>>()?;
-        // An account in a receipt is one that the ledger has accepted before.
+        // Check the account id only if it came from the request. An id from the receipt was already
+        // accepted by the ledger once.
         if lacks_account {
             self.check_new_ids(&commands[0], rights, deadline).await?;
         }
@@ -211,7 +220,7 @@ impl<N: LedgerNode> Handler<N> {
         let submitted = self
             .submit(commands.clone(), deadline.saturating_duration_since(Instant::now()))
             .await?;
-        let receipt_of = |reply: &Reply| wire::receipt(reply.place, reply.replayed, submitted.term);
+        let commit_info_of = |reply: &Reply| wire::receipt(reply.place, reply.replayed, submitted.term);
         for reply in &submitted.replies {
             if let Outcome::Refused(refusal) = reply.outcome {
                 if refusal == Refusal::ReceiptConflict {
@@ -225,13 +234,13 @@ impl<N: LedgerNode> Handler<N> {
                     );
                 }
                 return Err(
-                    Failure::refused(refusal, Some(receipt_of(reply))).about("order", order_id)
+                    Failure::refused(refusal, Some(commit_info_of(reply))).about("order", order_id)
                 );
             }
         }
         let (command, reply) =
             commands.last().zip(submitted.replies.last()).ok_or_else(unexpected_reply)?;
-        let receipt = receipt_of(reply);
+        let receipt = commit_info_of(reply);
         let present =
             self.present_state((command, receipt, &reply.outcome), rights, deadline).await?;
         let mut code = String::new();

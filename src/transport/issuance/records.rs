@@ -1,6 +1,7 @@
 //! The records that the response to a write needs besides the ledger's reply.
 //!
-//! One read serves all commands of a call. New orders and payments need none.
+//! One read serves all commands of a call. An accepted order and a newly recorded payment need no
+//! read.
 
 use std::time::Instant;
 
@@ -26,7 +27,8 @@ enum Query {
     Stamp(OrderId, SeriesCode, StampNumber),
     /// For a repeated payment.
     Sale(OrderId),
-    /// For an order that a quota refused: that of the account, or else of the portal.
+    /// For an order that a quota refused. It reads the account's quota if an account is given, and
+    /// otherwise the portal's quota.
     Limit(PortalName, Option<AccountId>),
 }
 
@@ -37,7 +39,8 @@ pub(super) enum Records {
     Limit(u64, Box<Quota>),
 }
 
-/// The records of one command. A response that needs none must ignore the failure.
+/// The records of one command, or the error of the read that all commands of the call share. A
+/// response that needs no records must ignore that error.
 pub(super) type CommandRecords<'a> = Result<Option<&'a Records>, &'a Failure>;
 
 /// The records of a call's commands, by their position.
@@ -54,7 +57,7 @@ impl Query {
     fn read<V: LedgerView>(&self, view: &V) -> Result<Option<Records>, V::Error> {
         Ok(match self {
             Self::Stamp(order, series, number) => {
-                StampRecords::of(view, *order, *series, *number)?.map(Box::new).map(Records::Stamp)
+                StampRecords::read(view, *order, *series, *number)?.map(Box::new).map(Records::Stamp)
             }
             Self::Sale(order) => {
                 let Some(order) = view.order(*order)? else { return Ok(None) };
@@ -75,10 +78,10 @@ impl<N: LedgerNode> Handler<N> {
     ) -> CallRecords {
         let mut queries = Vec::new();
         let mut log_index = 0_u64;
-        for (position, &(command, receipt, outcome)) in executed.iter().enumerate() {
-            if let Some(query) = self.query((command, receipt, outcome), rights) {
+        for (position, &(command, commit_info, outcome)) in executed.iter().enumerate() {
+            if let Some(query) = self.query((command, commit_info, outcome), rights) {
                 queries.push((position, query));
-                log_index = log_index.max(receipt.position.unwrap_or_default().log_index);
+                log_index = log_index.max(commit_info.position.unwrap_or_default().log_index);
             }
         }
         if queries.is_empty() {
@@ -93,7 +96,7 @@ impl<N: LedgerNode> Handler<N> {
         })
     }
 
-    fn query(&self, (command, receipt, outcome): Executed<'_>, rights: &Rights) -> Option<Query> {
+    fn query(&self, (command, commit_info, outcome): Executed<'_>, rights: &Rights) -> Option<Query> {
         let is_real = self.drill().is_none();
         if let Outcome::StampedFromAccount { order, series, number } = *outcome {
             return Some(Query::Stamp(order, series, number));
@@ -103,7 +106,7 @@ impl<N: LedgerNode> Handler<N> {
         {
             return Some(Query::Stamp(order, series, number));
         }
-        if receipt.replayed
+        if commit_info.replayed
             && let Outcome::PaymentRecorded(PaymentOutcome::Applied(_)) = outcome
         {
             let (_, order, ..) = command.action().as_payment()?;

@@ -29,14 +29,15 @@ pub enum PublicUrl {
     Configured(Arc<str>),
     /// The address to which a request was sent, as far as the node can tell.
     Requested(String),
-    /// The host that a proxy has put in its place.
+    /// An internal host name, with which a proxy has replaced the public address.
     Upstream(String),
 }
 
 impl PublicUrl {
     pub fn from_request<B>(request: &hyper::Request<B>, remote: &Remote) -> Option<Self> {
         let host = authority(request)?;
-        // nginx sends the name of its `upstream` block, which has neither a dot nor a port.
+        // By default nginx sends the name of its `upstream` block as the host. Such a name has
+        // neither a dot nor a port.
         let is_bare = !host.as_str().contains(['.', ':']) && host != "localhost";
         let is_replaced = request.headers().get("x-forwarded-host").is_some_and(|first| {
             first.to_str().is_ok_and(|first| {
@@ -55,7 +56,8 @@ impl PublicUrl {
         })
     }
 
-    /// An image stays on its document for good, so an address that is a guess is logged or refused.
+    /// Returns the base URL for a QR image. The image stays on its document permanently, so a
+    /// guessed address is logged as a warning, and a proxy's internal name is refused.
     fn for_image(&self) -> Result<&str, Failure> {
         static LOGGED: LazyLock<Mutex<Repeats>> = LazyLock::new(Mutex::default);
         match self {
@@ -147,7 +149,8 @@ fn for_the_public(failure: Failure) -> Failure {
 }
 
 fn draw(url: String, format: ImageFormat) -> Result<v1::GetStampQrResponse, Failure> {
-    // Level Q restores a quarter of the symbol, because documents get folded and scanned.
+    // Level Q tolerates damage to a quarter of the symbol, which helps when documents are folded
+    // and scanned.
     let symbol = QrCode::with_error_correction_level(&url, EcLevel::Q);
     let symbol = symbol.map_err(|_| Failure::invalid("host", "is too long for a QR image"))?;
     let (content_type, image) = match format {
@@ -165,7 +168,8 @@ fn draw(url: String, format: ImageFormat) -> Result<v1::GetStampQrResponse, Fail
     Ok(v1::GetStampQrResponse { url, content_type: content_type.to_owned(), image })
 }
 
-/// Encodes one bit for each pixel, so a module's width is one byte.
+/// Encodes the symbol with one bit for each pixel. A QR module is 8 pixels wide, so it takes
+/// exactly one byte of a row.
 fn to_png(symbol: &QrCode) -> Result<Vec<u8>, png::EncodingError> {
     const _: () = assert!(QR_MODULE_PIXELS == u8::BITS);
     let modules = u32::try_from(symbol.width()).expect("a symbol has at most 177 modules a side");

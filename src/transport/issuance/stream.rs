@@ -28,7 +28,7 @@ impl<N: LedgerNode> Issuance<N> {
         let call = self.calls.submit_stream.start();
         let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
         let rights = Rights::from_request(&request);
-        let handler = self.handler.of_caller(&request, &self.calls);
+        let handler = self.handler.for_caller(&request, &self.calls);
         let order = StreamOrder::default();
         let batches = admitted_batches(request.into_inner(), self.stop.clone(), ends);
         // The client's reading drives the stream: with this many responses unread, no further batch
@@ -93,7 +93,7 @@ fn admitted_batches(
                     Ok(()) => Ok(batch),
                     Err(bad) => Err(Failure::from(bad).status()),
                 },
-                Err(status) => Err(of_library::of_unread_request(status)),
+                Err(status) => Err(of_library::with_reason(status)),
             },
         };
         let rest = next.is_ok().then_some((incoming, stop));
@@ -103,7 +103,8 @@ fn admitted_batches(
         let in_flight = in_flight.clone();
         async move {
             let batch = batch?;
-            // At most `BATCH_COMMANDS_MAX`, so the permits always become available eventually.
+            // A batch has at most `BATCH_COMMANDS_MAX` commands, which fits the semaphore, so this
+            // wait always ends.
             let commands = u32::try_from(batch.commands.len()).unwrap_or(u32::MAX);
             let share = in_flight
                 .acquire_many_owned(commands)

@@ -59,8 +59,9 @@ impl<N: LedgerNode> Issuance<N> {
         })
     }
 
-    /// Looks up a code that one of this node's keys verifies. Unless that is the key of its series,
-    /// the code is forged. A gap is the exception: a lost history may have used another key.
+    /// Looks up a code that one of this node's keys verifies. If that key is not the key of the
+    /// code's series, the code is forged. A serial number in a gap is the exception, because the
+    /// history that a restore lost may have used another key.
     async fn serial_status(
         &self,
         code: &str,
@@ -105,15 +106,17 @@ impl<N: LedgerNode> Issuance<N> {
                 return Ok(v1::VerifySerialResponse { status: status.into(), ..response });
             }
         };
-        // The id would let anyone who reads a code off a document find the buyer's other stamps.
+        // Show the order id only to callers that may see its account. Otherwise anyone who reads a
+        // code off a document could find the buyer's other stamps.
         if rights.sees_account(&order.account) {
             response.order_id = order.id.to_string();
         }
         response.issued_at_ms = order.issue().map_or(0, |issue| wire::ms(issue.at.0));
         response.unconfirmed = unconfirmed;
         response.face_value_idr = wire::idr(order.value_of(1));
-        // A receipt may have put a stamping back after its order was voided, or later than its
-        // sale.
+        // A recovery receipt may put a stamping back after its order was voided, so a stamping
+        // takes precedence over a void. A restored sale may also be dated after its stamping, so
+        // the time of issue is capped at the time of the stamping.
         if let Some(stamping) = stamping {
             response.set_status(v1::SerialStatus::Stamped);
             response.stamped_at_ms = wire::ms(stamping.at.0);
@@ -132,13 +135,13 @@ impl<N: LedgerNode> Issuance<N> {
     }
 }
 
-/// What a request's digest is to a stamp that is on a document.
+/// The result of comparing a request's digest with the stamped document and its seals.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Match {
     Document,
     Seal,
     None,
-    /// Nothing, but a lost history may have had more seals.
+    /// The digest matches nothing, but it may belong to a seal that a restore lost.
     NoneSinceRestore,
 }
 
@@ -160,7 +163,8 @@ fn compare<V: LedgerView>(
     Ok(if is_put_back || is_from_before { Match::NoneSinceRestore } else { Match::None })
 }
 
-/// A serial's order, its stamping and whether it is unconfirmed, or else its status.
+/// A serial number's order, its stamping, and whether it is unconfirmed. `Err` has the status of a
+/// serial number that is unknown or in a gap.
 type Held = Result<(Order, Option<Stamping>, bool), v1::SerialStatus>;
 
 fn look_up<V: LedgerView<Error = StorageError>>(
@@ -187,7 +191,8 @@ fn look_up<V: LedgerView<Error = StorageError>>(
     };
     let recovery = view.totals()?.recovery;
     let found = view.series(series)?;
-    // Another serial went onto a document in its place, so nothing is known of this one.
+    // If the order counts this stamp as used but it has no stamping, a replacement code went onto
+    // the document instead. What happened to this serial number is then unknown.
     let is_replaced = order
         .issue()
         .is_some_and(|issue| number.get() < issue.first.get() + u64::from(order.stamped()));
@@ -203,7 +208,8 @@ fn forged() -> v1::VerifySerialResponse {
     v1::VerifySerialResponse { status: v1::SerialStatus::Forged.into(), ..Default::default() }
 }
 
-/// The status is forged, because released clients know no other for a code that was never issued.
+/// The response for a mistyped code. Its status is `Forged`, because released clients know no other
+/// status for a code that was never issued.
 fn mistyped() -> v1::VerifySerialResponse {
     v1::VerifySerialResponse { mistyped: true, ..forged() }
 }

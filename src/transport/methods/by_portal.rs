@@ -1,7 +1,7 @@
 //! Counters of new orders by portal, with a bounded number of label values.
 //!
-//! Only an admin can make a label: it is the name in a portal's credentials, or a name that has
-//! limits of its own. A label stays until the node stops, so no caller can displace another's.
+//! Clients cannot create label values. A portal gets one only if credentials name it or a quota was
+//! set for it. A label value stays until the node stops, so one portal never displaces another.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use stampede_domain::portal::PortalName;
 
 use crate::limits;
 
-/// The label of all portals that have none of their own.
+/// The label value shared by all portals that do not have their own.
 pub const OTHER: &str = "_other";
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -41,11 +41,12 @@ impl Default for PortalCounters {
 }
 
 impl PortalCounters {
-    /// Adds to a portal's counts, and gives it a label if one is left.
+    /// Adds to a portal's counts. A new portal gets its own label value unless the limit is
+    /// reached.
     pub fn add(&self, portal: Option<PortalName>, more: OrderCounts) {
         let portal = portal.unwrap_or(PortalName::NONE);
         let CountsByPortal { labelled, other } = &mut *self.0.lock();
-        // `_none` is beside the maximum.
+        // The comparison is `<=` because the entry `_none` does not count towards the limit.
         let has_label =
             labelled.len() <= limits::PORTAL_LABELS_MAX || labelled.contains_key(&portal);
         let counts = if has_label { labelled.entry(portal).or_default() } else { other };

@@ -44,8 +44,9 @@ pub enum Port {
 }
 
 impl Port {
-    /// Returns the one port of a service. Health and reflection are on both.
-    pub(crate) fn of(service: &str) -> Option<Self> {
+    /// Returns the port that serves a service. It is `None` for the peer service, and for health
+    /// and reflection, which are on both ports.
+    pub(crate) fn for_service(service: &str) -> Option<Self> {
         match service.strip_prefix("stampede.")?.split('.').next()? {
             "v1" => Some(Self::Client),
             "admin" | "drill" => Some(Self::Admin),
@@ -53,10 +54,10 @@ impl Port {
         }
     }
 
-    /// Says where the method of a request path is, if it is on the other port.
+    /// If the method in `path` is served on the other port, returns a message that says so.
     pub(crate) fn redirection(self, path: &str) -> Option<String> {
         let (name, default) =
-            match Self::of(path.strip_prefix('/')?).filter(|port| *port != self)? {
+            match Self::for_service(path.strip_prefix('/')?).filter(|port| *port != self)? {
                 Self::Client => ("client", 7700),
                 Self::Admin => ("admin", 7703),
             };
@@ -75,7 +76,8 @@ pub struct Method {
     /// The priority in load shedding, which only the client port has.
     pub kind: Option<CallKind>,
     pub(crate) route: Option<Route>,
-    /// A node serves it although it is too far behind to know of every revocation.
+    /// Whether a node serves this method even while it is too far behind to know of all revoked
+    /// credentials.
     pub(crate) is_served_while_behind: bool,
 }
 
@@ -92,9 +94,10 @@ pub enum CallKind {
     Webhook,
     /// A check of a stamp that needs no credentials. It is shed first.
     Public,
-    /// A request that waits for a gateway, so its latency is not that of a write.
+    /// A request for a payout link. It waits for a gateway, so it does not count towards write
+    /// latency.
     PayoutLink,
-    /// A sealer's check before a stamping. It has the priority of that, but is no write.
+    /// A sealer's check before a stamping. It has the priority of a stamping, but writes nothing.
     SealingCheck,
 }
 
@@ -147,7 +150,8 @@ impl Method {
         Self { streams, ..self }
     }
 
-    /// For the methods that form the cluster or diagnose the node, and touch no order.
+    /// Lets a node serve this method while it is behind. Use it only for methods that form the
+    /// cluster or diagnose the node, and touch no order.
     const fn served_while_behind(self) -> Self {
         Self { is_served_while_behind: true, ..self }
     }

@@ -1,7 +1,7 @@
 //! The table of gRPC methods, with the roles, priority, REST route and metric labels of each.
 //!
-//! A row begins with the method's field in [`CallMetrics`]. Released fields are `pub`, and new ones
-//! `pub(crate)`. A method without a row is denied to everyone.
+//! A row begins with the method's field in [`CallMetrics`]. A method without a row is denied to
+//! everyone.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
@@ -21,7 +21,7 @@ const OPERATOR: Allowed = Roles(&[Operator]);
 const AUDITOR: Allowed = Roles(&[Auditor]);
 const BOOKKEEPERS: Allowed = Roles(&[Clerk, Auditor, Drill]);
 const OBSERVERS: Allowed = Roles(&[Auditor, Operator]);
-/// Each command of a batch is checked on its own.
+/// The roles that may send a batch. The caller's right to each command in it is checked separately.
 const WRITERS: Allowed = Roles(&[Portal, Gateway, Clerk, Drill]);
 
 macro_rules! methods {
@@ -46,7 +46,7 @@ macro_rules! methods {
             /// Orders refused because their series had too few stamps left. They end with
             /// `ResourceExhausted`, as shed requests do, so the availability SLI subtracts them.
             pub stock_exhausted: Counter,
-            /// The same for unary orders that a quota refused.
+            /// Unary orders that a quota refused. The availability SLI subtracts these too.
             pub(crate) quota_exceeded: Counter,
             pub portals: super::by_portal::PortalCounters,
             /// Connections to the client port that were closed at the connection limit.
@@ -73,7 +73,8 @@ macro_rules! methods {
                 })
             }
 
-            /// The calls of drills are counted apart, so that the SLIs describe real customers.
+            /// Returns the metrics for drills' calls, which are kept separately so that the SLIs
+            /// describe only real customers.
             #[must_use]
             pub fn of_drills(&self) -> &Arc<Self> {
                 self.of_drills.get_or_init(Self::new)

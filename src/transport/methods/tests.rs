@@ -139,7 +139,7 @@ fn manual_lists_the_methods_of_each_role() {
         let needs_role = |method: &&Method| matches!(method.allowed, Allowed::Roles(roles) if roles.contains(&role));
         let [client, admin] = [Port::Client, Port::Admin].map(|port| {
             let methods = all()
-                .filter(|(service, _)| Port::of(service) == Some(port))
+                .filter(|(service, _)| Port::for_service(service) == Some(port))
                 .map(|(_, method)| method);
             let names: Vec<_> =
                 methods.filter(needs_role).map(|it| format!("`{}`", it.name)).collect();

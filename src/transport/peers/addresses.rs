@@ -58,7 +58,8 @@ impl Addresses {
         let Some(member) = known.members().iter().find(|member| member.node_id == node_id) else {
             return Ok(());
         };
-        // Strictly greater: at the same index this node has that very membership.
+        // Trust the caller only if its membership is strictly newer. At the same index, this node
+        // has the same membership and can check the claim.
         if claimed.is_empty() || recorded_at > known.membership_index() {
             return Ok(());
         }
@@ -69,7 +70,8 @@ impl Addresses {
                 other_address_message(node_id, &member.peer_address, claimed),
             )),
             Some(moved_to) if claimed == moved_to => Ok(()),
-            // The override may be what is wrong, so the caller is not banned.
+            // This node's override may be the mistake, so use a reason that does not ban the
+            // caller.
             Some(moved_to) => Err(Failure::new(
                 Reason::PeerRefused,
                 format!(

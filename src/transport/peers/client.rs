@@ -47,8 +47,8 @@ use crate::security::Dialer;
 #[derive(Clone)]
 pub struct GrpcPeers {
     identity: ClusterIdentity,
-    /// Overrides by node id, and by the address in the log for a node that replaces a member at
-    /// that address under a new id.
+    /// Addresses to dial instead of those in the log. An override is found by node id, or else by
+    /// the address in the log, which covers a replacement node with a new id at the same address.
     dial: DialOverrides,
     metrics: Arc<PeerMetrics>,
     /// Scales the connections' timeouts.
@@ -227,7 +227,7 @@ impl GrpcPeerLink {
     }
 
     fn reconnect_if_misdirected(&self, status: &Status) -> Fault {
-        let fault = Fault::of_status(status);
+        let fault = Fault::from_status(status);
         if matches!(fault.cause, Cause::WrongPeer | Cause::NoCluster) {
             self.reconnect();
         }
@@ -311,7 +311,7 @@ impl GrpcPeerLink {
 /// *refused* only if the peer said so with one of our own errors.
 fn link_error(status: &Status) -> LinkError {
     if fault::is_connect_error(status) {
-        let fault = Fault::of_status(status);
+        let fault = Fault::from_status(status);
         return LinkError::Unreachable(format!("{fault}; {}", fault.cause.next_step()));
     }
     let refused = status.get_details_error_info().is_some_and(|info| {
@@ -511,7 +511,8 @@ impl PeerLink for GrpcPeerLink {
     ) -> Result<InspectResponse, LinkError> {
         let send = |mut client: Client, request| async move {
             match client.inspect(request).await {
-                // An older node is not a failing one. The empty response has no state.
+                // An older release lacks this call, which is no failure. Return an empty response,
+                // which reports no state.
                 Err(status) if status.code() == Code::Unimplemented => {
                     Ok(Response::new(InspectResponse::default()))
                 }

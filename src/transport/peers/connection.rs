@@ -29,7 +29,7 @@ pub(super) struct Connection {
 struct Current {
     client: Client,
     created: Instant,
-    /// This node's certificates at that time.
+    /// This node's certificates when the connection was created.
     certificates: Option<Arc<NodeCertificates>>,
 }
 
@@ -54,7 +54,8 @@ impl Connection {
     pub(super) fn client(&self) -> Result<Client, String> {
         let mut current = self.current.lock();
         let tls = if let Dialer::Node(tls) = &self.dialer { Some(tls) } else { None };
-        // After a rotation, leave the old connection before the peer stops trusting it.
+        // After this node's certificate is rotated, reconnect before the peer stops trusting the
+        // old certificate.
         current.take_if(|current| {
             tls.zip(current.certificates.as_ref()).is_some_and(|(tls, used)| !tls.is_current(used))
         });

@@ -62,13 +62,13 @@ pub async fn request_admission(
         supported_level: stampede_storage::data_dir::supported_level().0,
     };
     let mut repeats = Repeats::default();
-    let mut said = String::new();
+    let mut last_problem = String::new();
     let mut leader = String::new();
     loop {
         let named = std::mem::take(&mut leader);
-        // A member that lost its disk knows no cluster, so believe `OTHER_CLUSTER` only from all
-        // members.
-        let mut of_another = Vec::new();
+        // A member that lost its disk also answers `OTHER_CLUSTER`. So give up only if all members
+        // answer that way.
+        let mut in_other_cluster = Vec::new();
         for address in
             std::iter::once(&named).filter(|named| !named.is_empty()).chain(&token.peer_addresses)
         {
@@ -91,7 +91,7 @@ pub async fn request_admission(
                     _ => "its response is invalid".to_owned(),
                 },
                 Err(status) if reason_of(&status) == Reason::OtherCluster.name() => {
-                    of_another.push(address);
+                    in_other_cluster.push(address);
                     status.message().to_owned()
                 }
                 Err(status) if is_permanent(&status) => {
@@ -102,18 +102,18 @@ pub async fn request_admission(
                     });
                 }
                 Err(status) if fault::is_connect_error(&status) => {
-                    let fault = Fault::of_status(&status);
+                    let fault = Fault::from_status(&status);
                     format!("{fault}; {}", fault.cause.next_step())
                 }
                 Err(status) => status.message().to_owned(),
             };
-            said = format!("{address}: {problem}");
-            if repeats.is_new(&said) {
-                tracing::info!(event = "waiting_for_admission", "not a member yet: {said}");
+            last_problem = format!("{address}: {problem}");
+            if repeats.is_new(&last_problem) {
+                tracing::info!(event = "waiting_for_admission", "not a member yet: {last_problem}");
             }
         }
-        if token.peer_addresses.iter().all(|address| of_another.contains(&address)) {
-            return Err(JoinRefusal { message: said, is_about_serial_key: false });
+        if token.peer_addresses.iter().all(|address| in_other_cluster.contains(&address)) {
+            return Err(JoinRefusal { message: last_problem, is_about_serial_key: false });
         }
         sleep(limits::JOIN_RETRY_DELAY).await;
     }
@@ -125,17 +125,17 @@ fn reason_of(status: &Status) -> String {
 
 fn is_permanent(status: &Status) -> bool {
     let reason = reason_of(status);
-    let passes = [Reason::ChangeInProgress, Reason::MembersFull];
+    let temporary = [Reason::ChangeInProgress, Reason::MembersFull];
     let known = Reason::ALL.iter().find(|known| known.name() == reason);
-    known.is_some_and(|known| known.effect() == Effect::None && !passes.contains(known))
+    known.is_some_and(|known| known.effect() == Effect::None && !temporary.contains(known))
 }
 
 /// Checks that the data directory is not a copy of another node's, whether that node is at another
 /// address or already running at this one, and that it does not belong to a different cluster from
 /// the configured members. Call it at start-up, before the first vote.
 ///
-/// A node at a new address passes once a member reports that address as committed. It waits for
-/// that as long as any member responds.
+/// If the node has a new address, the check waits until a member reports that address as committed.
+/// The check fails if no member responds.
 ///
 /// # Errors
 /// Describes the problem and the remedy.
@@ -151,7 +151,8 @@ pub async fn check_disk(
     };
     let expected =
         identity.addresses().moved_to(node_id).unwrap_or_else(|| me.peer_address.clone());
-    // They differ after a change of address, which may have been made for a copy.
+    // After a change of address, check the old address too. This disk may be a copy, with the
+    // original node still running there.
     let addresses = BTreeSet::from([at, &me.peer_address]);
     if expected == at {
         if let Some(applied) = &known.membership {
@@ -171,8 +172,8 @@ pub async fn check_disk(
     Ok(())
 }
 
-/// Whether a node with this node's id responds. This process is not listening yet, so it would be
-/// another one.
+/// Whether a node with this node's id responds at `address`. This process is not listening yet, so
+/// any such node is a duplicate.
 async fn is_running_at(identity: &ClusterIdentity, address: &str) -> bool {
     let link = GrpcPeerLink::new(identity, identity.data().identity().node_id, address);
     link.identify_or_fault(limits::PEER_CONNECT_TIMEOUT)
@@ -297,7 +298,8 @@ impl ConfiguredMembers {
         if ours.cluster_id.is_empty() {
             return ClusterMatch::Unknown;
         }
-        // One stale address may lead to another cluster, so any member of ours outweighs it.
+        // A single stale address may lead to another cluster. So one member of our own cluster is
+        // enough to decide on `Same`.
         let mut found = ClusterMatch::Unknown;
         for (node_id, address) in
             self.members.iter().filter(|(node_id, _)| *node_id != ours.node_id)

@@ -127,7 +127,7 @@ impl Fault {
     }
 
     /// Classifies the status of a failed call to a peer port.
-    pub(super) fn of_status(status: &Status) -> Self {
+    pub(super) fn from_status(status: &Status) -> Self {
         let reason = status.get_details_error_info().map(|info| info.reason).unwrap_or_default();
         let is = |known: Reason| known.name() == reason;
         let message = status.message();
@@ -182,7 +182,7 @@ mod tests {
     #[test]
     fn refusal_is_a_wrong_peer_only_if_it_is_about_identity() {
         let cause =
-            |reason, message: &str| Fault::of_status(&Failure::new(reason, message).status()).cause;
+            |reason, message: &str| Fault::from_status(&Failure::new(reason, message).status()).cause;
         assert_eq!(
             cause(Reason::PeerRefused, "node 1 called node 2 at the address of node 3"),
             Cause::WrongPeer

@@ -29,7 +29,7 @@ const ADDRESS_INDEX: &str = "stampede-address-index";
 #[derive(Debug, Clone)]
 pub struct ClusterIdentity {
     data: Arc<DataDir>,
-    /// Configured members. Only they may join a node without a cluster to theirs.
+    /// The ids of the configured members. Only they may make this node join a cluster.
     members: Arc<[u64]>,
     /// This node's configured peer address, or empty if it is unknown.
     peer_address: Arc<str>,
@@ -147,7 +147,7 @@ impl ClusterIdentity {
     }
 
     /// Whether a peer with these check values lacks one of this node's serial keys. Release 0.1.0
-    /// sends none.
+    /// sends no check values, so an empty list passes.
     pub fn peer_lacks_a_serial_key(&self, checks: &[bytes::Bytes]) -> bool {
         !checks.is_empty() && self.serial_key_checks.iter().any(|ours| !checks.contains(ours))
     }
@@ -196,8 +196,8 @@ impl ClusterIdentity {
         &self.addresses
     }
 
-    /// If this committed membership records this node's address, tells peers so from now on, and
-    /// returns true.
+    /// Returns whether this committed membership records this node's address. If it does, later
+    /// calls to peers cite the membership's log index as evidence.
     pub fn confirm_address(&self, membership: &AppliedMembership) -> bool {
         let node_id = self.data.identity().node_id;
         let is_recorded = membership
@@ -222,8 +222,8 @@ impl ClusterIdentity {
         }
     }
 
-    /// Returns this node's identity to a node of its cluster, or to a configured member that wants
-    /// to join it to one.
+    /// Returns this node's identity to a node of the same cluster, or to a configured member that
+    /// is about to create a cluster.
     ///
     /// # Errors
     /// `OTHER_CLUSTER` or `PEER_REFUSED`.
@@ -296,8 +296,8 @@ impl ClusterIdentity {
         }
     }
 
-    /// Handles the call with which `init` joins this node to a cluster: its current one, or its
-    /// first.
+    /// Handles the call with which `init` joins this node to a cluster. The node must have no
+    /// cluster yet, or already belong to that same cluster.
     ///
     /// # Errors
     /// Those of [`Self::admit`], or the result of `stop_for` if the identity cannot be saved.

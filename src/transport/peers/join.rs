@@ -5,10 +5,10 @@
 //! time under its id. So all members must be running when the cluster is created, and `init` names
 //! any that is not.
 //!
-//! First, all members are asked which cluster they belong to. That way none joins while another is
-//! down, and an interrupted call is completed by the next one, at any member. Then they join in the
-//! order of their ids. The first member decides between calls that race at different members: it
-//! belongs to one cluster permanently, so the losing call has joined no member.
+//! First, all members are asked which cluster they belong to. So no member joins while another is
+//! down, and a later `init` at any member can complete an interrupted one. Then the members join in
+//! the order of their ids. If two `init` calls race, the member with the lowest id decides: it
+//! joins only one cluster, so the losing call fails before any member has joined its cluster.
 
 use futures_util::future::try_join_all;
 use stampede_consensus::LinkError;
@@ -127,7 +127,7 @@ pub async fn join_members(
 /// is unknown whenever any member may have joined.
 fn failure_reason(joined_count: usize, error: &LinkError) -> Reason {
     match (joined_count, error) {
-        // It belonged to no other cluster a moment ago, so another call won the race.
+        // The member belonged to no other cluster a moment ago, so another `init` won the race.
         (0, LinkError::Refused(_)) => Reason::AlreadyInitialized,
         (0, LinkError::Unreachable(_)) => Reason::MembersInvalid,
         _ => Reason::InitIncomplete,

@@ -1,5 +1,6 @@
-//! Lock-out of removed nodes: the leader records the members' keys, and every node refuses those
-//! that the ledger has retired. `storage::access::node_keys` has the rules.
+//! Lock-out of removed nodes: the leader records the keys of the members' certificates, and every
+//! node refuses the keys that the ledger lists as refused. `storage::access::node_keys` has the
+//! rules.
 //!
 //! The leader asks each member at its address. What a caller claims about itself is never recorded,
 //! so a removed machine cannot pass its key off as a member's.
@@ -27,7 +28,7 @@ pub const fn expiry_of(certificate: &Certificate) -> LedgerTime {
     LedgerTime(certificate.not_after.saturating_add(1).saturating_mul(1_000))
 }
 
-/// Runs for as long as the node does.
+/// Keeps the recorded keys and the refused keys up to date, for as long as the node runs.
 pub async fn keep(node: ClusterNode, peers: GrpcPeers, tls: Tls) {
     tokio::join!(publish_refusals(&node, &tls), record_periodically(&node, &peers));
 }
@@ -66,10 +67,10 @@ async fn record_periodically(node: &ClusterNode, peers: &GrpcPeers) {
             .members
             .iter()
             .any(|member| access.node_keys.key_of(member.node_id).is_none());
-        // A held leader must not extend its history.
+        // A leader that is holding back proposals must not add entries to its log.
         if (has_newcomer || Instant::now() >= due) && !node.holds_proposals() {
             due = Instant::now() + limits::NODE_KEY_SURVEY_INTERVAL;
-            // What fails is still unrecorded in the next round.
+            // Ignore a failure: the key stays unrecorded, so the next round tries again.
             let _ = record(node, peers, stampede_consensus::limits::CALL_DEADLINE_DEFAULT).await;
         }
     }
@@ -250,8 +251,8 @@ impl Interceptor for PeerGate {
         }
         let message = format!("the caller's certificate {KEY_REFUSED}");
         self.acceptor.record_denial(remote, &message);
-        // A node exits when it hears of its removal, so a member that has the wrong certificate
-        // gets another reason.
+        // A node exits when it is told `MEMBER_REMOVED`, so only a removed node gets that reason. A
+        // current member with a refused certificate gets `CREDENTIALS_INVALID`.
         self.identity.check_not_removed(request.metadata(), &self.ledger.meta())?;
         Err(Failure::new(Reason::CredentialsInvalid, message).into())
     }

@@ -28,7 +28,7 @@ pub async fn is_member_running(
         .write_question(request.metadata_mut(), node_id);
     match tokio::time::timeout(within, client.identify(request)).await {
         Ok(Ok(response)) => Ok(response.into_inner().cluster_id == cluster_id),
-        Ok(Err(status)) => match Fault::of_status(&status) {
+        Ok(Err(status)) => match Fault::from_status(&status) {
             Fault { cause: Cause::WrongPeer | Cause::NoCluster, .. } => Ok(false),
             fault => Err(fault),
         },

@@ -23,7 +23,7 @@ pub struct PeerProbe {
     paused_until: Option<Instant>,
 }
 
-/// Result of one probe. It has neither part if the peer declines probes.
+/// Result of one probe. Both fields are `None` if the peer declines probes.
 #[derive(Debug, Default)]
 pub struct Probed {
     pub round_trip: Option<Duration>,

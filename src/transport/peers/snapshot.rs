@@ -1,7 +1,8 @@
 //! Client side of a snapshot transfer: throttled, and timed out only on a lack of progress.
 //!
-//! No file is read before the peer has said which ones it lacks. The peer scans the records, and
-//! this node repeats the scan only if the peer finds them invalid, to learn whose disk is at fault.
+//! The sender reads no file until the peer has said which files it lacks. The peer verifies the
+//! records that it receives. If it finds them invalid, the sender verifies its own copy, to learn
+//! whose disk is at fault.
 
 use std::pin::pin;
 use std::time::Duration;

@@ -1,8 +1,9 @@
 //! Discarding of a request body that was refused before it had been read.
 //!
-//! Many clients send their whole request before they read, and would see a reset instead of the
-//! reason. Over HTTP/1.1 the refusal is sent at once, and the connection stays open for the rest.
-//! Over HTTP/2 the end of a response resets the stream, so the refusal waits for the rest.
+//! Many clients send their whole request before they read the response. If the server stopped
+//! reading, they would see a connection reset instead of the error. Over HTTP/1.1, the refusal is
+//! sent at once, and the rest of the body is discarded afterwards. Over HTTP/2, ending the response
+//! resets the stream, so the body is discarded before the refusal is sent.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -19,7 +20,8 @@ use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::StdError;
 
-/// Discarding ends after `within`.
+/// Wraps the request's body, so that its unread part is discarded if the body is dropped early.
+/// Discarding takes at most `within`.
 pub fn rest_of_body_on_drop<B>(request: Request<B>, within: Duration) -> (Request<Body>, Unread)
 where
     B: HttpBody<Data = Bytes, Error: Into<StdError>> + Send + 'static,
@@ -33,7 +35,7 @@ where
     (request, Unread { rest, within })
 }
 
-/// Receives the rest of an HTTP/2 request's body, if that was dropped before its end.
+/// Receives the rest of an HTTP/2 request's body if the body was dropped before its end.
 pub struct Unread {
     rest: Option<oneshot::Receiver<Body>>,
     within: Duration,
@@ -55,7 +57,8 @@ async fn discard(mut rest: Body, within: Duration) {
 
 struct DiscardedOnDrop {
     body: Body,
-    /// False at the end, and while the client waits for `100 Continue`, which the first read sends.
+    /// Whether the client is still sending the body. It is false after the end of the body. It is
+    /// also false while the client waits for `100 Continue`, which is sent only on the first read.
     is_arriving: bool,
     within: Duration,
     to_responder: Option<oneshot::Sender<Body>>,

@@ -13,7 +13,7 @@ use crate::connection::request_log::{OK, REQUEST_ID, Trace, UNKNOWN_METHOD};
 use crate::errors::Failure;
 use crate::security::Remote;
 
-/// A year, without subdomains: those may be other systems'.
+/// HSTS for one year. Subdomains are not included, because they may belong to other systems.
 const HSTS: HeaderValue = HeaderValue::from_static("max-age=31536000");
 
 /// An HTTP request that has no response yet.
@@ -27,7 +27,7 @@ impl Envelope {
     pub fn new<B>(request: &Request<B>, remote: &Remote, requires_tls: bool) -> Self {
         let sends_hsts = requires_tls
             && remote.uses_tls()
-            && authority(request).is_some_and(|it| is_own_name(it.host()));
+            && authority(request).is_some_and(|it| is_domain_name(it.host()));
         Self { trace: Trace::new(UNKNOWN_METHOD, request.headers(), remote), sends_hsts }
     }
 
@@ -64,8 +64,9 @@ impl Envelope {
     }
 }
 
-/// HSTS covers every port of a host, so on `localhost` it would lock browsers out of other servers.
-fn is_own_name(host: &str) -> bool {
+/// Whether `host` is a domain name other than `localhost`. HSTS covers every port of a host, so on
+/// `localhost` it would lock browsers out of other local servers.
+fn is_domain_name(host: &str) -> bool {
     !host.eq_ignore_ascii_case("localhost")
         && host.trim_matches(['[', ']']).parse::<IpAddr>().is_err()
 }
@@ -76,7 +77,8 @@ pub(crate) fn authority<B>(request: &Request<B>) -> Option<Authority> {
     request.uri().authority().cloned().or_else(host)
 }
 
-/// Applies RFC 9112, section 3.2. A proxy and a node might otherwise act on different hosts.
+/// Checks that the request has one `Host` header (RFC 9112, section 3.2). A proxy and a node might
+/// otherwise act on different hosts.
 pub fn check_host<B>(request: &Request<B>) -> Result<(), Problem> {
     match (request.headers().get_all(HOST).iter().count(), request.version()) {
         (0, Version::HTTP_11) | (2.., _) => {

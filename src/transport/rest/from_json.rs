@@ -1,12 +1,12 @@
 //! Conversion of JSON to a protobuf message. It checks only names and types: the services check
 //! the values.
 //!
-//! It is stricter than protobuf's own JSON mapping where money is at stake. `20.000` means twenty
-//! thousand in Indonesia and twenty in JSON, so a number with a point is refused. So are a
-//! misspelt field and a repeated one, which would otherwise be dropped without a word.
+//! Where money is at stake, the conversion is stricter than protobuf's own JSON mapping. `20.000`
+//! means twenty thousand in Indonesia and twenty in JSON, so a number with a point is refused. A
+//! misspelt or repeated field is refused too, instead of being dropped silently.
 //!
-//! It writes the wire format as it reads. Building a tree of values, or a dynamic message, would
-//! cost a batch several times what the ledger does.
+//! The encoder writes the wire format while it reads the JSON. Building a tree of values or a
+//! dynamic message first would take several times as long as the ledger needs to apply a batch.
 
 use std::fmt;
 
@@ -44,7 +44,8 @@ pub(super) fn message_of_body(
     let mut json = serde_json::Deserializer::from_slice(body);
     match json.deserialize_map(Root(&mut encoder, described)).and_then(|()| json.end()) {
         Ok(()) => Ok(encoder.bytes),
-        // The slower way explains every fault, and takes a byte order mark or an empty body.
+        // Fall back to parsing the body into a tree. That is slower, but gives precise errors, and
+        // accepts a byte order mark or an empty body.
         Err(_) => message(described, object(body)?),
     }
 }
@@ -79,9 +80,9 @@ fn not_a_field(described: &MessageDescriptor) -> String {
     format!("is not a field: {advice}")
 }
 
-/// Returns the JSON for a query parameter of this kind. Text that does not fit stays text, and
-/// gets the error of its kind.
-pub(super) fn of_text(kind: &Kind, text: &str) -> Value {
+/// Converts the text of a query parameter to the JSON value for a field of this kind. Text that
+/// does not parse stays a string, so that the encoder reports the usual type error.
+pub(super) fn parse_parameter(kind: &Kind, text: &str) -> Value {
     match kind {
         Kind::String | Kind::Bytes | Kind::Enum(_) | Kind::Message(_) => text.into(),
         _ => text
@@ -96,13 +97,13 @@ pub(super) fn of_text(kind: &Kind, text: &str) -> Value {
 struct Encoder {
     bytes: Vec<u8>,
     values: usize,
-    /// After an error: where it is, such as `.commands[0].place_order`.
+    /// The path of the field that caused an error, such as `.commands[0].place_order`.
     path: String,
 }
 
 impl Encoder {
     /// Puts `step` before the path of an error.
-    fn through(&mut self, step: fmt::Arguments<'_>) {
+    fn prepend_to_path(&mut self, step: fmt::Arguments<'_>) {
         self.path.insert_str(0, &step.to_string());
     }
 
@@ -111,7 +112,7 @@ impl Encoder {
         described: &MessageDescriptor,
         mut entries: A,
     ) -> Result<(), A::Error> {
-        // Each with whether it has a value.
+        // The fields seen so far, each with a flag that is false if its value was `null`.
         let mut given = Vec::<(FieldDescriptor, bool)>::new();
         while let Some(field) = entries.next_key_seed(Name(self, described))? {
             let has_value = entries
@@ -122,7 +123,7 @@ impl Encoder {
                         oneof.is_some() && other.containing_oneof() == oneof
                     };
                     match given.iter().find(|(other, is_set)| {
-                        other.number() == field.number() || *is_set && excludes(other)
+                        other.number() == field.number() || (*is_set && excludes(other))
                     }) {
                         Some((other, _)) => Err(Error::custom(format_args!(
                             "must not be given together with {}",
@@ -132,7 +133,7 @@ impl Encoder {
                     }
                 });
             let has_value =
-                has_value.inspect_err(|_| self.through(format_args!(".{}", field.name())))?;
+                has_value.inspect_err(|_| self.prepend_to_path(format_args!(".{}", field.name())))?;
             given.push((field, has_value));
         }
         Ok(())
@@ -150,8 +151,9 @@ impl<'de> Visitor<'de> for Root<'_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, entries: A) -> Result<(), A::Error> {
-        self.0.values += 1;
-        self.0.message(self.1, entries)
+        let Self(encoder, described) = self;
+        encoder.values += 1;
+        encoder.message(described, entries)
     }
 }
 
@@ -178,13 +180,13 @@ impl Visitor<'_> for Name<'_> {
 
     fn visit_str<E: Error>(self, name: &str) -> Result<FieldDescriptor, E> {
         self.1.get_field_by_name(name).ok_or_else(|| {
-            self.0.through(format_args!(".{}", quoted(name)));
+            self.0.prepend_to_path(format_args!(".{}", quoted(name)));
             E::custom(not_a_field(self.1))
         })
     }
 }
 
-/// The value of a field, or one item of it. The result is false for `null`.
+/// Encodes the value of a field, or one item of a list. The result is false if the value is `null`.
 struct Field<'a> {
     encoder: &'a mut Encoder,
     field: &'a FieldDescriptor,
@@ -313,10 +315,11 @@ impl<'de> Visitor<'de> for Field<'_> {
         let Self { encoder, field, .. } = self;
         let count = items.size_hint().unwrap_or_default();
         let max = stampede_domain::limits::BATCH_COMMANDS_MAX;
-        // Only a parsed list knows its length.
+        // `count` is known only if the body was parsed into a tree, and is 0 otherwise. A list that
+        // is known to be too long skips this loop.
         for index in (0..max).take_while(|_| count <= max) {
             let item = items.next_element_seed(Field { encoder, field, is_item: true });
-            if item.inspect_err(|_| encoder.through(format_args!("[{index}]")))?.is_none() {
+            if item.inspect_err(|_| encoder.prepend_to_path(format_args!("[{index}]")))?.is_none() {
                 return Ok(true);
             }
         }

@@ -1,7 +1,8 @@
 //! First pass over a JSON body, which keeps none of its values.
 //!
-//! It finds a repeated key, which the parser would silently overwrite. It also counts the values,
-//! because a body of tiny ones takes a hundred times its size once it is parsed.
+//! This pass finds a repeated key, which the parser would silently overwrite. It also limits the
+//! number of values, because a body of tiny values takes a hundred times its size once it is
+//! parsed.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -20,7 +21,7 @@ pub(super) fn quoted(text: &str) -> String {
     text.chars().take(limits::QUOTED_CHARS_MAX).flat_map(char::escape_debug).collect()
 }
 
-/// Checks one value. It holds the number of values so far.
+/// Checks one JSON value. The cell counts the values seen so far.
 #[derive(Clone, Copy)]
 struct Check<'a>(&'a Cell<usize>);
 

@@ -44,7 +44,8 @@ use crate::web::{self, response};
 
 pub const JSON: &str = "application/json";
 const OPENAPI_PATH: &str = "/openapi.json";
-/// The document in the form from which the clients of earlier releases were generated.
+/// The path of the OpenAPI document in its older form, from which the clients of earlier releases
+/// were generated.
 pub const RELEASED_OPENAPI_PATH: &str = "/v1/openapi.json";
 
 /// Returns the page or static file at a path, if there is one.
@@ -74,8 +75,8 @@ impl Rest {
     pub fn for_client_port(listener: &Listener) -> Result<Self, String> {
         let router = Arc::new(Router::new("stampede.v1", proto::CLIENT_DESCRIPTORS)?);
         let described = router.clone();
-        let reference = LazyLock::new(move || Reference::of(&described));
-        let pages = move |path: &str| web::of_client_port(path).or_else(|| reference.at(path));
+        let reference = LazyLock::new(move || Reference::for_router(&described));
+        let pages = move |path: &str| web::client_port_page(path).or_else(|| reference.at(path));
         Ok(Self::new(listener, router, Box::new(pages)))
     }
 
@@ -83,7 +84,7 @@ impl Rest {
     /// A route does not match the descriptors.
     pub fn for_admin_port(listener: &Listener) -> Result<Self, String> {
         let router = Router::new("stampede.admin.v1", proto::OPERATOR_DESCRIPTORS)?;
-        Ok(Self::new(listener, Arc::new(router), Box::new(web::of_admin_port)))
+        Ok(Self::new(listener, Arc::new(router), Box::new(web::admin_port_page)))
     }
 
     fn new(listener: &Listener, router: Arc<Router>, pages: Pages) -> Self {
@@ -116,7 +117,8 @@ impl Rest {
                 }
                 Err(problem) => Err(problem),
             };
-            // A call that was shed or timed out has no time to lose.
+            // Wait for the rest of the body only after a final refusal. A call that was shed or
+            // timed out is answered at once, so that the client can retry.
             if responded.as_ref().is_err_and(Problem::is_refusal) {
                 unread.discard().await;
             }
@@ -162,11 +164,11 @@ impl Rest {
 }
 
 fn unknown_route(path: &str) -> Problem {
-    let is_of_sealer = matches!(
+    let is_sealer_route = matches!(
         path.split('/').collect::<Vec<_>>()[..],
         ["", "v1", "accounts" | "orders", _, "documents"]
     );
-    let message = if is_of_sealer {
+    let message = if is_sealer_route {
         request::NO_DOCUMENTS.to_owned()
     } else if path.starts_with("/console") {
         "no such route: the console is at /console/ on the admin port".to_owned()

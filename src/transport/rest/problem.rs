@@ -34,13 +34,14 @@ struct Details {
     retry_after_ms: Option<u64>,
     metadata: BTreeMap<String, String>,
     request_id: String,
-    /// Says what the node accepts instead.
+    /// A response header that says what the node accepts, such as `Allow`.
     #[serde(skip)]
     header: Option<(HeaderName, HeaderValue)>,
 }
 
 impl Problem {
-    /// For a reason that no gRPC call has. The effect and the details are those of `failure`.
+    /// Creates a problem with a reason that is not in the table of gRPC errors. The effect and the
+    /// details come from `failure`.
     pub fn new(status: StatusCode, reason: &'static str, failure: Failure) -> Self {
         let mut problem = Self::from(failure);
         (problem.0.kind, problem.0.title) = type_and_title(reason);
@@ -53,7 +54,7 @@ impl Problem {
         self.0.reason
     }
 
-    /// For a request that names no call.
+    /// Creates the problem for a request that cannot be turned into a gRPC call.
     pub fn unsupported(status: StatusCode, message: impl Into<String>) -> Self {
         let mut problem = Self::from(Failure::new(Reason::Unsupported, message));
         problem.0.status = status.as_u16();
@@ -72,7 +73,8 @@ impl Problem {
         problem
     }
 
-    /// Only this 415 may have `Accept-Encoding` (RFC 9110, section 12.5.3).
+    /// Creates the problem for a compressed body. A 415 response may have `Accept-Encoding` only
+    /// for this cause (RFC 9110, section 12.5.3).
     pub fn compressed() -> Self {
         let message =
             "the body must not be compressed or encoded: send it without Content-Encoding";
@@ -112,7 +114,7 @@ impl From<Status> for Problem {
     fn from(status: Status) -> Self {
         let details = status.get_error_details();
         let info = details.error_info();
-        // A status without a reason says nothing about the effect.
+        // A status without a reason says nothing about the effect, so the outcome is unknown.
         let reason = info.and_then(|info| Reason::from_name(&info.reason));
         let reason = reason.unwrap_or(Reason::OutcomeUnknown);
         let mut metadata: BTreeMap<_, _> =
@@ -155,8 +157,9 @@ fn type_and_title(reason: &str) -> (String, String) {
     )
 }
 
-/// A client that reads only the status is still right: 429 and 5xx mean "send it again", and any
-/// other status is a refusal. Only 429 and 503 promise that nothing was done.
+/// Chooses the HTTP status so that a client can act on the status alone: 429 and 5xx mean "send it
+/// again", and any other status is a refusal. Among the statuses to retry, only 429 and 503 promise
+/// that nothing was done.
 pub(crate) fn http_status(reason: Reason) -> StatusCode {
     match (reason.effect(), reason.code()) {
         _ if matches!(

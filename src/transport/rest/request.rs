@@ -53,8 +53,9 @@ pub(super) fn to_call(
     Ok(Request::from_parts(head, body))
 }
 
-/// A page on another site can make a browser send a form, or a POST without a body, but never one
-/// that declares JSON. A browser always names the origin of a POST.
+/// Requires a JSON content type, which prevents cross-site request forgery. A page on another site
+/// can make a browser send a form or an empty POST, but not a request that declares JSON. An empty
+/// POST without `Origin` is exempt, because a browser always sets that header on a POST.
 fn check_content_type(headers: &HeaderMap, is_empty: bool) -> Result<(), Problem> {
     let unsupported =
         |message| Err(Problem::unsupported(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
@@ -126,12 +127,9 @@ fn query_fields(input: &MessageDescriptor, query: &str) -> Result<Map<String, Va
         if text.is_empty() {
             continue;
         }
-        let typed = |text: &str| from_json::of_text(&field.kind(), text);
-        match fields.entry(name.as_ref()).or_insert(if field.is_list() {
-            Value::Array(Vec::new())
-        } else {
-            Value::Null
-        }) {
+        let typed = |text: &str| from_json::parse_parameter(&field.kind(), text);
+        let empty = if field.is_list() { Value::Array(Vec::new()) } else { Value::Null };
+        match fields.entry(name.as_ref()).or_insert(empty) {
             Value::Array(items) => items.extend(text.split(',').map(typed)),
             unset @ Value::Null => *unset = typed(&text),
             _ => return Err(Failure::invalid(name, "is given twice")),

@@ -13,10 +13,10 @@ use crate::methods::{self, Allowed, Method, Output, Route};
 pub(super) struct Operation {
     /// The name of the gRPC method.
     pub(super) name: &'static str,
-    /// Unique among the operations.
+    /// The OpenAPI `operationId`, which is unique.
     pub(super) id: String,
     pub(super) route: Route,
-    /// That of the route, with a suffix for the JSON form of an image.
+    /// The route's path. For the JSON form of an image, it has the suffix `.json`.
     pub(super) path: String,
     pub(super) allowed: Allowed,
     pub(super) rpc: MethodDescriptor,
@@ -45,7 +45,8 @@ impl Operation {
         is_complete.then_some(operation)
     }
 
-    /// Returns the operation that gives an image's whole response, for clients that read only JSON.
+    /// For a route that returns an image, returns a second operation that gives the whole response
+    /// as JSON. It serves clients that can read only JSON.
     fn json_form(&self) -> Option<Self> {
         (self.route.output == Output::Image).then(|| Self {
             id: format!("{}Json", self.id),
@@ -70,15 +71,16 @@ impl Operation {
 /// Names and values of the fields in a path.
 pub(super) type PathFields = Vec<(String, String)>;
 
-/// Returns the id in a path segment. HTTP clients remove the segments `.` and `..`, so a path
-/// spells those ids with a `~` before them, which no id has.
+/// Returns the id in a path segment. HTTP clients remove the segments `.` and `..`, so these two
+/// ids are written as `~.` and `~..`. No id contains a `~`.
 pub fn id_in(segment: &str) -> String {
     let id = percent_decode_str(segment).decode_utf8_lossy();
     id.strip_prefix('~').filter(|dots| [".", ".."].contains(dots)).unwrap_or(&id).to_owned()
 }
 
 pub(super) struct Router {
-    /// The route that matches a path. Several operations may have it, with different methods.
+    /// Maps a request's path to its route's path template. Several operations may share a template,
+    /// with different HTTP methods.
     paths: matchit::Router<String>,
     operations: Vec<Arc<Operation>>,
 }

@@ -10,8 +10,9 @@ use prost_reflect::{
 };
 use serde::ser::{Error as _, Serialize, SerializeMap as _, Serializer};
 
-/// An encoded message that serializes with its fields in order. Only those that can be unset are
-/// omitted. It reads the wire format directly, because a dynamic message is slow to build.
+/// An encoded protobuf message that serializes as JSON, with its fields in order. An unset field is
+/// omitted only if protobuf tracks its presence. The wire format is read directly, because a
+/// dynamic message is slow to build.
 pub(crate) struct Json<'a>(pub(crate) &'a MessageDescriptor, pub(crate) &'a [u8]);
 
 /// A value in the wire format: a number, or else bytes.
@@ -44,7 +45,7 @@ fn values(mut message: &[u8]) -> Option<Vec<(u32, Encoded<'_>)>> {
     Some(values)
 }
 
-/// Returns the items of a list. One value may hold many numbers.
+/// Returns the items of a repeated field. In the packed encoding, one value holds many numbers.
 fn items<'a>(
     field: &FieldDescriptor,
     values: impl Iterator<Item = Encoded<'a>>,
@@ -71,7 +72,7 @@ impl Serialize for Json<'_> {
         let mut object = serializer.serialize_map(None)?;
         for field in self.0.fields() {
             let number = field.number();
-            let mut own = values.iter().filter(|(of, _)| *of == number).map(|(_, value)| *value);
+            let mut own = values.iter().filter(|(field_number, _)| *field_number == number).map(|(_, value)| *value);
             if field.is_list() {
                 let kind = field.kind();
                 let items = items(&field, own).ok_or_else(malformed)?;
@@ -123,13 +124,14 @@ pub(super) fn bytes_of<'a>(Json(described, message): &Json<'a>, name: &str) -> O
     Some(
         values(message)?
             .into_iter()
-            .rfind(|(of, _)| *of == number)
+            .rfind(|(field_number, _)| *field_number == number)
             .and_then(|(_, value)| value.bytes)
             .unwrap_or_default(),
     )
 }
 
-/// Returns a value's JSON name. The first value of its enum is `PREFIX_UNSPECIFIED`.
+/// Returns an enum value's JSON name: its name in lower case, without the enum's prefix. The prefix
+/// is taken from the first value, `PREFIX_UNSPECIFIED`.
 pub(super) fn enum_name(value: &EnumValueDescriptor) -> String {
     let first = value.parent_enum().default_value();
     value

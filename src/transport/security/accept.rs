@@ -83,7 +83,7 @@ impl Acceptor {
             ..Remote::default()
         };
         let (Self::Node(.., denials) | Self::Https(_, denials)) = self else {
-            return (Stream::open(Open::of(tcp)), remote);
+            return (Stream::open(Open::new(tcp)), remote);
         };
         let acceptor = self.clone();
         let denials = denials.clone();
@@ -93,7 +93,8 @@ impl Acceptor {
             let opened = timeout(TLS_HANDSHAKE_TIMEOUT, acceptor.handshake(tcp))
                 .await
                 .unwrap_or_else(stalled);
-            // A load balancer's check connects and closes.
+            // A load balancer's health check connects and closes at once. Do not count that as a
+            // denial.
             let is_check = |error: &io::Error| {
                 matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset)
             };
@@ -127,7 +128,7 @@ impl Acceptor {
             .map(|peer| peer.uid())
             .filter(|user| [0, owner].contains(user))?;
         Some((
-            Stream::open(Open::of(socket)),
+            Stream::open(Open::new(socket)),
             Remote { address: None, proof: Arc::new(Proof::LocalUser(user).into()) },
         ))
     }
@@ -150,7 +151,7 @@ impl Acceptor {
                 linger(tcp).await;
                 return Err(io::Error::other("the client sent plain HTTP"));
             }
-            Self::Plaintext | Self::Node(..) => return Ok((Open::of(tcp), Proof::Plaintext)),
+            Self::Plaintext | Self::Node(..) => return Ok((Open::new(tcp), Proof::Plaintext)),
         };
         let stream = match TlsAcceptor::from(config).accept(tcp).into_fallible().await {
             Ok(stream) => stream,
@@ -163,7 +164,7 @@ impl Acceptor {
         let Some((chain @ [own, ..], (tls, certificates))) =
             stream.get_ref().1.peer_certificates().zip(node)
         else {
-            return Ok((Open { is_http2, ..Open::of(stream) }, Proof::Tls(None)));
+            return Ok((Open { is_http2, ..Open::new(stream) }, Proof::Tls(None)));
         };
         let certificate = Certificate::parse(own).map_err(io::Error::other)?;
         let trust = Some(Trust::new(tls, certificates, chain, &certificate));

@@ -1,7 +1,8 @@
 //! Authentication of each gRPC call, and its check against the table of methods.
 //!
-//! Credentials are always checked if there are any, so that clients can get theirs before roles are
-//! enforced. An API key outranks the connection's certificate, which may be that of a proxy.
+//! Credentials are checked whenever a call has them, even if roles are not enforced yet. So clients
+//! can test their credentials before enforcement begins. An API key takes precedence over the
+//! connection's certificate, which may belong to a proxy.
 
 use std::convert::Infallible;
 use std::future::ready;
@@ -58,7 +59,8 @@ enum Denied {
     Ended(String),
 }
 
-/// A key would outlast the time in which anonymous callers are served, so these never serve any.
+/// Services that require credentials on any node with TLS, even if roles are not enforced.
+/// Otherwise an anonymous caller could create a key that stays valid once they are.
 const CREDENTIAL_SERVICES: [&str; 2] =
     ["/stampede.admin.v1.KeyService/", "/stampede.admin.v1.CredentialService/"];
 
@@ -89,7 +91,7 @@ impl Access {
         })))
     }
 
-    /// Has the use of keys, and exports, recorded in the log.
+    /// Sets the recorder that writes exports and the use of API keys to the Raft log.
     pub fn recording_with(self, recorder: Recorder) -> Self {
         if let Some(policy) = &self.0 {
             policy.recorder.get_or_init(|| Arc::new(recorder));
@@ -97,8 +99,9 @@ impl Access {
         self
     }
 
-    /// Checks the connection of a request that is no gRPC call. A page that came in plaintext could
-    /// be forged, and its user would send credentials the same way.
+    /// Checks that an HTTP request uses TLS if the node requires it. This covers static pages too:
+    /// a page served in plaintext could be forged, and its user would send credentials in
+    /// plaintext.
     ///
     /// # Errors
     /// `TLS_REQUIRED`.
@@ -115,8 +118,8 @@ impl Access {
         }
     }
 
-    /// Checks a call, and attaches its caller's [`Rights`] and its drill. The result ends its
-    /// response if the credentials are revoked.
+    /// Authorizes a call, and attaches its caller's [`Rights`] and its drill to the request. The
+    /// returned value can cut the response off if the credentials are revoked later.
     ///
     /// # Errors
     /// `TLS_REQUIRED`, `CREDENTIALS_INVALID`, `NOT_PERMITTED` or `CATCHING_UP`.
@@ -131,7 +134,8 @@ impl Access {
         }
         let Some(policy) = &self.0 else { return Ok(Revocable::NEVER) };
         let path = request.uri().path();
-        // Asked before the keys are read, so that those are at least as new.
+        // Ask this before reading the keys. If the node has caught up by now, the keys read below
+        // are current.
         let is_behind = (policy.is_behind)();
         let (state, level) = policy.ledger.access();
         let now = LedgerTime(clock::unix_ms());
@@ -273,7 +277,8 @@ impl Policy {
                 let known = state.keys.get(&key.id).filter(|known| key.hash() == known.secret);
                 (known.ok_or("the API key is unknown")?.holder, Basis::Key(key.id))
             }
-            // The call would otherwise get the role of the connection's certificate.
+            // Reject a key in the wrong place. If it were ignored, the call would silently get the
+            // role of the connection's certificate.
             (None, _) if has_misplaced_key(headers) => {
                 return Err("an API key must be sent as `authorization: Bearer stampede_...`, \
                             without quotes"
@@ -310,7 +315,8 @@ fn has_misplaced_key(headers: &HeaderMap) -> bool {
             .as_bytes()
             .split_at_checked(b"basic ".len())
             .filter(|(scheme, _)| scheme.eq_ignore_ascii_case(b"basic "));
-        // A user's name may well begin like a key, so only a whole key counts here.
+        // In Basic authentication, a user name may start with `stampede_` too, so only a complete
+        // key counts.
         let decoded = basic.and_then(|(_, encoded)| {
             String::from_utf8(BASE64.decode(encoded.trim_ascii()).ok()?).ok()
         });
@@ -320,8 +326,8 @@ fn has_misplaced_key(headers: &HeaderMap) -> bool {
     })
 }
 
-/// Returns the drill that a call names, if its method is one of a drill's. Health checks and
-/// reflection belong to no ledger.
+/// Returns the drill that a call's metadata names, and fails if drills may not call the method.
+/// Methods that need no credentials, such as health checks, ignore the metadata.
 fn drill_of<B>(request: &Request<B>) -> Result<Option<DrillId>, Failure> {
     let Some(value) = request.headers().get(DRILL_KEY) else { return Ok(None) };
     match methods::find(request.uri().path()).map(|method| method.allowed) {

@@ -40,7 +40,7 @@ impl Identity {
                 Caller::new(Role::named(role).ok()?, name, Credential::Certificate).ok()?,
             ),
         };
-        // The name appears in log lines and errors.
+        // Allow only plain characters, because the cluster's name appears in log lines and errors.
         let is_plain = !cluster.is_empty()
             && cluster.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
         is_plain.then(|| Self { cluster: cluster.to_owned(), holder })
@@ -59,14 +59,14 @@ impl fmt::Display for Identity {
     }
 }
 
-/// What a certificate says. Parsing it proves nothing.
+/// The contents of a certificate. Parsing does not verify them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Certificate {
-    /// `None` unless it has exactly one.
+    /// `None` unless the certificate has exactly one SPIFFE ID, and that ID is valid.
     pub identity: Option<Identity>,
     pub subject: String,
     pub issuer: String,
-    /// Its URIs, DNS names and IP addresses.
+    /// The URIs among the alternative names. `hosts` has the DNS names and IP addresses.
     pub uris: Vec<String>,
     pub hosts: Vec<String>,
     pub is_ca: bool,
@@ -117,7 +117,7 @@ impl Certificate {
         })
     }
 
-    /// `now` is in Unix seconds. Both ends of the period belong to it.
+    /// `now` is in Unix seconds. The validity period includes both of its ends.
     pub(crate) fn is_valid_at(&self, now: u64) -> bool {
         (self.not_before..=self.not_after).contains(&now)
     }

@@ -1,7 +1,8 @@
 //! The check of certificates that a node, `config validate` and `cert inspect` share.
 //!
-//! It ends in handshakes, in memory, between the configurations that connections will use. What
-//! passes them may still not suit every client, which the [`Findings`] say.
+//! The last step runs TLS handshakes in memory, with the configurations that real connections will
+//! use. A certificate that passes may still be refused by some clients. [`Findings`] lists such
+//! problems.
 
 use std::sync::Arc;
 
@@ -14,16 +15,16 @@ use super::diagnosis::{self, Purpose};
 use super::key_pair::{self, KeyPair};
 use super::verifier::{Authorities, Clients, Servers};
 
-/// Problems of certificates that can be loaded.
+/// Problems with certificates that do not prevent a node from loading them.
 #[derive(Debug, Default)]
 pub struct Findings {
-    /// Clients cannot connect. The commands that check fail, but a node only logs them, because
-    /// it can still replicate.
+    /// Problems that keep clients from connecting. They fail `config validate` and `cert inspect`.
+    /// A node only logs them, because it can still replicate.
     pub mistakes: Vec<String>,
     pub warnings: Vec<String>,
 }
 
-/// The host of a handshake in which the client does not check it.
+/// A placeholder host, for a handshake in which the client does not verify the host name.
 pub(super) fn any_host() -> ServerName<'static> {
     ServerName::from(std::net::Ipv4Addr::LOCALHOST)
 }
@@ -73,8 +74,8 @@ pub(super) fn first_host(pair: &KeyPair) -> Option<ServerName<'static>> {
 }
 
 impl Findings {
-    /// `hosts` are those at which clients are known to call the server.
-    pub(super) fn of_server(
+    /// Checks a server's certificate. `hosts` are the names at which clients call the server.
+    pub(super) fn for_server(
         pair: &KeyPair,
         authorities: &[CertificateDer<'_>],
         hosts: &[String],
@@ -96,8 +97,8 @@ impl Findings {
                     .into(),
             );
         }
-        let mut warnings = diagnosis::of_authorities(authorities);
-        warnings.extend(diagnosis::of_ed25519(chain, authorities));
+        let mut warnings = diagnosis::authority_warnings(authorities);
+        warnings.extend(diagnosis::ed25519_warning(chain, authorities));
         warnings.extend(named.iter().filter(is_refused).map(|host| {
             format!(
                 "tls.crt has {host:?} as a DNS name, which matches nothing: an IP address needs a \
@@ -115,28 +116,28 @@ impl Findings {
         let client = key_pair::client(Servers::Itself(pair.chain()[0].clone()), None);
         let server = pair.server(rustls::server::WebPkiClientVerifier::no_client_auth(), &[]);
         handshake(client, server, any_host())
-            .map_err(|error| diagnosis::of_own(&pair.chain()[0], &error))?;
-        let mut findings = Self::of_server(pair, &[], &[]);
-        findings.mistakes.extend(diagnosis::of_public_server(pair.chain()));
+            .map_err(|error| diagnosis::explain_own_certificate(&pair.chain()[0], &error))?;
+        let mut findings = Self::for_server(pair, &[], &[]);
+        findings.mistakes.extend(diagnosis::public_server_problems(pair.chain()));
         Ok(findings)
     }
 
     /// Checks a client's CAs, and its pair if it has one.
     ///
     /// # Errors
-    /// It could call no node that has the same CAs.
+    /// The client could not connect to a node that trusts the same CAs.
     pub fn for_client(
         pair: Option<&KeyPair>,
         encoded: &[CertificateDer<'static>],
     ) -> Result<Self, String> {
         let authorities = Authorities::new(encoded)?;
-        let warnings = diagnosis::of_authorities(encoded);
+        let warnings = diagnosis::authority_warnings(encoded);
         if let Some(pair) = pair {
             let client = key_pair::client(Servers::Itself(pair.chain()[0].clone()), Some(pair));
             let server =
                 pair.server(Arc::new(Clients { authorities, need_certificate: true }), &[]);
             let explain =
-                |error| diagnosis::of_refusal(&error, pair.chain(), encoded, &[Purpose::Client]);
+                |error| diagnosis::explain_refusal(&error, pair.chain(), encoded, &[Purpose::Client]);
             handshake(client, server, any_host()).map_err(explain)?;
         } else if warnings.len() == encoded.len() {
             return Err(warnings.join("; "));
@@ -169,5 +170,5 @@ pub fn trusts(
     let verified = Authorities::new(authorities)?.verify_client(own, rest, UnixTime::now());
     verified
         .map(drop)
-        .map_err(|error| diagnosis::of_refusal(&error, chain, authorities, &[Purpose::Client]))
+        .map_err(|error| diagnosis::explain_refusal(&error, chain, authorities, &[Purpose::Client]))
 }

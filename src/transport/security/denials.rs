@@ -41,7 +41,8 @@ pub struct Denials {
     pub unprotected_calls: Counter,
     /// Exports that were served although the audit trail could not record them.
     pub(crate) unrecorded_exports: Counter,
-    /// Each kind of caller has log lines of its own, so that none can crowd out another.
+    /// Callers with unknown, valid and ended credentials have separate budgets of log lines, so
+    /// that one kind cannot crowd out another.
     unknown: Allowance,
     known: Allowance,
     ended: Allowance,
@@ -84,7 +85,8 @@ impl Denials {
         self.counts[denial as usize].get()
     }
 
-    /// `message` must not contain anything that the caller chose, other than a verified identity.
+    /// Counts and logs a denial. `message` must contain no text from the client, except for a
+    /// verified identity.
     pub(super) fn record(&self, denial: Denial, from: Option<IpAddr>, message: &str) {
         self.counts[denial as usize].add(1);
         match denial {

@@ -96,8 +96,9 @@ pub fn format_time(seconds: u64) -> String {
 }
 
 impl Link<'_> {
-    /// Makes a sentence of `problem`. The subject is untrusted text.
-    fn says(&self, problem: &str) -> String {
+    /// Prefixes `problem` with the name of this certificate. The certificate's subject is untrusted
+    /// text, so it is quoted and escaped.
+    fn describe(&self, problem: &str) -> String {
         let subject = self.certificate.subject().to_string();
         match self.place {
             Place::Own => format!("tls.crt {problem}"),
@@ -158,7 +159,8 @@ impl Link<'_> {
         ))
     }
 
-    /// A CA's own signature and extensions are not verified.
+    /// Finds an unsupported X.509 version or critical extension. A CA is exempt, because its own
+    /// extensions are not verified.
     fn encoding_problem(&self) -> Option<String> {
         let certificate = Some(&self.certificate).filter(|_| self.place != Place::Authority)?;
         if certificate.version() != X509Version::V3 {
@@ -224,14 +226,15 @@ impl Link<'_> {
 }
 
 /// Explains why a handshake refused `chain`.
-pub(super) fn of_refusal(
+pub(super) fn explain_refusal(
     error: &Error,
     chain: &[CertificateDer<'_>],
     authorities: &[CertificateDer<'_>],
     purposes: &[Purpose],
 ) -> String {
     let path = path(chain, authorities);
-    // From the CA down, because a CA's unsupported key also shows in the signature that it made.
+    // Search from the CA down, to report the root cause. A CA's unsupported key would otherwise be
+    // reported as an unsupported signature on the certificate below it.
     let found = path.iter().rev().find_map(|link| {
         let problem = link
             .validity_problem()
@@ -239,12 +242,9 @@ pub(super) fn of_refusal(
             .or_else(|| link.constraint_problem());
         let problem =
             problem.or_else(|| link.encoding_problem()).or_else(|| link.signature_problem());
-        Some(
-            link.says(
-                &problem
-                    .or_else(|| purposes.iter().find_map(|purpose| link.usage_problem(*purpose)))?,
-            ),
-        )
+        let usage_problem = || purposes.iter().find_map(|purpose| link.usage_problem(*purpose));
+        let problem = problem.or_else(usage_problem)?;
+        Some(link.describe(&problem))
     });
     if let Some(last) = path.last().filter(|last| last.place != Place::Authority) {
         let issuer = last.certificate.issuer().to_string();
@@ -272,14 +272,14 @@ pub(super) fn of_refusal(
 }
 
 /// Explains why rustls cannot read the holder's own certificate.
-pub(super) fn of_own(own: &CertificateDer<'_>, error: &Error) -> String {
+pub(super) fn explain_own_certificate(own: &CertificateDer<'_>, error: &Error) -> String {
     let problem =
         parse(Place::Own, std::slice::from_ref(own)).find_map(|link| link.encoding_problem());
     format!("tls.crt {}", problem.unwrap_or_else(|| format!("is unusable: {error}")))
 }
 
 /// Explains why rustls cannot use the private key that belongs to `chain`.
-pub(super) fn of_key(chain: &[CertificateDer<'_>]) -> String {
+pub(super) fn explain_unusable_key(chain: &[CertificateDer<'_>]) -> String {
     let own = parse(Place::Own, chain).min_by_key(|link| link.certificate.is_ca());
     let is_ecdsa = own
         .as_ref()
@@ -304,27 +304,28 @@ pub(super) fn for_other_libraries(
         |link: &Link<'_>| link.place != Place::Own && link.certificate == path[0].certificate;
     path.iter()
         .filter(|link| !is_own_ca(link))
-        .filter_map(|link| Some(link.says(&link.problem_for_other_libraries()?)))
+        .filter_map(|link| Some(link.describe(&link.problem_for_other_libraries()?)))
         .collect()
 }
 
 /// Returns what clients refuse in a server's chain whose CA is not known.
-pub(super) fn of_public_server(chain: &[CertificateDer<'_>]) -> Vec<String> {
+pub(super) fn public_server_problems(chain: &[CertificateDer<'_>]) -> Vec<String> {
     let own = parse(Place::Own, chain).next().filter(|own| !own.certificate.is_ca());
-    let unfit = own.and_then(|own| Some(own.says(&own.usage_problem(Purpose::Server)?)));
-    // Clients bring their own copy of a root, and may know another way to it.
+    let unfit = own.and_then(|own| Some(own.describe(&own.usage_problem(Purpose::Server)?)));
+    // Check only the direct issuer, and only if it is not a root. Clients have their own copy of
+    // the root, and may build a different path to it.
     let issuer = path(chain, &[])
         .into_iter()
         .nth(1)
         .filter(|link| link.certificate.subject() != link.certificate.issuer());
     unfit
         .into_iter()
-        .chain(issuer.and_then(|issuer| Some(issuer.says(&issuer.validity_problem()?))))
+        .chain(issuer.and_then(|issuer| Some(issuer.describe(&issuer.validity_problem()?))))
         .collect()
 }
 
 /// Warns of an Ed25519 key on the path of a server's certificate.
-pub(super) fn of_ed25519(
+pub(super) fn ed25519_warning(
     chain: &[CertificateDer<'_>],
     authorities: &[CertificateDer<'_>],
 ) -> Option<String> {
@@ -332,17 +333,17 @@ pub(super) fn of_ed25519(
         |link: &&Link<'_>| is_among(&link.certificate.public_key().algorithm.algorithm, &[ED25519]);
     let problem =
         "has an Ed25519 key, which browsers and some gRPC libraries refuse: prefer ECDSA P-256";
-    path(chain, authorities).iter().find(has_ed25519).map(|link| link.says(problem))
+    path(chain, authorities).iter().find(has_ed25519).map(|link| link.describe(problem))
 }
 
 /// Names each CA whose certificates are refused.
-pub(super) fn of_authorities(authorities: &[CertificateDer<'_>]) -> Vec<String> {
+pub(super) fn authority_warnings(authorities: &[CertificateDer<'_>]) -> Vec<String> {
     let unusable = parse(Place::Authority, authorities).filter_map(|link| {
         let problem = link
             .validity_problem()
             .or_else(|| link.key_problem())
             .or_else(|| link.constraint_problem())?;
-        Some(link.says(&format!("is not trusted, because it {problem}")))
+        Some(link.describe(&format!("is not trusted, because it {problem}")))
     });
     unusable.collect()
 }

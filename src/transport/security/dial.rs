@@ -100,7 +100,7 @@ impl Dialer {
         is_grpc: bool,
     ) -> Result<Stream, HandshakeError> {
         let (config, node) = match self {
-            Self::Plaintext => return Ok(Stream::open(Open::of(tcp))),
+            Self::Plaintext => return Ok(Stream::open(Open::new(tcp))),
             Self::Client(config) => (config.clone(), None),
             Self::Node(tls) => {
                 let certificates = tls.current();
@@ -124,7 +124,7 @@ impl Dialer {
         let Some((chain @ [own, ..], (tls, certificates))) =
             stream.get_ref().1.peer_certificates().zip(node)
         else {
-            return Ok(Stream::open(Open::of(stream)));
+            return Ok(Stream::open(Open::new(stream)));
         };
         let own = Certificate::parse(own).map_err(HandshakeError)?;
         if tls.refused_since(&own.public_key).is_some() {
@@ -133,7 +133,7 @@ impl Dialer {
             )));
         }
         let trust = Some(Trust::new(tls, certificates, chain, &own));
-        Ok(Stream::open(Open { trust, ..Open::of(stream) }))
+        Ok(Stream::open(Open { trust, ..Open::new(stream) }))
     }
 }
 
@@ -158,7 +158,7 @@ impl Service<Uri> for Connector {
         let connector = self.clone();
         Box::pin(async move {
             Ok(TokioIo::new(match connector {
-                Self::Local(path) => Stream::open(Open::of(UnixStream::connect(path).await?)),
+                Self::Local(path) => Stream::open(Open::new(UnixStream::connect(path).await?)),
                 Self::Tcp(mut tcp, dialer) => {
                     let tcp = tcp.call(uri.clone()).await?.into_inner();
                     dialer.secure(tcp, uri.host().unwrap_or_default(), true).await?

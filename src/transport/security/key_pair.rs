@@ -17,9 +17,10 @@ use super::verifier::{Servers, provider};
 /// Reads every certificate of a PEM file.
 ///
 /// # Errors
-/// There is none, or one is incomplete. The text continues a sentence about the file.
+/// The file has no certificate, or an incomplete one. The message is meant to follow the file's
+/// name.
 pub fn read_certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, String> {
-    // The parser's own errors quote the file, which may hold a key.
+    // Discard the parser's own error, because it quotes the file, which may hold a private key.
     let certificates: Result<Vec<_>, _> =
         CertificateDer::pem_slice_iter(pem::tidy_certificates(pem)?.as_bytes()).collect();
     let certificates = certificates.map_err(|_| "is incomplete, or is not in PEM format")?;
@@ -87,7 +88,7 @@ impl KeyPair {
         }
         let chain = order_chain(chain, index);
         ParsedCertificate::try_from(&chain[0])
-            .map_err(|error| diagnosis::of_own(&chain[0], &error))?;
+            .map_err(|error| diagnosis::explain_own_certificate(&chain[0], &error))?;
         Ok(Self(Arc::new(CertifiedKey::new(chain, key.clone()))))
     }
 
@@ -116,7 +117,8 @@ impl KeyPair {
             builder.expect("ring supports the default versions").with_client_cert_verifier(clients);
         let mut config = builder.with_cert_resolver(self.resolver());
         config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
-        // A resumed session would skip the check of a certificate that has expired meanwhile.
+        // Disable session resumption. A resumed session would skip the check of a certificate that
+        // has expired meanwhile.
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
         Arc::new(config)
@@ -135,7 +137,7 @@ pub(super) fn client(servers: Servers, pair: Option<&KeyPair>) -> Arc<ClientConf
     })
 }
 
-/// Returns the usable keys of `tls.key`. `chain` only explains why there is none.
+/// Returns the usable keys of `tls.key`. `chain` is used only for the error message.
 fn read_keys(text: &str, chain: &[CertificateDer<'_>]) -> Result<Vec<Arc<dyn SigningKey>>, String> {
     let text = pem::tidy(text);
     let encoded: Vec<_> =
@@ -154,5 +156,5 @@ fn read_keys(text: &str, chain: &[CertificateDer<'_>]) -> Result<Vec<Arc<dyn Sig
         .into_iter()
         .filter_map(|key| provider().key_provider.load_private_key(key).ok())
         .collect();
-    if keys.is_empty() { Err(diagnosis::of_key(chain)) } else { Ok(keys) }
+    if keys.is_empty() { Err(diagnosis::explain_unusable_key(chain)) } else { Ok(keys) }
 }

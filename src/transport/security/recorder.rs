@@ -1,5 +1,6 @@
-//! Log entries that a node writes about its callers: the last use of each API key, and who took an
-//! export. Both need feature level 2, and both are coarse, so that no caller can flood the log.
+//! Raft log entries that a node writes about its callers: the last use of each API key, and who
+//! took an export. Both need feature level 2. Frequent repeats are merged, so that a caller cannot
+//! flood the log.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -73,7 +74,7 @@ impl Recorder {
         Self { propose, uses: Mutex::default(), exports: Mutex::default() }
     }
 
-    /// Records the use of a key in the background, unless a recent one is known.
+    /// Records the use of a key in the background, unless a recent use is already recorded.
     pub(super) fn note_use(self: &Arc<Self>, id: KeyId, state: &AccessState, now: LedgerTime) {
         let is_recent = |at: LedgerTime| now.0.saturating_sub(at.0) < KEY_USE_PRECISION_MS;
         if state.last_use_of(&id).is_some_and(is_recent) {
@@ -91,7 +92,8 @@ impl Recorder {
         }
     }
 
-    /// Retries until there is a leader, because a key that seems unused may be revoked for it.
+    /// Records a key's use, and retries until that succeeds. Without the record, an admin might
+    /// revoke the key as unused.
     async fn record_use(self: Arc<Self>, id: KeyId) {
         loop {
             let Some(KeyUse { at, .. }) = self.uses.lock().get(&id).copied() else { return };
@@ -111,8 +113,9 @@ impl Recorder {
         }
     }
 
-    /// Commits the record of an export. Repeats within a minute share one, or a program that reads
-    /// until nothing is new would never end.
+    /// Commits the audit record of an export. Except for backups, a caller's repeats within a
+    /// minute share one record. Otherwise each export would add a new record to export, and a
+    /// program that reads until nothing is new would never end.
     pub(super) async fn record_export(
         &self,
         export: Export,

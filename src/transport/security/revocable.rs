@@ -60,8 +60,8 @@ impl Grant {
                     _ if state.revoked_certificates.contains_key(public_key) => {
                         ("certificate", "is revoked".to_owned())
                     }
-                    // Both have one instant in common, and a doubt is settled against the
-                    // certificate.
+                    // A certificate that becomes valid at exactly `until` counts as revoked, to be
+                    // safe.
                     Some(until) if *valid_from <= until => (
                         "certificate",
                         format!(
@@ -85,7 +85,8 @@ fn date(time: LedgerTime) -> impl std::fmt::Display {
     humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(time.0))
 }
 
-/// An allowed call, whose response is still to be watched.
+/// The credentials of an authorized call, kept so that they can be checked again while the response
+/// is sent.
 pub struct Revocable(Option<(Grant, Arc<Policy>)>);
 
 impl Revocable {
@@ -118,11 +119,12 @@ impl Revocable {
 }
 
 struct WatchedBody {
-    /// `None` once it was cut off.
+    /// `None` once the response was cut off.
     body: Option<Body>,
     grant: Grant,
     policy: Arc<Policy>,
-    /// A response that is complete before then is delivered, such as that of its own revocation.
+    /// The time of the first check. A response that completes earlier is always delivered, so a
+    /// caller that revokes its own key still gets the answer.
     checked_from: Instant,
     /// Wakes an idle stream. A response that never waits needs no timer.
     checks: Option<Interval>,

@@ -82,7 +82,8 @@ impl Rights {
         self.0.as_ref().map(|identified| identified.caller)
     }
 
-    /// The caller as the log names it: with its exact credential, if the level has room for that.
+    /// The caller as the audit trail records it. From feature level 2 on, this includes the id of
+    /// its credential.
     pub fn audited_caller(&self) -> Option<Caller> {
         self.0.as_ref().map(|identified| identified.audited_at(identified.level()))
     }
@@ -91,7 +92,8 @@ impl Rights {
         self.0.as_ref().is_none_or(|identified| identified.caller.sees_account(account))
     }
 
-    /// Checks a read of a whole account. The denial depends on the id alone, so it reveals nothing.
+    /// Checks that the caller may read an account. The result depends only on the id's prefix, so
+    /// it does not reveal whether the account exists.
     ///
     /// # Errors
     /// `NOT_PERMITTED`.
@@ -108,7 +110,7 @@ impl Rights {
         self.0.as_ref().is_none_or(|identified| identified.caller.sees_codes())
     }
 
-    /// Checks a command against the role, and names its caller in it.
+    /// Checks that the caller's role may give a command, and attaches the caller to the command.
     ///
     /// # Errors
     /// `NOT_PERMITTED`.
@@ -116,7 +118,8 @@ impl Rights {
         let Some(identified @ Identified { caller, drill, .. }) = &self.0 else {
             return Ok(command);
         };
-        // The handler directs the command to its drill, and the ledger checks the caller again.
+        // A drill's commands skip this check: the handler sends them to the drill's ledger, and the
+        // state machine checks the caller.
         if drill.is_none() && !caller.may_give(&command) {
             let is_portal = caller.role == Role::Portal;
             let is_gateway = caller.role == Role::Gateway;
@@ -159,8 +162,9 @@ impl Rights {
                 | Command::Portal(_) => identified.deny("not give this command"),
             });
         }
-        // Level 0 has no room for a caller. Only the ledger can check a portal's rights to an
-        // order, so its command keeps the caller, and is refused there.
+        // Feature level 0 cannot record a caller, so the caller is normally left out there. A
+        // portal is the exception, because only the ledger can check its rights to an order. Its
+        // command keeps the caller, and so is refused at level 0 instead of running unchecked.
         let level = identified.level();
         Ok(if caller.role == Role::Portal || level >= FeatureLevel::ONE {
             command.given_by(identified.audited_at(level))
@@ -177,7 +181,8 @@ impl Rights {
     pub async fn record_export(&self, export: Export) -> Result<(), Failure> {
         match self.try_to_record(export).await {
             Ok(()) => {}
-            // A leader whose history is in doubt proposes nothing, and an export helps to judge it.
+            // A leader whose history is in doubt proposes nothing. Allow the export anyway, because
+            // an operator needs it to examine that history.
             Err(MemberError::InProgress(_)) => self.log_unrecorded(export),
             Err(_) => {
                 return Err(Failure::new(
@@ -223,7 +228,7 @@ impl Rights {
     /// certificate, or is empty if its intermediate certificates are not known.
     ///
     /// # Errors
-    /// Continues a sentence about the certificate.
+    /// The message is meant to follow the word "certificate".
     pub fn holder_of(
         &self,
         certificate: &Certificate,
@@ -238,7 +243,8 @@ impl Rights {
         if identity.cluster != trusted.cluster {
             return Err(format!("is of cluster {}, not {}", identity.cluster, trusted.cluster));
         }
-        // The chain of any other certificate fails for its dates alone.
+        // Check the chain only if the certificate is valid now. Otherwise its dates alone would
+        // fail the check.
         let is_valid_now =
             (certificate.not_before..certificate.not_after).contains(&(clock::unix_ms() / 1_000));
         if is_valid_now && !chain.is_empty() && !trusted.trusts(chain) {

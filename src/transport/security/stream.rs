@@ -1,9 +1,9 @@
 //! Byte stream of one connection, with or without TLS.
 //!
 //! A server's handshake runs inside the first read or write. It therefore never blocks the
-//! listener, and counts against the port's connection limit. A certificate is checked again for as
-//! long as the connection lasts: once it, an intermediate or its CA has expired, its CA is removed
-//! or the cluster refuses its key, reads fail and the other side must reconnect.
+//! listener, and counts against the port's connection limit. The other side's certificate is
+//! checked again for as long as the connection lasts. Reads fail once a certificate in its chain
+//! expires, its CA is removed, or the cluster refuses its key. The other side must then reconnect.
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::pin::Pin;
@@ -28,11 +28,13 @@ pub(super) struct Trust {
     tls: Tls,
     verified_with: Arc<NodeCertificates>,
     chain: Vec<CertificateDer<'static>>,
-    /// `None` if the key was already refused. Each call then gets the reason.
+    /// The key to watch for a refusal. It is `None` if the key was already refused at the
+    /// handshake. The connection then stays open, so that each call can be told why it is denied.
     public_key: Option<PublicKeyHash>,
-    /// Unix seconds: the next expiry of an intermediate or a CA, which the chain may not need.
+    /// When the chain must be verified again, in Unix seconds. This is the next expiry of any CA or
+    /// any certificate in the chain, although the chain may stay valid without that certificate.
     verified_until: u64,
-    /// Unix seconds.
+    /// When the connection stops being trusted, in Unix seconds.
     until: u64,
 }
 
@@ -65,7 +67,8 @@ impl Trust {
         if is_reloaded || has_expiry {
             self.verified_with = self.tls.current();
             if !self.verified_with.trusts(&self.chain) {
-                // An idle connection gets here long after the reload, and must not get more time.
+                // Count from the expiry or the reload, not from now. An idle connection reaches
+                // this check much later, and must not gain time from that.
                 let end = if has_expiry {
                     self.verified_until
                 } else {
@@ -97,7 +100,7 @@ pub(super) struct Open {
 }
 
 impl Open {
-    pub(super) fn of(io: impl Io + 'static) -> Self {
+    pub(super) fn new(io: impl Io + 'static) -> Self {
         Self { io: Box::new(io), trust: None, is_http2: false }
     }
 }

@@ -18,15 +18,15 @@ use super::verifier::{Authorities, Clients, Servers, provider};
 
 pub(super) const HTTP2: &[u8] = b"h2";
 const HTTP1: &[u8] = b"http/1.1";
-/// Continues a sentence about a certificate whose key the cluster refuses.
+/// The end of the error message for a certificate whose key the cluster refuses.
 pub const KEY_REFUSED: &str = "belonged to a removed node, or was revoked";
 
-/// Stages through which a running cluster moves to TLS. Neighbouring ones work together.
+/// Stages through which a running cluster moves to TLS. Nodes in adjacent stages can work together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TlsMode {
-    /// Accepts both, and calls its peers in plaintext.
+    /// The node accepts TLS and plaintext, and calls its peers in plaintext.
     Accept,
-    /// Accepts both, and calls its peers with TLS.
+    /// The node accepts TLS and plaintext, and calls its peers with TLS.
     Prefer,
     Require,
 }
@@ -47,7 +47,7 @@ pub struct Validity {
     pub not_after: u64,
 }
 
-/// Makes HTTP clients use the same cryptography.
+/// Installs our cryptography provider as the process's default, so that HTTP clients use it too.
 pub fn install_provider() {
     // This fails only if a provider is already installed.
     let _ = Arc::unwrap_or_clone(provider()).install_default();
@@ -62,7 +62,7 @@ fn first_to_expire(certificates: &[CertificateDer<'_>]) -> Validity {
         .unwrap_or_default()
 }
 
-/// The certificate of an HTTPS port, which asks clients for none.
+/// The certificate of an HTTPS port. Such a port does not ask for client certificates.
 pub struct HttpsCertificate {
     pub(super) config: Arc<ServerConfig>,
     pub validity: Validity,
@@ -120,7 +120,7 @@ impl NodeCertificates {
             authorities: trusted,
         };
         let explain = |error| {
-            diagnosis::of_refusal(
+            diagnosis::explain_refusal(
                 &error,
                 pair.chain(),
                 authorities,
@@ -131,16 +131,17 @@ impl NodeCertificates {
         Ok(certificates)
     }
 
-    /// Shakes hands as a peer, in which each side verifies the other, and as a client.
+    /// Tests the certificates with two handshakes in memory: as a peer, with mutual verification,
+    /// and as a client.
     fn call_itself(&self) -> Result<(), rustls::Error> {
         handshake(self.dial.clone(), self.peer.clone(), any_host())?;
         let client = key_pair::client(Servers::Host(self.authorities.clone()), None);
         first_host(&self.pair).map_or(Ok(()), |host| handshake(client, self.grpc.clone(), host))
     }
 
-    /// `hosts` are those at which clients are known to call the node.
+    /// Checks the node's certificate. `hosts` are the names at which clients call the node.
     pub fn findings(&self, hosts: &[String]) -> Findings {
-        Findings::of_server(&self.pair, &self.authorities.encoded, hosts)
+        Findings::for_server(&self.pair, &self.authorities.encoded, hosts)
     }
 
     pub(super) fn server(&self, port: Port) -> Arc<ServerConfig> {
@@ -158,11 +159,11 @@ impl NodeCertificates {
         })
     }
 
-    /// Returns the first expiry, from `since` on, of a CA or of a certificate of `chain`. Both are
-    /// in Unix seconds.
+    /// Returns the first time, at or after `since`, at which a CA or a certificate in `chain`
+    /// expires. Times are Unix seconds.
     pub fn next_expiry(&self, chain: &[CertificateDer<'_>], since: u64) -> u64 {
-        let of_chain = chain.iter().filter_map(|der| Some(Certificate::parse(der).ok()?.not_after));
-        let expiries = of_chain.chain(self.authorities.parsed.iter().map(|ca| ca.not_after));
+        let chain_expiries = chain.iter().filter_map(|der| Some(Certificate::parse(der).ok()?.not_after));
+        let expiries = chain_expiries.chain(self.authorities.parsed.iter().map(|ca| ca.not_after));
         expiries.filter(|expiry| *expiry >= since).min().unwrap_or(u64::MAX)
     }
 }
@@ -172,8 +173,8 @@ impl NodeCertificates {
 pub struct Tls {
     pub mode: TlsMode,
     current: Arc<ArcSwap<NodeCertificates>>,
-    /// The keys of other nodes that the cluster refuses, each with the Unix second since which this
-    /// node knows that.
+    /// The keys of other nodes that the cluster refuses, each with the Unix second at which this
+    /// node learned of the refusal.
     refused: Arc<ArcSwap<BTreeMap<PublicKeyHash, u64>>>,
 }
 
@@ -218,8 +219,8 @@ impl Tls {
         Ok(())
     }
 
-    /// A node never refuses its own key. Nodes that are all started with a refused one can thus
-    /// still form a cluster.
+    /// Whether this is the node's own key. A node never refuses its own key, so nodes that all
+    /// start with the same refused key can still form a cluster.
     pub(crate) fn is_own(&self, public_key: &PublicKeyHash) -> bool {
         self.current.load().own.public_key == *public_key
     }

@@ -1,4 +1,4 @@
-//! Verification of the other side's certificate, as WebPKI does it but for two things.
+//! Verification of the other side's certificate. It differs from WebPKI in two ways:
 //!
 //! - A CA is trusted only while its own certificate is valid. WebPKI ignores a trust anchor's
 //!   dates.
@@ -80,7 +80,7 @@ impl Authorities {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         self.verify_at(now, |roots| {
-            // Only an empty store cannot be built.
+            // Building the verifier fails only if there is no CA.
             let verifier =
                 WebPkiClientVerifier::builder_with_provider(roots.into(), provider()).build();
             verifier.map_err(|_| CertificateError::UnknownIssuer)?.verify_client_cert(
@@ -102,11 +102,11 @@ pub(super) struct Clients {
 /// What a client accepts of a server.
 #[derive(Debug)]
 pub(super) enum Servers {
-    /// The host that it called.
+    /// A certificate for the host that the client called.
     Host(Arc<Authorities>),
     /// Any node of this cluster.
     NodeOf(Arc<Authorities>, String),
-    /// Exactly this certificate, in a handshake with itself.
+    /// Exactly this certificate. It is used to test a key pair in a handshake with itself.
     Itself(CertificateDer<'static>),
 }
 

@@ -36,7 +36,7 @@ impl AccessWithoutLedger {
                 Err(self.denials.deny(Denial::TlsRequired, remote.address, message))
             }
             Proof::LocalUser(_) => Ok(true),
-            // With an API key, the certificate may be that of a proxy.
+            // If the call has an API key, ignore the certificate, which may belong to a proxy.
             Proof::Tls(Some(certificate)) if bearer_key(headers).is_none() => {
                 Ok(self.has_role_for_status(certificate))
             }

@@ -46,9 +46,8 @@ impl health_server::Health for Health {
         if !self.knows(request.get_ref()) {
             return Err(Status::not_found("this port has no such service"));
         }
-        Ok(Response::new(response(status(
-            *self.signals.serving.borrow() && !*self.signals.stop.borrow(),
-        ))))
+        let is_serving = *self.signals.serving.borrow() && !*self.signals.stop.borrow();
+        Ok(Response::new(response(status(is_serving))))
     }
 
     type WatchStream = BoxStream<'static, Result<HealthCheckResponse, Status>>;

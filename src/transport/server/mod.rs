@@ -46,8 +46,9 @@ pub struct Signals {
     pub stop: watch::Receiver<bool>,
 }
 
-/// Returns [`of_library::explain`] for a call, which also says so if its method is on the other
-/// port. A denial stays as it is.
+/// Returns a function that adds a reason to the gRPC library's rejections, as
+/// [`of_library::explain`] does. If the method is served on the other port, the error says so. An
+/// access denial is not changed.
 pub fn explaining(port: Port, path: &str) -> impl FnOnce(Response<Body>) -> Response<Body> + use<> {
     let redirection = port.redirection(path);
     move |response| match redirection {
@@ -61,7 +62,8 @@ pub fn explaining(port: Port, path: &str) -> impl FnOnce(Response<Body>) -> Resp
     }
 }
 
-/// Settings for peers, of which there are few.
+/// Returns the base settings of a gRPC server. The large windows suit the peer port, which has few
+/// connections.
 pub fn settings() -> Server {
     Server::builder()
         .tcp_nodelay(true)

@@ -33,7 +33,8 @@ impl Reflection {
             .map_err(|error| error.to_string())?;
         details.file.retain(|file| file.package() == "google.rpc");
         for file in &mut details.file {
-            // A client that has these files already knows them by their usual paths.
+            // Use the files' standard paths, so that a client that already has them recognises
+            // them.
             file.name =
                 Some(format!("google/rpc/{}", file.name().trim_start_matches("google/rpc/")));
         }

@@ -78,7 +78,7 @@ const PROTECTIONS: [(HeaderName, &str); 3] = [
     (header::REFERRER_POLICY, "no-referrer"),
 ];
 
-pub(super) fn of_admin_port(path: &str) -> Option<Response<Body>> {
+pub(super) fn admin_port_page(path: &str) -> Option<Response<Body>> {
     match path {
         "/" | "/console" => Some(redirect("/console/")),
         "/console/" => Some(protected(HTML, include_str!("console/index.html"))),
@@ -86,8 +86,9 @@ pub(super) fn of_admin_port(path: &str) -> Option<Response<Body>> {
     }
 }
 
-/// Any other text after `/verify/` is a serial code, which the page reads from its own address.
-pub(super) fn of_client_port(path: &str) -> Option<Response<Body>> {
+/// Returns the verification page or one of its assets. Apart from `assets/` and `api/`, any text
+/// after `/verify/` is a serial code, which the page reads from its own URL.
+pub(super) fn client_port_page(path: &str) -> Option<Response<Body>> {
     if path == "/verify" {
         return Some(redirect("/verify/"));
     }
@@ -143,8 +144,8 @@ mod tests {
     #[test]
     fn each_port_serves_only_its_own_page() {
         for (name, _) in CONSOLE {
-            assert!(of_admin_port(&format!("/console/assets/{name}")).is_some(), "{name}");
-            assert!(of_client_port(&format!("/verify/assets/{name}")).is_none(), "{name}");
+            assert!(admin_port_page(&format!("/console/assets/{name}")).is_some(), "{name}");
+            assert!(client_port_page(&format!("/verify/assets/{name}")).is_none(), "{name}");
         }
         for path in [
             "/",
@@ -154,18 +155,18 @@ mod tests {
             "/verify/assets/../../console/",
             "/verify/assets/biome.json",
         ] {
-            assert!(of_client_port(path).is_none(), "{path}");
+            assert!(client_port_page(path).is_none(), "{path}");
         }
         assert!(
-            of_admin_port("/verify/").is_none() && of_admin_port("/console/api/none").is_none()
+            admin_port_page("/verify/").is_none() && admin_port_page("/console/api/none").is_none()
         );
     }
 
     #[test]
     fn every_response_forbids_framing_referrers_and_foreign_content() {
-        let pages = ["/", "/console/", "/console/assets/shared/icon.svg"].map(of_admin_port);
+        let pages = ["/", "/console/", "/console/assets/shared/icon.svg"].map(admin_port_page);
         for page in
-            pages.into_iter().chain(["/verify", "/verify/", "/verify/a/b"].map(of_client_port))
+            pages.into_iter().chain(["/verify", "/verify/", "/verify/a/b"].map(client_port_page))
         {
             let headers = page.unwrap().into_parts().0.headers;
             assert!(

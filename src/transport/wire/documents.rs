@@ -46,7 +46,8 @@ pub(crate) fn stamp_query(request: &v1::ListAccountStampsRequest) -> Result<Stam
     Ok(query)
 }
 
-/// The two kinds of list have different orders, so a token of one would skip stamps of the other.
+/// Tells the page tokens of a filtered list from those of a full list. The two lists are sorted
+/// differently, so a token used on the wrong list would skip stamps.
 fn token_prefix(query: &StampQuery) -> char {
     if query.document.is_some() || query.reference.is_some() { 'f' } else { 'a' }
 }

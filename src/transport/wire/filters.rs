@@ -72,9 +72,9 @@ impl PaymentFilter {
         view: &V,
         payment: Payment,
     ) -> Result<Option<(Payment, Option<Refund>)>, V::Error> {
-        let is_of_gateway =
+        let matches_gateway =
             self.gateway.as_ref().is_none_or(|gateway| *gateway == payment.name.gateway);
-        if !is_of_gateway
+        if !matches_gateway
             || !self.recorded.holds(payment.recorded_at)
             || self.order.is_some_and(|order| order != payment.order)
             || !self.matches_account(view, &payment)?

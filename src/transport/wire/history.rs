@@ -165,11 +165,11 @@ pub fn seals(seals: &Seals) -> admin::Seals {
 /// changed nothing there.
 #[must_use]
 pub fn events(record: &AuditRecord, drill: Option<DrillId>) -> Vec<admin::LedgerEvent> {
-    let of_one = |(offset, audited)| {
+    let events_at = |(offset, audited)| {
         let event = move |event| admin::LedgerEvent { offset, event: Some(event) };
         command_events(audited, drill, record.ledger_time).into_iter().map(event)
     };
-    (0..).zip(record.body.commands()).flat_map(of_one).collect()
+    (0..).zip(record.body.commands()).flat_map(events_at).collect()
 }
 
 fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerTime) -> Vec<Event> {
@@ -181,13 +181,14 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
     if let Outcome::Refused(_) = outcome {
         return Vec::new();
     }
-    // A payout may end as a reversal too.
+    // Check this for every command, because a payout can result in a reversal too.
     if let Outcome::PaymentReversed(reversed) = outcome {
         return reversal_events(reversed);
     }
     let stamped =
         || LostStamping::made_by(command, outcome, now).iter().map(document_stamped).collect();
-    // The ledger never gives a command the outcome of another. A replay would report such a record.
+    // The `else` branches below should never run, because a command's outcome always matches its
+    // kind. A replay of the audit trail would report a record in which it does not.
     let event = match command {
         Command::OpenSeries(terms) => Event::SeriesOpened(series_terms(terms)),
         Command::ExpireOrders { .. } => {
@@ -314,7 +315,8 @@ pub(super) fn payment_recorded(
     })
 }
 
-/// Also reports the effects by their own events, for consumers that do not know reversals.
+/// Returns the event of a reversal, followed by ordinary events for the void and the settlement
+/// that it caused, if any. Those serve consumers that do not know reversals.
 fn reversal_events(reversed: &ReversedPayment) -> Vec<Event> {
     let ReversedPayment { payment, order, reversal } = reversed;
     let voided = reversal.voids_order.then(|| order_voided(*order, Rupiah::ZERO));

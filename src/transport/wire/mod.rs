@@ -34,14 +34,14 @@ pub fn position(place: Place) -> v1::Position {
     v1::Position { log_index: place.log_index, offset: place.offset }
 }
 
-/// Builds the receipt in the response to a write.
+/// Builds the commit info for the response to a write.
 #[must_use]
 pub fn receipt(place: Place, replayed: bool, term: u64) -> v1::Receipt {
     v1::Receipt { position: Some(position(place)), replayed, term }
 }
 
 /// Converts an amount, saturating at 2^63 - 1 rupiah. Reaching that takes nine million payments of
-/// the maximum amount. The whole rush, four million orders of two stamps, is below 2^37.
+/// the maximum amount. For comparison, four million orders of two stamps are worth less than 2^37.
 #[must_use]
 pub fn idr(amount: Rupiah) -> i64 {
     i64::try_from(amount.as_idr()).unwrap_or(i64::MAX)

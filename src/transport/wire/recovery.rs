@@ -1,5 +1,5 @@
-//! The commands of a recovery on the wire. Their events are those of the ordinary commands that
-//! they stand for, so a consumer needs to know nothing of them.
+//! Wire forms of the recovery commands. Each produces the same events as the ordinary commands that
+//! it replaces, so a consumer of events needs no knowledge of recovery.
 
 use stampede_domain::recovery::{
     LostSale, RecoveryCommand, RecoveryOutcome, RecoveryTerms, SaleEffects,

@@ -50,14 +50,14 @@ pub fn refund(refund: &Refund) -> v1::Refund {
     }
 }
 
-/// The context of a read. Only a write advances the ledger's time, but the day of the cap ends
-/// without one.
+/// Returns the context in which a read evaluates refunds. It uses the node's clock if that is ahead
+/// of ledger time, because the daily cap resets at midnight even if no write advances ledger time.
 pub fn refund_context(totals: &Totals) -> RefundContext {
     totals.refund_context(totals.ledger_time.max(LedgerTime(clock::unix_ms())))
 }
 
-pub fn refund_with_status(of: &Refund, payment: &Payment, context: &RefundContext) -> v1::Refund {
-    let status = context.status(of, payment);
+pub fn refund_with_status(record: &Refund, payment: &Payment, context: &RefundContext) -> v1::Refund {
+    let status = context.status(record, payment);
     let deadline = payment
         .method
         .and_then(|method| method.refund_deadline(&payment.name.gateway, payment.recorded_at));
@@ -68,16 +68,16 @@ pub fn refund_with_status(of: &Refund, payment: &Payment, context: &RefundContex
         explanation: status.obstacle.map_or("", Obstacle::explanation).to_owned(),
         method: payments::method(payment.method),
         refundable_until_ms: deadline.map_or(0, |deadline| ms(deadline.0)),
-        ..refund(of)
+        ..refund(record)
     }
 }
 
 /// Converts a refund of `view`, with its status.
-pub fn refund_in<V: LedgerView>(view: &V, of: &Refund) -> Result<v1::Refund, V::Error> {
+pub fn refund_in<V: LedgerView>(view: &V, record: &Refund) -> Result<v1::Refund, V::Error> {
     let context = refund_context(&view.totals()?);
     Ok(view
-        .payment(&of.payment)?
-        .map_or_else(|| refund(of), |payment| refund_with_status(of, &payment, &context)))
+        .payment(&record.payment)?
+        .map_or_else(|| refund(record), |payment| refund_with_status(record, &payment, &context)))
 }
 
 /// Converts a payment with its refund, if it has one.

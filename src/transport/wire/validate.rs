@@ -316,7 +316,8 @@ pub fn batch_command(index: usize, command: &v1::Command) -> Result<Command, Fai
     parsed.map_err(|bad| bad.in_batch(index, command))
 }
 
-/// The error does not repeat the text, which may be a key.
+/// Parses a key check. The error does not quote the text, in case the caller sent the secret key by
+/// mistake.
 pub fn key_check(text: &str) -> Result<KeyCheck, BadField> {
     hex::FromHex::from_hex(text).map_err(|_| BadField {
         field: "key_check",
@@ -512,9 +513,10 @@ fn duration_in_range(
         .ok()
         .map(Duration::from_millis)
         .filter(|given| (min..=max).contains(given));
-    let bounds = (min.as_millis(), max.as_millis());
+    let min_ms = min.as_millis();
+    let max_ms = max.as_millis();
     given.ok_or_else(|| {
-        Failure::invalid(field, format_args!("must be {} to {}, is {given_ms}", bounds.0, bounds.1))
+        Failure::invalid(field, format_args!("must be {min_ms} to {max_ms}, is {given_ms}"))
     })
 }
 

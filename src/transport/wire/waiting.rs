@@ -1,7 +1,8 @@
-//! Refusal of a node that waits without stores, which also describes the wait.
+//! The error with which a node refuses calls while it waits without open stores. The error's
+//! metadata describes why the node waits.
 //!
-//! Such a node refuses `GetStatus` like any other call. A response would show an empty ledger to
-//! the clients that ask whichever node is first, where a refusal sends them on to the next.
+//! Such a node refuses even `GetStatus`. Some clients use the first node that responds, and would
+//! take its status for an empty ledger. A refusal makes them try the next node.
 
 use tonic::Status;
 use tonic_types::StatusExt as _;
@@ -19,7 +20,7 @@ pub struct WaitingNode {
     pub cause: String,
     /// The storage error, with its path.
     pub detail: String,
-    /// The node starts by itself when its files are whole again.
+    /// Whether the node starts by itself once its files are intact again.
     pub resumes_if_whole: bool,
 }
 

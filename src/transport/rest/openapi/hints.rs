@@ -1,7 +1,7 @@
 //! Bounds and examples of fields, which protobuf cannot express.
 //!
-//! They only describe: `wire::validate` enforces them. The schemathesis test fails if a node
-//! accepts a request that they rule out.
+//! These hints are only documentation, and `wire::validate` enforces the bounds. The schemathesis
+//! test fails if a node accepts a request that the hints rule out.
 
 use prost_reflect::FieldDescriptor;
 use serde_json::{Value, json};
@@ -25,7 +25,7 @@ const REQUIRED: [&str; 12] = [
     "email",
 ];
 
-/// Requests that can do without one of those fields.
+/// The exceptions to `REQUIRED`: each is a request, and a field that it may omit.
 const OPTIONAL: [(&str, &str); 4] = [
     ("CheckStampRequest", "document_sha256"),
     ("ListAccountStampsRequest", "document_sha256"),
@@ -42,7 +42,7 @@ pub(super) fn is_required(field: &FieldDescriptor) -> bool {
     REQUIRED.contains(&field.name()) && !OPTIONAL.contains(&(message.name(), field.name()))
 }
 
-/// Returns whether every response has this field, which is a message.
+/// Returns whether this message-typed field is set in every response.
 pub(super) fn is_always_set(field: &FieldDescriptor) -> bool {
     match (field.parent_message().name(), field.name()) {
         ("CommandError" | "VerifySerialResponse" | "PresentState" | "Event", name) => {
@@ -67,7 +67,7 @@ pub(super) fn is_always_set(field: &FieldDescriptor) -> bool {
 }
 
 /// Returns the keywords to add to the schema of a field's type.
-pub(super) fn of(field: &FieldDescriptor) -> Value {
+pub(super) fn keywords(field: &FieldDescriptor) -> Value {
     let id =
         |chars_min: usize, chars_max: usize| format!("^[A-Za-z0-9._-]{{{chars_min},{chars_max}}}$");
     let is_optional = !is_required(field);

@@ -1,8 +1,8 @@
 //! The OpenAPI 3.1 document, generated from the table of methods and the protobuf descriptors. Its
 //! descriptions are the comments of the proto files.
 //!
-//! It has two forms. Tags and open enums change the names and types in a generated client, so the
-//! form that earlier releases served stays without them.
+//! The document has two forms. The current form has tags and open enums. These change the names and
+//! types in a generated client, so the form that earlier releases served remains available.
 
 mod hints;
 mod page;
@@ -73,7 +73,7 @@ pub(super) struct Reference {
 }
 
 impl Reference {
-    pub(super) fn of(router: &Router) -> Self {
+    pub(super) fn for_router(router: &Router) -> Self {
         Self::new(|form| document(router, form))
     }
 
@@ -107,7 +107,7 @@ fn document(router: &Router, form: Form) -> Value {
     for operation in router.operations() {
         let mut described = describe(operation, &mut schemas);
         let method = operation.route.method.to_ascii_lowercase();
-        if let Some((tag, summary)) = topics::of(&operation.id) {
+        if let Some((tag, summary)) = topics::tag_and_summary(&operation.id) {
             described["summary"] = summary.into();
             if form == Form::Open {
                 described["tags"] = json!([tag]);
@@ -178,7 +178,7 @@ fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
     parameters.push(json!({ "$ref": "#/components/parameters/Timeout" }));
     let content = match operation.route.output {
         Output::Json => json!({ JSON: { "schema": schemas.response(&rpc.output()) } }),
-        // Some generators of clients return the bytes only for the last type.
+        // Some client generators return the bytes only if `application/octet-stream` is listed.
         Output::Image => json!({
             "image/png": {},
             "image/svg+xml": {},

@@ -195,18 +195,19 @@ fn named_type(name: &str, schema: &Value) -> String {
     )
 }
 
-/// In a request the required fields are marked, and in a response those that may be absent.
+/// Renders an object's fields. A request's list labels the required fields, and a response's list
+/// labels the fields that may be absent.
 fn fields(object: &Value, is_request: bool) -> String {
     let row = |(name, schema): (&String, &Value)| {
         let is_required = items(&object["required"]).any(|it| it == name);
-        let mark = if is_request || is_required {
+        let note = if is_request || is_required {
             ""
         } else {
             " <span class=\"note\">may be absent</span>"
         };
         field(&escape(name), schema, is_request && is_required, &described(schema)).replacen(
             "<dd>",
-            &format!("{mark}<dd>"),
+            &format!("{note}<dd>"),
             1,
         )
     };
@@ -216,9 +217,9 @@ fn fields(object: &Value, is_request: bool) -> String {
 }
 
 fn field(name: &str, schema: &Value, is_required: bool, description: &str) -> String {
-    let mark = if is_required { " <span class=\"required\">required</span>" } else { "" };
+    let note = if is_required { " <span class=\"required\">required</span>" } else { "" };
     format!(
-        "<dt><code>{name}</code> <span class=\"note\">{}</span>{mark}<dd>{description}",
+        "<dt><code>{name}</code> <span class=\"note\">{}</span>{note}<dd>{description}",
         type_of(schema)
     )
 }

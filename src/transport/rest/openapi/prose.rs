@@ -28,7 +28,7 @@ pub(super) fn comment(file: &FileDescriptor, path: &[i32]) -> String {
 }
 
 fn paragraph_of(text: &str, pool: &DescriptorPool) -> String {
-    // The text before the table, then each of its rows.
+    // `parts[0]` has the words before the table, and each further part has the words of one row.
     let mut parts = vec![Vec::new()];
     for line in text.lines() {
         let words: Vec<_> = line.split_whitespace().collect();

@@ -1,5 +1,6 @@
-//! Description of a sealer's two routes. A sealer serves it alone, and a node beside its own
-//! routes, so that a portal reads one page and generates one client.
+//! OpenAPI description of a sealer's two routes. A sealer serves it as a document of its own. A
+//! node includes it with the node's routes, so that a portal reads one page and generates one
+//! client.
 
 use std::sync::LazyLock;
 
@@ -127,7 +128,7 @@ pub fn page(path: &str) -> Option<Response<Body>> {
     REFERENCE.at(path)
 }
 
-/// Returns the routes for a node's document, where each must say that another server has it.
+/// Returns the sealer's routes for a node's document. Each gets a note that a sealer serves it.
 pub(super) fn paths_for_node() -> Map<String, Value> {
     let mut paths = paths(Form::Open);
     for methods in paths.values_mut() {
@@ -174,7 +175,7 @@ fn document(form: Form) -> Value {
 }
 
 fn operation(id: &str, in_path: Value, form: Form) -> Value {
-    let (tag, summary) = topics::of(id).expect("both routes have a topic");
+    let (tag, summary) = topics::tag_and_summary(id).expect("both routes have a topic");
     let file = json!({ "schema": { "type": "string", "format": "binary" } });
     let in_query =
         QUERY.map(|(name, kind, text)| json!({ "name": name, "in": "query", "description": text, "schema": { "type": kind } }));

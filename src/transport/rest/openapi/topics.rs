@@ -77,7 +77,7 @@ pub(super) const TOPICS: [Topic; 8] = [
 ];
 
 /// Returns the tag and the summary of an operation.
-pub(super) fn of(id: &str) -> Option<(&'static str, &'static str)> {
+pub(super) fn tag_and_summary(id: &str) -> Option<(&'static str, &'static str)> {
     TOPICS.iter().find_map(|(tag, _, operations)| {
         operations.iter().find(|it| it.0 == id).map(|(_, summary)| (*tag, *summary))
     })

@@ -4,20 +4,22 @@ import { el, svg } from "../shared/dom.js";
 import { ago, compact, measured } from "./format.js";
 import { t } from "./text.js";
 
-/** The history that a node keeps. */
+/** The time span of a line chart, which equals the history that a node keeps. */
 const SPAN_MS = 600_000;
 /** Points that are further apart are not joined, because nothing was measured between them. */
 const GAP_MS = 9_000;
-/** The colours in console.css. */
+/** The number of line colours in console.css. */
 const COLOURS = 5;
-/** In percent of the chart, so that a single day does not fill it. */
+/**
+ * The widest bar, in percent of the chart's width, so that a single day does not fill the chart.
+ */
 const BAR_WIDTH_MAX = 8;
 
 /**
  * The smallest of 1, 2, 5, 10, 20 and so on that is at least `value`.
  * @param {number} value
  */
-function ceiling(value) {
+function axisTop(value) {
   const power = 10 ** Math.floor(Math.log10(Math.max(value, 1)));
   return power * ([1, 2, 5].find((factor) => factor * power >= value) ?? 10);
 }
@@ -58,7 +60,7 @@ export function lineChart(title, lines, nowMs) {
     samples.flatMap(({ atMs, value }) =>
       value === undefined || nowMs - atMs > SPAN_MS ? [] : { atMs, value },
     );
-  const top = ceiling(Math.max(0, ...lines.flatMap(pointsOf).map((point) => point.value)));
+  const top = axisTop(Math.max(0, ...lines.flatMap(pointsOf).map((point) => point.value)));
   const paths = lines.map((line) => {
     const steps = pointsOf(line).map(({ atMs, value }, index, points) => {
       const at = `${100 - (100 * Math.max(nowMs - atMs, 0)) / SPAN_MS} ${100 - (100 * value) / top}`;
@@ -80,7 +82,7 @@ export function lineChart(title, lines, nowMs) {
  * @param {{name: string, value: number, hint: string}[]} bars From left to right.
  */
 export function barChart(title, bars) {
-  const top = ceiling(Math.max(0, ...bars.map((bar) => bar.value)));
+  const top = axisTop(Math.max(0, ...bars.map((bar) => bar.value)));
   const slot = 100 / bars.length;
   const width = Math.min(0.75 * slot, BAR_WIDTH_MAX);
   const shapes = bars.map(({ value, hint }, index) => {

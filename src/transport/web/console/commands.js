@@ -1,7 +1,7 @@
 // Every command line that the console advises, quoted for a POSIX shell.
 //
-// A value that the reader must supply is in angle brackets. No id may have those, so a line that is
-// pasted unchanged is refused.
+// A value that the reader must supply is in angle brackets. No id may contain angle brackets, so a
+// line that is pasted unchanged is refused.
 
 /** @param {string} word */
 function quoted(word) {
@@ -9,7 +9,8 @@ function quoted(word) {
 }
 
 /**
- * An id may start with a hyphen, and must still not be taken for a flag.
+ * Builds a command line. An id may start with a hyphen, so it is placed where it cannot be taken
+ * for a flag.
  * @param {string} command
  * @param {string} subject
  * @param {Record<string, string>} options
@@ -38,7 +39,7 @@ export function claim(payment) {
 }
 
 /**
- * The batch keeps the line of a stale page from ending a later claim.
+ * The command names the batch, so that a line copied from a stale page cannot end a later claim.
  * @param {string} payment
  * @param {string} batch
  */
@@ -71,7 +72,7 @@ export function winDispute(payment, reference) {
 }
 
 /**
- * The ledger does not know how much of a payment is disputed.
+ * The reader must supply the amount, because the ledger does not know how much is disputed.
  * @param {string} payment
  * @param {string} reference
  */

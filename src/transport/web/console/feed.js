@@ -41,7 +41,8 @@ export async function call(path) {
 }
 
 /**
- * A refusal is not repeated: it would only fill the node's log.
+ * Whether the call was refused. Such a call is not retried, as retries would only fill the node's
+ * log.
  * @param {Problem} problem
  */
 export function isRefusal({ status }) {

@@ -1,5 +1,6 @@
-// The Indonesian texts of the console, by their English. Each is in only one of the three files.
-// Raft's roles and the words that gateways leave in English stay in English.
+// The Indonesian texts of the console, keyed by their English text. Each text is either here or in
+// the file of the same name in cluster/ or ledger/. Raft's roles and the words that gateways leave
+// in English stay in English.
 
 import { CLUSTER } from "./cluster/indonesian.js";
 import { LEDGER } from "./ledger/indonesian.js";

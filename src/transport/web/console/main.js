@@ -56,18 +56,18 @@ const signOut = byId("sign-out", HTMLButtonElement);
 const languageSwitch = byId("language", HTMLButtonElement);
 
 /**
- * It runs under every view, to notice a lost node or leader.
+ * This feed runs in every view, so that the console notices a lost node or leader.
  * @type {Feed<Cluster>}
  */
 const cluster = new Feed({ path: "cluster", everyMs: CLUSTER_EVERY_MS }, render);
 /**
- * It stands in for the first view until the caller's role is known.
+ * A placeholder view, shown until the caller's role decides the start page.
  * @type {View}
  */
 const undecided = { tab: "", feeds: [cluster], draw: () => [] };
 let view = openView();
 /**
- * The data of the view's feeds that is on the page.
+ * The feeds' data at the last draw, kept to skip drawing when nothing has changed.
  * @type {unknown[]}
  */
 let drawn = [];
@@ -94,7 +94,7 @@ function translateFrame() {
 }
 
 /**
- * The view of an address that names none.
+ * The start page, for a URL that names no view.
  * @param {Context} context
  */
 function homeView(context) {

@@ -6,7 +6,7 @@ import { t } from "./text.js";
 /** @typedef {Record<string, [Tone, string] | undefined>} States */
 
 /**
- * A value that has no entry here, such as one of a newer node, as a label.
+ * Makes a label from a value that has no translation here, such as a value from a newer node.
  * @param {string} value
  */
 export function label(value) {

@@ -9,7 +9,7 @@ import { INDONESIAN } from "./indonesian.js";
 const LANGUAGE_ITEM = "stampede-language";
 
 const preferred = [localStorage.getItem(LANGUAGE_ITEM) ?? "", ...navigator.languages];
-/** It changes only with a reload, so a module may translate its constants. */
+/** The language changes only with a reload, so a module may translate its constants once. */
 export const LANGUAGE = preferred.find((tag) => /^(id|en)\b/.test(tag))?.startsWith("id") ? "id" : "en";
 export const LOCALE = LANGUAGE === "id" ? "id-ID" : "en-GB";
 

@@ -9,20 +9,20 @@ export type Parts = (Element | null | undefined | false)[];
 export type AnyFeed = Pick<Feed<unknown>, "data" | "problem" | "receivedAtMs" | "stop">;
 
 export interface Context {
-  /** Those in the address. */
+  /** The parameters in the URL. */
   parameters: Record<string, string | undefined>;
   cluster: Feed<Cluster>;
-  /** Every feed of the view calls it after a change. */
+  /** Redraws the page. Every feed of the view calls this after a change. */
   render: () => void;
 }
 
 export interface View {
-  /** The tab that is marked, or "". */
+  /** The tab to highlight, or "". */
   tab: string;
   feeds: AnyFeed[];
   /** The heading and the filters, which are also shown without data. */
   top?: () => Parts;
-  /** It is called once every feed has data. */
+  /** Builds the content. It is called only when every feed has data. */
   draw: () => Parts;
   /** Stops what the view runs besides its feeds. */
   close?: () => void;

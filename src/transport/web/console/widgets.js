@@ -104,7 +104,7 @@ export function wide(title) {
 }
 
 /**
- * On a phone, each row of a table with many columns or a wide one becomes a block.
+ * On a phone, each row becomes a block if the table has many columns or a wide column.
  * @param {(string | Column)[]} titles
  * @param {(Child | Child[])[][]} rows
  * @param {string} whenEmpty
@@ -163,7 +163,7 @@ export function diagnostic(text) {
 }
 
 /**
- * A bar beside a number that says the same.
+ * A bar that illustrates the number beside it, and so is hidden from screen readers.
  * @param {number} part
  * @param {number} whole
  */

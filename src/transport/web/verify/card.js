@@ -1,4 +1,4 @@
-// The verdict card: one verdict, and below it the stamp that it is about, or a list of stamps.
+// The result card: the verification result, and below it the stamp or stamps that were checked.
 
 import { el, svg } from "../shared/dom.js";
 import { dateTime } from "../shared/time.js";
@@ -6,12 +6,12 @@ import { TEXTS } from "./text.js";
 
 /** @import { Child, Tone } from "../shared/dom.js" */
 /** @import { Finding } from "./check.js" */
-/** @import { Language, Verdict } from "./text.js" */
+/** @import { Language, VerificationResult } from "./text.js" */
 /** @typedef {{href: string, download: string}} Download */
 /** @typedef {Finding & {download?: Download}} ShownFinding */
 /**
- * @typedef {object} Result
- * @property {Verdict} verdict
+ * @typedef {object} CardContent
+ * @property {VerificationResult} result
  * @property {ShownFinding[]} findings
  * @property {string} [fileName]
  * @property {boolean} [hasLabels]
@@ -20,7 +20,7 @@ import { TEXTS } from "./text.js";
 
 /**
  * Only a file whose every stamp is valid for it is green.
- * @type {Record<Verdict, Tone>}
+ * @type {Record<VerificationResult, Tone>}
  */
 const TONES = {
   checking: "plain",
@@ -58,15 +58,15 @@ const ICONS = {
 };
 
 /**
- * @param {Result} result
+ * @param {CardContent} content
  * @param {Language} language
  */
-export function verdictCard({ verdict, findings, fileName, hasLabels, original }, language) {
+export function resultCard({ result, findings, fileName, hasLabels, original }, language) {
   const text = TEXTS[language];
-  const [title, explanation] = text.verdicts[verdict];
-  const tone = TONES[verdict];
+  const [title, explanation] = text.results[result];
+  const tone = TONES[result];
   const icon = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: ICONS[tone] }));
-  const only = findings.length === 1 && findings[0]?.verdict === verdict ? findings[0] : undefined;
+  const only = findings.length === 1 && findings[0]?.result === result ? findings[0] : undefined;
   const items = only ? [] : findings.map((finding, index) => item(finding, index, language));
   return el(
     "section",
@@ -82,7 +82,7 @@ export function verdictCard({ verdict, findings, fileName, hasLabels, original }
 }
 
 /**
- * An item has no colour of its own, so that one valid stamp puts no green on a changed file.
+ * An item has no colour of its own, so that one valid stamp cannot make a changed file look valid.
  * @param {ShownFinding} finding
  * @param {number} index
  * @param {Language} language
@@ -93,7 +93,7 @@ function item(finding, index, language) {
   return el(
     "li",
     {},
-    el("p", {}, `${name}: `, el("strong", {}, text.verdicts[finding.verdict][0])),
+    el("p", {}, `${name}: `, el("strong", {}, text.results[finding.result][0])),
     terms(facts(finding, language)),
     downloadLink(finding, language),
   );

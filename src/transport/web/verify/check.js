@@ -1,4 +1,4 @@
-// The check of a file, a code or both: asks the node about each stamp, and names the verdict.
+// The check of a file, a code or both: asks the node about each stamp, and derives the result.
 //
 // Only codes and digests are sent. `stampede stamp verify` follows the same rules.
 
@@ -6,12 +6,12 @@ import { findStamps, originalLength, STAMPS_PER_FILE_MAX, sha256 } from "./file.
 
 /** @import { Stamp } from "../shared/api.d.ts" */
 /** @import { FoundStamp } from "./file.js" */
-/** @import { Verdict } from "./text.js" */
+/** @import { VerificationResult } from "./text.js" */
 /**
- * The verdict on one stamp. `stampedBytes` is set if the file has grown since it was stamped: so
- * many of its first bytes are the stamped revision.
+ * The result for one stamp. `stampedBytes` is set if the file has grown since it was stamped, and
+ * is the length of the file at that time.
  * @typedef {object} Finding
- * @property {Verdict} verdict
+ * @property {VerificationResult} result
  * @property {string} code
  * @property {Stamp | undefined} stamp
  * @property {boolean} [isTyped]
@@ -22,7 +22,7 @@ import { findStamps, originalLength, STAMPS_PER_FILE_MAX, sha256 } from "./file.
  * `hasLabels` is set for a valid file from a sealer. Its first `originalBytes` are the document
  * without labels, if the node has confirmed that.
  * @typedef {object} Report
- * @property {Verdict} verdict
+ * @property {VerificationResult} result
  * @property {Finding[]} findings
  * @property {boolean} [hasLabels]
  * @property {number} [originalBytes]
@@ -33,9 +33,9 @@ const CODE_CHARS_MAX = 200;
 const TIMEOUT_MS = 15_000;
 const TOO_MANY_REQUESTS = 429;
 
-/** @type {Verdict[]} The statuses that are verdicts as they are. */
+/** @type {VerificationResult[]} The node's statuses, each of which is also a result. */
 const STATUSES = ["forged", "unknown", "issued", "stamped", "voided", "gap", "test"];
-/** @type {Verdict[]} A file has the first of these that one of its stamps has. */
+/** @type {VerificationResult[]} A file gets the worst result of any of its stamps. */
 const WORST_FIRST = [
   "forged",
   "test",
@@ -54,8 +54,8 @@ const WORST_FIRST = [
 class Shed extends Error {}
 
 /**
- * One request that fails makes the whole check fail, because the verdict on a stamp depends on
- * that on the next.
+ * If one request fails, the whole check fails, because each stamp's result depends on the result of
+ * the stamp after it.
  * @param {string} typed A code, the address in a stamp's QR image, or nothing.
  * @param {Uint8Array<ArrayBuffer> | undefined} bytes
  * @param {AbortSignal} signal Stops the check before its next request.
@@ -65,9 +65,9 @@ export async function check(typed, bytes, signal) {
   try {
     if (bytes) return await checkFile(typed, bytes, signal);
     const finding = await checkTyped(codeIn(typed), undefined, signal);
-    return { verdict: finding.verdict, findings: [finding] };
+    return { result: finding.result, findings: [finding] };
   } catch (error) {
-    return { verdict: error instanceof Shed ? "busy" : "failed", findings: [] };
+    return { result: error instanceof Shed ? "busy" : "failed", findings: [] };
   }
 }
 
@@ -79,21 +79,21 @@ export async function check(typed, bytes, signal) {
  */
 async function checkFile(typed, bytes, signal) {
   const { found, isPreview } = findStamps(bytes);
-  if (found.length > STAMPS_PER_FILE_MAX) return { verdict: "tooManyStamps", findings: [] };
+  if (found.length > STAMPS_PER_FILE_MAX) return { result: "tooManyStamps", findings: [] };
   const findings = await checkFound(found, bytes, signal);
-  let verdict = WORST_FIRST.find((worst) => findings.some((it) => it.verdict === worst)) ?? "noStamp";
+  let result = WORST_FIRST.find((worst) => findings.some((it) => it.result === worst)) ?? "noStamp";
   const code = codeIn(typed);
   if (typed && !found.some((stamp) => folded(stamp.code) === folded(code))) {
     const finding = await checkTyped(code, await sha256(bytes), signal);
     findings.push(finding);
-    if (verdict === "matches" && finding.verdict === "otherDocument") verdict = "codeOfOtherDocument";
-    else if (verdict === "matches" || verdict === "noStamp") verdict = finding.verdict;
+    if (result === "matches" && finding.result === "otherDocument") result = "codeOfOtherDocument";
+    else if (result === "matches" || result === "noStamp") result = finding.result;
   }
-  if (verdict !== "matches") return { verdict: isPreview ? "preview" : verdict, findings };
-  if (findings.length > 1) verdict = "allMatch";
+  if (result !== "matches") return { result: isPreview ? "preview" : result, findings };
+  if (findings.length > 1) result = "allMatch";
   const [first] = found;
-  if (!first) return { verdict, findings };
-  return { verdict, findings, hasLabels: true, originalBytes: await findOriginal(first, bytes, signal) };
+  if (!first) return { result, findings };
+  return { result, findings, hasLabels: true, originalBytes: await findOriginal(first, bytes, signal) };
 }
 
 /**
@@ -123,12 +123,12 @@ async function checkFound(found, bytes, signal) {
     const digest = end === undefined ? undefined : await sha256(bytes.subarray(0, end));
     const stamp = await ask(code, digest, signal);
     /** @type {Finding} */
-    const finding = { verdict: statusOf(stamp), code, stamp };
+    const finding = { result: statusOf(stamp), code, stamp };
     if (stamp.status === "stamped" && !stamp.seal_matches) {
-      finding.verdict = digest && stamp.seal_may_be_lost ? "sealMayBeLost" : "notThisFile";
+      finding.result = digest && stamp.seal_may_be_lost ? "sealMayBeLost" : "notThisFile";
     } else if (stamp.status === "stamped") {
       const isValid = end === bytes.length || (await isValidAndMadeFrom(findings[0], digest, signal));
-      finding.verdict = isValid ? "matches" : "changed";
+      finding.result = isValid ? "matches" : "changed";
       if (isValid) finding.signer = signer;
       else finding.stampedBytes = end;
     }
@@ -143,7 +143,7 @@ async function checkFound(found, bytes, signal) {
  * @param {AbortSignal} signal
  */
 async function isValidAndMadeFrom(next, digest, signal) {
-  return next?.verdict === "matches" && (await isMadeFrom(next.code, digest, signal));
+  return next?.result === "matches" && (await isMadeFrom(next.code, digest, signal));
 }
 
 /**
@@ -163,16 +163,17 @@ async function isMadeFrom(code, digest, signal) {
  * @returns {Promise<Finding>}
  */
 async function checkTyped(code, digest, signal) {
-  // These cannot be sent: in an address, dots alone name a folder.
+  // A code of only dots cannot be sent, because URLs treat such a segment as a folder.
   const canBeSent = !/^\.*$/.test(code) && code.length <= CODE_CHARS_MAX;
   const stamp = canBeSent ? await ask(code, digest, signal) : undefined;
-  let verdict = !stamp || stamp.mistyped ? "mistyped" : statusOf(stamp);
-  if (verdict === "stamped" && digest) verdict = stamp?.document_matches ? "matches" : "otherDocument";
-  return { verdict, code: stamp?.code ?? "", stamp, isTyped: true };
+  let result = !stamp || stamp.mistyped ? "mistyped" : statusOf(stamp);
+  if (result === "stamped" && digest) result = stamp?.document_matches ? "matches" : "otherDocument";
+  return { result, code: stamp?.code ?? "", stamp, isTyped: true };
 }
 
 /**
- * Anything but a status that this page knows is a failed check, never a verdict on the stamp.
+ * Asks the node about a code. A response without a known status fails the check, and is never shown
+ * as a result for the stamp.
  * @param {string} code
  * @param {string | undefined} digest
  * @param {AbortSignal} signal
@@ -193,7 +194,7 @@ async function ask(code, digest, signal) {
 
 /**
  * @param {Stamp} stamp
- * @returns {Verdict}
+ * @returns {VerificationResult}
  */
 function statusOf({ status, unconfirmed }) {
   if (unconfirmed && status === "issued") return "unconfirmed";
@@ -201,7 +202,8 @@ function statusOf({ status, unconfirmed }) {
 }
 
 /**
- * Messaging apps add a query or a fragment to the links that they share.
+ * Extracts the code from typed text, which may be a link. Messaging apps add a query or a fragment
+ * to the links that they share.
  * @param {string} typed
  */
 function codeIn(typed) {

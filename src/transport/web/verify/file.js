@@ -1,7 +1,7 @@
 // The chosen file: its bytes, their digests, and the stamps that a sealer wrote into it.
 //
-// The search is that of `find_stamps` in src/pdf: it parses no PDF, and passes over the bytes once.
-// What it finds is only a claim, which check.js has the node confirm.
+// The search works like `find_stamps` in src/pdf: it scans the bytes once, without parsing the PDF.
+// A stamp that it finds may be fake, so check.js asks the node to confirm each one.
 
 /** @import { FileProblem } from "./text.js" */
 /**
@@ -9,9 +9,15 @@
  * @typedef {{code: string, end?: number, signer?: string}} FoundStamp
  */
 
-/** The browser hashes a file in one piece, which must fit a phone's memory. text.js states it. */
+/**
+ * The browser hashes a file in one piece, which must fit a phone's memory. The messages in text.js
+ * repeat this limit.
+ */
 const FILE_BYTES_MAX = 100 * 1024 * 1024;
-/** As in src/pdf/limits.rs. A stamp costs one digest and two requests. text.js states it. */
+/**
+ * The same limit as in src/pdf/limits.rs. A stamp costs one digest and two requests. The messages
+ * in text.js repeat this limit.
+ */
 export const STAMPS_PER_FILE_MAX = 10;
 /** Twice what a sealer writes between a code and its signature. */
 const RANGE_BYTES_MAX = 128;
@@ -74,8 +80,8 @@ export function findStamps(bytes) {
 }
 
 /**
- * Returns the length of the file from which a sealer made this one, as `original_length` in src/pdf
- * does: only the first object of an update does not directly follow another.
+ * Returns the file's length before the sealer appended its update, like `original_length` in
+ * src/pdf. The update starts at the last object that does not directly follow another object.
  * @param {Uint8Array} sealed
  */
 export function originalLength(sealed) {

@@ -1,12 +1,12 @@
-// Entry point of the verification page: the form, the language switch and the current verdict.
+// Entry point of the verification page: the form, the language switch and the current result.
 
 import { byId, el, update } from "../shared/dom.js";
-import { verdictCard } from "./card.js";
+import { resultCard } from "./card.js";
 import { check } from "./check.js";
 import { read } from "./file.js";
 import { TEXTS } from "./text.js";
 
-/** @import { Result } from "./card.js" */
+/** @import { CardContent } from "./card.js" */
 /** @import { Report } from "./check.js" */
 /** @import { FileProblem, Language } from "./text.js" */
 
@@ -16,8 +16,8 @@ const languageSwitch = byId("language", HTMLButtonElement);
 
 /** @type {Language} */
 let language = navigator.languages.find((tag) => /^(id|en)\b/.test(tag))?.startsWith("id") ? "id" : "en";
-/** @type {Result | undefined} */
-let result;
+/** @type {CardContent | undefined} */
+let shown;
 /** @type {FileProblem | undefined} */
 let fileProblem;
 let currentCheck = new AbortController();
@@ -35,29 +35,31 @@ function render() {
   byId("document-name", HTMLElement).textContent = fileField.files?.[0]?.name ?? "";
   const problem = isSecureContext ? fileProblem : "insecure";
   update(byId("document-problem", HTMLElement), [problem && el("span", {}, text.fileProblems[problem])]);
-  update(byId("result", HTMLElement), [result && verdictCard(result, language)]);
+  update(byId("result", HTMLElement), [shown && resultCard(shown, language)]);
 }
 
 /**
- * Replaces the verdict and stops the check in flight, so that a verdict never stands beside
- * another code or file than its own.
- * @param {Result | undefined} next
+ * Replaces the result and stops the check in flight, so that a result is never shown beside a code
+ * or file that it does not belong to.
+ * @param {CardContent | undefined} next
  * @param {FileProblem} [problem]
  */
 function show(next, problem) {
   currentCheck.abort();
-  for (const { download } of result?.findings ?? []) {
+  for (const { download } of shown?.findings ?? []) {
     if (download) URL.revokeObjectURL(download.href);
   }
-  if (result?.original) URL.revokeObjectURL(result.original.href);
-  [result, fileProblem] = [next, problem];
+  if (shown?.original) URL.revokeObjectURL(shown.original.href);
+  shown = next;
+  fileProblem = problem;
   render();
 }
 
 async function verify() {
-  const [typed, file] = [codeField.value.trim(), fileField.files?.[0]];
+  const typed = codeField.value.trim();
+  const file = fileField.files?.[0];
   if (!typed && !file) return show(undefined, "missing");
-  show({ verdict: "checking", findings: [] });
+  show({ result: "checking", findings: [] });
   currentCheck = new AbortController();
   const { signal } = currentCheck;
   const { bytes, problem } = file ? await read(file) : {};
@@ -72,7 +74,7 @@ async function verify() {
  * Adds links to the earlier revisions, which the browser cuts from the file itself.
  * @param {Report} report
  * @param {File} file
- * @returns {Result}
+ * @returns {CardContent}
  */
 function withDownloads(report, file) {
   const findings = report.findings.map((finding) => ({
@@ -111,7 +113,8 @@ byId("form", HTMLFormElement).addEventListener("submit", (event) => {
 codeField.addEventListener("input", () => show(undefined));
 fileField.addEventListener("change", verify);
 
-// The whole page takes a dropped file, which the browser would otherwise open in its place.
+// Accept a dropped file anywhere on the page. The browser would otherwise leave the page to open
+// it.
 document.addEventListener("dragover", (event) => {
   if (event.dataTransfer?.types.includes("Files")) event.preventDefault();
 });
@@ -134,7 +137,7 @@ languageSwitch.addEventListener("click", () => {
   render();
 });
 
-// The host is the one name of the issuer that the browser has authenticated.
+// Show the host name as the issuer, because it is the only name that the browser has authenticated.
 byId("issuer", HTMLElement).textContent = location.hostname;
 codeField.value = codeInAddress();
 if (codeField.value) verify();

@@ -36,7 +36,7 @@ const en = {
     empty: "This file is empty, so it was not checked. Download it again.",
     unreadable: "This file could not be read, so it was not checked. Choose it again.",
   },
-  verdicts: {
+  results: {
     checking: ["Checking…", ""],
     matches: ["Valid for this document", "The stamp is genuine, and was put on exactly this file."],
     allMatch: [
@@ -154,7 +154,7 @@ const id = {
     empty: "Berkas ini kosong sehingga tidak diperiksa. Unduh ulang berkasnya.",
     unreadable: "Berkas ini tidak dapat dibaca sehingga tidak diperiksa. Pilih ulang berkasnya.",
   },
-  verdicts: {
+  results: {
     checking: ["Sedang memeriksa…", ""],
     matches: ["Cocok dengan dokumen ini", "Meterai ini asli dan dibubuhkan tepat pada berkas ini."],
     allMatch: [
@@ -238,5 +238,5 @@ const id = {
 export const TEXTS = { en, id };
 
 /** @typedef {keyof typeof TEXTS} Language */
-/** @typedef {keyof typeof en.verdicts} Verdict */
+/** @typedef {keyof typeof en.results} VerificationResult */
 /** @typedef {keyof typeof en.fileProblems} FileProblem */

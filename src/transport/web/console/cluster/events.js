@@ -76,7 +76,8 @@ export function recentEvents(nodes, rowsMax, restoredAtMs) {
   const merged = new Map();
   for (const { node_id, details } of nodes) {
     for (const event of details?.events ?? []) {
-      // Every node logs an election, for example, and that is one row.
+      // Merge equal events of the same minute into one row. For example, every node logs an
+      // election.
       const key = [event.name, ...event.fields, event.times, Math.floor(event.at_ms / 60_000)].join();
       merged.set(key, { ...event, ids: [...(merged.get(key)?.ids ?? []), node_id] });
     }

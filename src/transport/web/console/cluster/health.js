@@ -14,9 +14,11 @@ import { repairStatus } from "./repairs.js";
 /** @typedef {Member & {details?: NodeDetails}} Node */
 
 const EVERY_MS = 2_000;
-/** The alert StampedeDiskLow has the same share. */
+/** A disk with less than this share free counts as low, as in the alert StampedeDiskLow. */
 const FREE_SHARE_MIN = 0.1;
-/** `stampede cert` backdates by so much, which does not count as lifetime. */
+/**
+ * `stampede cert` backdates certificates by this time, which does not count towards their lifetime.
+ */
 const BACKDATED_MS = 3_600_000;
 
 export const certificateName = namer({
@@ -104,7 +106,8 @@ export function role({ report, voter }) {
 }
 
 /**
- * In an idle cluster a dead node lacks no entry, which must not look like health.
+ * An unreachable node's lag of 0 is shown as unknown. In an idle cluster even a dead node has no
+ * lag, and it must not look healthy.
  * @param {Node} node
  */
 export function lag({ contact, lag_entries }) {
@@ -179,7 +182,7 @@ function since(atMs, nowMs, isLate) {
 }
 
 /**
- * Only the leader checks the target, so without its report nothing is known.
+ * The backups panel. Only the leader checks the backup target, so the details come from its report.
  * @param {Cluster} cluster
  * @param {Node[]} nodes
  */

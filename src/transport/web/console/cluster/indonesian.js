@@ -1,4 +1,4 @@
-// The Indonesian texts of the views of the cluster, by their English.
+// The Indonesian texts of the cluster views, keyed by their English text.
 
 export const CLUSTER = {
   "99 of 100 calls were faster": "99 dari 100 panggilan lebih cepat",

@@ -25,8 +25,8 @@ const className = namer({
  * @param {number} nowMs
  */
 function summary(node, nowMs) {
-  const floor = node.details?.disk?.floor_bytes;
-  const needed = Boolean(floor) && note(t("New orders need {size}", { size: bytes(floor ?? 0) }));
+  const freeMin = node.details?.disk?.floor_bytes;
+  const needed = Boolean(freeMin) && note(t("New orders need {size}", { size: bytes(freeMin ?? 0) }));
   return facts([
     [t("Address"), code(node.client_address)],
     [t("Role"), health.role(node)],

@@ -45,17 +45,19 @@ function summary({ cluster_name, leader_id }, nodes) {
     return heading(title, badge("bad", t("Disks are nearly full")), effect);
   }
   /** @param {(node: Node) => unknown} isCounted */
-  const so = (isCounted) => ({ nodes: counted(nodes.filter(isCounted).length, "1 node", "{count} nodes") });
+  const howMany = (isCounted) => ({
+    nodes: counted(nodes.filter(isCounted).length, "1 node", "{count} nodes"),
+  });
   /** @param {Node} node */
   const isTroubled = (node) => node.contact === "unreachable" || node.report?.not_ready.length;
   if (nodes.some(isTroubled)) {
-    const effect = t("The cluster has a leader, but {nodes} cannot serve clients.", so(isTroubled));
+    const effect = t("The cluster has a leader, but {nodes} cannot serve clients.", howMany(isTroubled));
     return heading(title, badge("warn", t("Needs attention")), effect);
   }
   if (nodes.every((node) => node.details)) return heading(title, badge("good", t("All nodes up")), "");
   const cause = t(
     "Details are missing for {nodes}: an older version does not report them.",
-    so((node) => !node.details),
+    howMany((node) => !node.details),
   );
   return heading(title, badge("plain", t("Partly unknown")), cause);
 }
@@ -95,7 +97,8 @@ function backup({ backup: { interval_ms, taken_at_ms }, sampled_at_ms }, nodes) 
       ? figure(title, t("Not scheduled"), t("Set backup.target to schedule backups"))
       : figure(title, t("None known"), t("No reachable node has seen one"), "warn");
   }
-  const [age, time] = [sampled_at_ms - taken_at_ms, dateTime(taken_at_ms)];
+  const age = sampled_at_ms - taken_at_ms;
+  const time = dateTime(taken_at_ms);
   if (age > 2 * interval_ms) return figure(title, ago(age), t("Overdue: {time}", { time }), "warn");
   return figure(title, ago(age), time);
 }
@@ -177,7 +180,8 @@ export function clusterView({ cluster, render }) {
   const details = health.watchNodes(render);
   const draw = () => {
     if (!cluster.data || !details.data) return [];
-    const [nodes, nowMs] = [health.withDetails(cluster.data, details.data), cluster.data.sampled_at_ms];
+    const nodes = health.withDetails(cluster.data, details.data);
+    const nowMs = cluster.data.sampled_at_ms;
     return [
       historyNotice(cluster.data),
       summary(cluster.data, nodes),

@@ -12,7 +12,7 @@ import { endpointBadge, endpointPanel } from "./endpoints.js";
 /** @import { Context, View } from "../view.d.ts" */
 
 const EVERY_MS = 5_000;
-/** From this share of its limit, a portal is marked. */
+/** A portal is shown as near its limit once it has used this share of the limit. */
 const NEARLY_FULL = 0.8;
 
 /** @param {number | undefined} stamps */

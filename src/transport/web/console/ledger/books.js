@@ -73,7 +73,7 @@ function closingPeriods() {
 }
 
 /**
- * A line leads to its movements, and a balance to the books of all the days that it sums.
+ * A line links to its movements. A balance links to the books of all the days that it sums.
  * @param {Row} row
  * @param {Books} books
  * @param {Filters} holder The gateway or the series.
@@ -136,7 +136,8 @@ function status({ ended, matches_totals }) {
  * @returns {View}
  */
 export function booksView({ parameters, render }) {
-  // An address omits empty days, so `period` tells all time from the default.
+  // The URL omits empty days, so "All time" would look like no choice at all. The parameter
+  // `period` shows that the reader chose it.
   const isChosen = parameters.period || parameters.first_day || parameters.last_day;
   const filters = isChosen ? pick(parameters, ["first_day", "last_day"]) : lastDays(1);
   /** @type {Feed<Books>} */

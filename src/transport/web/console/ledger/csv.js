@@ -14,11 +14,11 @@ import { diagnostic, group } from "../widgets.js";
 
 /** Where the comma is the decimal mark, spreadsheets expect semicolons. */
 const SEPARATOR = LANGUAGE === "id" ? ";" : ",";
-/** The most that the node allows. */
+/** The largest page size that a node allows. */
 export const PAGE_SIZE = "1000";
-/** Failures of one page in a row: enough to outlast an election. */
+/** Consecutive failures after which an export gives up. The retries outlast an election. */
 const FAILURES_MAX = 5;
-/** With its header, this fills a sheet of Excel or LibreOffice. */
+/** The most rows that fit below the header in a sheet of Excel or LibreOffice. */
 const SHEET_ROWS_MAX = 1_048_575;
 const MONTH = "(jan|feb|mar|apr|may|mei|jun|jul|aug|agu|sep|oct|okt|nov|dec|des)[a-z]*";
 /** What a spreadsheet would take for a formula, a number, a date or a truth value. */
@@ -62,7 +62,7 @@ export function download(name, columns, parts) {
   const header = `${Object.keys(columns).join(SEPARATOR)}\r\n`;
   const href = URL.createObjectURL(new Blob([header, ...parts], { type: "text/csv" }));
   el("a", { href, download: `${name}.csv` }).click();
-  // The browser may still be reading it.
+  // Revoke the URL only later, because the browser may still be reading the file.
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
@@ -74,7 +74,7 @@ export class Export {
   #status = el("span", { class: "note", "aria-live": "polite" });
   #button = el("button", { type: "button" }, t("Export CSV"));
   element = group("actions", this.#status, this.#button);
-  /** Counts the starts and stops, so that a run can see that it has been stopped. */
+  /** Increases at every stop, so that a running export can detect that it was stopped. */
   #run = 0;
   #isRunning = false;
 
@@ -109,7 +109,9 @@ export class Export {
     this.#button.textContent = t("Cancel");
     /** @type {Blob[]} */
     const parts = [];
-    let [page_token, rows, failures] = ["", 0, 0];
+    let page_token = "";
+    let rows = 0;
+    let failures = 0;
     for (;;) {
       this.#status.textContent = t("Exporting: {rows} so far…", { rows: rowCount(rows) });
       const result = await call(withQuery(route, { ...filters, page_size: PAGE_SIZE, page_token }));
@@ -123,7 +125,8 @@ export class Export {
       }
       const page = /** @type {{records: R[], next_page_token: string}} */ (result.data);
       parts.push(new Blob([lines(columns, page.records)]));
-      [page_token, rows] = [page.next_page_token, rows + page.records.length];
+      page_token = page.next_page_token;
+      rows += page.records.length;
       if (!page_token) break;
     }
     download([route, filters.first_day, filters.last_day].filter(Boolean).join("_"), columns, parts);

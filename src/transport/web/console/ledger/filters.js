@@ -1,4 +1,4 @@
-// The filters above a list or a report. They live in the address, so that it can be shared.
+// The filters above a list or a report. They are kept in the URL, so that a link includes them.
 
 import { el } from "../../shared/dom.js";
 import { DAY_MS, dayOf, parseRupiah } from "../format.js";
@@ -50,7 +50,8 @@ export function textField(filters, name, title) {
 export function choiceField(filters, name, title, choices) {
   const chosen = filters[name] ?? "";
   const all = new Map([["", t("All")], ...choices]);
-  // The address may have a value that is not offered. The form must still show that it applies.
+  // The URL may have a value that is not among the choices. Add it, so that the form shows the
+  // filter in force.
   if (!all.has(chosen)) all.set(chosen, chosen);
   const options = [...all].map(([value, text]) =>
     el("option", { value, ...(value === chosen && { selected: "" }) }, text),
@@ -76,8 +77,8 @@ export function amountField(filters) {
 }
 
 /**
- * The switch that unfolds the fields on a phone. A checkbox keeps its state out of its attributes,
- * so a refresh does not take the form for a changed one.
+ * The switch that unfolds the fields on a phone. It is a checkbox because checking one changes no
+ * attribute. A refresh therefore sees an unchanged form, and leaves it unfolded.
  * @param {Filters} filters
  */
 function unfolder(filters) {

@@ -1,4 +1,4 @@
-// The Indonesian texts of the views of the ledger, by their English.
+// The Indonesian texts of the ledger views, keyed by their English text.
 
 export const LEDGER = {
   "30 days": "30 hari",

@@ -25,7 +25,10 @@ const FILTERS = [
   "amount_idr",
 ];
 const ROWS = 50;
-/** A call may find nothing. So many in a row search half a million commands, and then the reader decides. */
+/**
+ * The most calls made to fill one page, since a call may find nothing. They search half a million
+ * commands, and then the reader decides whether to continue.
+ */
 const CALLS_MAX = 50;
 
 /**
@@ -95,7 +98,7 @@ export function listView(name, { parameters, render }) {
   const kind = KINDS[name];
   const filters = pick(parameters, FILTERS);
   const typedAmount = filters.amount_idr ?? "";
-  // The node explains why it refuses anything else.
+  // Text that is not an amount is sent as typed, so that the node's error explains the problem.
   filters.amount_idr = parseRupiah(typedAmount) ?? typedAmount;
   const token = parameters.page_token ?? "";
   const total = new Total(name, filters, kind.amount);

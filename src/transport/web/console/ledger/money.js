@@ -27,7 +27,7 @@ import { byStatus, dueCells, groupedNote, heldNotice, policy, refundList } from 
 /** @import { Context, View } from "../view.d.ts" */
 
 const EVERY_MS = 5_000;
-/** Refunds of payments that did issue stamps. */
+/** The refund reasons for payments that issued stamps, which were voided later. */
 const AFTER_VOID = ["void", "seller_fault", "reversal_undone"];
 const NONE_DUE = t("No refund is due.");
 const DUE_TITLES = [t("Number"), t("Amount")].map(numeric);

@@ -23,7 +23,7 @@ import { timeline } from "./timeline.js";
 /** @import { History, Order, OrderEvent, Position } from "../../shared/api.d.ts" */
 
 /**
- * The valid stamps are the first of an order's range.
+ * Returns the number of valid stamps. They are at the start of the order's range.
  * @param {Order} order
  */
 function validStamps({ state, quantity, revoked }) {
@@ -32,7 +32,8 @@ function validStamps({ state, quantity, revoked }) {
 
 /** @param {Order} order */
 function summary(order) {
-  const [valid, lost] = [validStamps(order), order.serials ? order.quantity - validStamps(order) : 0];
+  const valid = validStamps(order);
+  const lost = order.serials ? order.quantity - valid : 0;
   return facts([
     [t("Account"), accountLink(order.account_id)],
     [t("Series"), order.series_code],
@@ -51,7 +52,8 @@ function summary(order) {
 function stampList(order, events) {
   if (!order.serials) return null;
   const { first_number: first, codes } = order.serials;
-  const [valid, last] = [validStamps(order), `${first + order.quantity - 1}`];
+  const valid = validStamps(order);
+  const last = `${first + order.quantity - 1}`;
   const range = [t("Serial numbers {first} to {last}.", { first: `${first}`, last })];
   if (valid === 0) range.push(t("All are void."));
   else if (valid < order.quantity)

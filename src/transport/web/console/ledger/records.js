@@ -30,7 +30,7 @@ import { standing } from "./standing.js";
  * @property {States} states
  * @property {(string | Column)[]} titles
  * @property {(record: ListedRecord) => (Child | Child[])[]} cells
- * @property {(record: ListedRecord) => number} amount The one in its first cell.
+ * @property {(record: ListedRecord) => number} amount The amount in the row's first cell.
  * @property {Columns<ListedRecord>} csv
  */
 

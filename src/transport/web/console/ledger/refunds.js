@@ -47,7 +47,8 @@ const attemptState = namer({
 });
 
 /**
- * Only one case invites a payment by hand, so a state or payer of a newer node never does.
+ * Whether a clerk should pay this refund by hand. Only known values match, so an unknown state or
+ * payer from a newer node never prompts a payment.
  * @param {RefundStatus} status
  */
 function isForClerk({ state, payer }) {
@@ -124,7 +125,7 @@ export function heldNotice() {
 }
 
 /** @param {Attempt} attempt */
-function ofAttempt({ number, link: payoutLink, state, key, reference, started_at_ms, sends }) {
+function attemptNotes({ number, link: payoutLink, state, key, reference, started_at_ms, sends }) {
   const values = { number: `${number}`, state: attemptState(state), time: dateTime(started_at_ms) };
   const attempt =
     payoutLink > 0
@@ -138,7 +139,8 @@ function ofAttempt({ number, link: payoutLink, state, key, reference, started_at
 }
 
 /**
- * The time in which the gateway still refunds the payment. It no longer matters once it has begun.
+ * Shows how long the gateway will still refund the payment. It is hidden once the refund is paid or
+ * an attempt is open.
  * @param {Refund} refund
  * @param {number} nowMs
  */
@@ -150,7 +152,7 @@ function refundWindow({ refundable_until_ms: until, state, attempt }, nowMs) {
 }
 
 /** @param {NonNullable<Refund["claim"]>} claim */
-function ofClaim({ batch, clerk, claimed_at_ms }) {
+function claimNote({ batch, clerk, claimed_at_ms }) {
   const values = { batch, clerk, time: dateTime(claimed_at_ms) };
   return note(
     clerk ? t("Batch {batch} of {clerk}, since {time}", values) : t("Batch {batch}, since {time}", values),
@@ -181,8 +183,8 @@ function item(refund, nowMs, showsOrder) {
     [
       ...whereabouts(refund),
       settled && note(t("Reference"), " ", code(settled.reference)),
-      claim && ofClaim(claim),
-      ...(attempt ? ofAttempt(attempt) : []),
+      claim && claimNote(claim),
+      ...(attempt ? attemptNotes(attempt) : []),
       ...refundSteps(refund),
     ],
   ];

@@ -17,7 +17,7 @@ import { filterForm, lastDays, pick, textField } from "./filters.js";
 
 const EVERY_MS = 5_000;
 const DEFAULT_DAYS = 30;
-/** Thinner bars could not be seen. */
+/** The most days in the chart. With more, the bars would be too thin to see. */
 const CHART_DAYS_MAX = 366;
 const NONE = t("No sales in this period.");
 
@@ -39,7 +39,7 @@ function volume(sales) {
 /** @param {SalesReport} report */
 function stats({ today, period, all, totals }) {
   const agrees = all.value_idr === totals.issued_value_idr && all.stamps === totals.serials_issued;
-  const verdict = agrees
+  const agreement = agrees
     ? t("All portals, as in the ledger")
     : t("The ledger's total is {amount}. Tell an operator now.", { amount: rupiah(totals.issued_value_idr) });
   return group(
@@ -51,7 +51,7 @@ function stats({ today, period, all, totals }) {
       rupiah(period.void_value_idr),
       t("{stamps} of this period, not counted", { stamps: stamps(period.void_stamps) }),
     ),
-    figure(t("All time"), rupiah(all.value_idr), verdict, agrees ? undefined : "bad"),
+    figure(t("All time"), rupiah(all.value_idr), agreement, agrees ? undefined : "bad"),
   );
 }
 
@@ -67,7 +67,8 @@ function chart({ days, today }, filters) {
   const length = Math.min(Math.round((last - wanted) / DAY_MS) + 1, CHART_DAYS_MAX);
   const bars = Array.from({ length }, (_, index) => {
     const day = new Date(last - (length - 1 - index) * DAY_MS).toISOString().slice(0, 10);
-    const [name, value] = [dayName(day), values.get(day) ?? 0];
+    const name = dayName(day);
+    const value = values.get(day) ?? 0;
     return { name, value, hint: `${name}: ${rupiah(value)}` };
   });
   const title = t("Sales per day, in rupiah");
@@ -111,7 +112,7 @@ function tables({ days, portals, period }, filters) {
 }
 
 /**
- * A clerk starts here, so the view points to what is open.
+ * Points to unpaid refunds and open disputes, because this view is a clerk's start page.
  * @param {SalesReport} report
  */
 function openWork({ totals, disputes }) {
@@ -138,7 +139,8 @@ function progress({ counting, orders_read, orders, report }) {
  * @returns {View}
  */
 export function salesView({ parameters, render }) {
-  // An address omits empty days, so `period` tells all time from the default.
+  // The URL omits empty days, so "All time" would look like no choice at all. The parameter
+  // `period` shows that the reader chose it.
   const isChosen = parameters.period || parameters.first_day || parameters.last_day;
   /** @type {Filters} */
   const filters = {

@@ -24,9 +24,12 @@ import { KINDS } from "./records.js";
 /** @import { Found, ListPage, Matches, Stamp } from "../../shared/api.d.ts" */
 /** @import { AnyFeed, Context, View } from "../view.d.ts" */
 
-/** Keeps a pasted page out of the address. The node has the exact limit, in bytes. */
+/** Keeps a huge pasted text out of the URL. The node enforces the exact limit, in bytes. */
 export const QUERY_CHARS_MAX = 512;
-/** So many calls search the last half a million commands, and then the reader decides. */
+/**
+ * The most calls of one search. They cover half a million commands, and then the reader decides
+ * whether to continue.
+ */
 const CALLS_MAX = 50;
 const PAYMENT_ROWS = 20;
 
@@ -175,17 +178,15 @@ function amountPanel(feed, amount_idr) {
  * @returns {View}
  */
 export function searchView({ parameters, render }) {
-  const [query, token] = [
-    (parameters.query ?? "").slice(0, QUERY_CHARS_MAX + 1),
-    parameters.page_token ?? "",
-  ];
+  const query = (parameters.query ?? "").slice(0, QUERY_CHARS_MAX + 1);
+  const token = parameters.page_token ?? "";
   /** @type {AnyFeed[]} */
   const feeds = [];
   /** @type {Feed<Matches> | undefined} */
   let matches;
   /** @type {Feed<Found>} */
   const found = new Feed({ path: withQuery("search", { query }) }, () => {
-    // That search reads far more, so it runs only if no order has this name.
+    // The search for other matches reads far more, so it runs only if the query led to no order.
     if (found.data && !found.data.history) {
       matches = matchFeed(query, token, render);
       feeds.push(matches);
@@ -203,7 +204,7 @@ export function searchView({ parameters, render }) {
     const others = payments
       .filter(({ order_id }) => order_id !== history?.order_id)
       .map(({ payment, order_id }) => [paymentLink(payment), link(order_id)]);
-    // An account or a reference may be as long as a code.
+    // An account id or a reference may look like a code. If it matched, do not call it forged.
     const isOther = stamp?.status === "forged" && matches?.data && hasMatches(matches.data);
     return [
       incomplete && notice("warn", t("This result may be incomplete."), t("The search reached a limit.")),

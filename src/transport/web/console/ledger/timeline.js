@@ -18,7 +18,7 @@ const RUN_UNFOLDED_MAX = 5;
  * @param {Order} order
  * @returns {Description}
  */
-function ofChange({ change = "", at_ms }, order) {
+function describeChange({ change = "", at_ms }, order) {
   const what = t("{stamps} of series {series}", {
     stamps: stamps(order.quantity),
     series: order.series_code,
@@ -46,7 +46,7 @@ function ofChange({ change = "", at_ms }, order) {
  * @param {Payment} payment
  * @returns {Description}
  */
-function ofPayment({ name, amount_idr, fee_idr, outcome, aliases, method: paidBy }) {
+function describePayment({ name, amount_idr, fee_idr, outcome, aliases, method: paidBy }) {
   const values = { amount: rupiah(amount_idr), fee: rupiah(fee_idr), payment: paymentLink(name) };
   const details = [
     ...(fee_idr
@@ -86,7 +86,7 @@ function transferOf(idr, payment, reference) {
  * @param {Refund} refund
  * @returns {Description}
  */
-function ofPayout(title, { amount_idr, payment, settled }) {
+function describePayout(title, { amount_idr, payment, settled }) {
   return ["good", title, ...transferOf(amount_idr, payment, settled?.reference)];
 }
 
@@ -95,7 +95,7 @@ function ofPayout(title, { amount_idr, payment, settled }) {
  * @param {boolean} isDispute
  * @returns {Description}
  */
-function ofFailure({ payment, transfer }, isDispute) {
+function describeFailure({ payment, transfer }, isDispute) {
   const { reference, reversal, amount_idr, made_due_idr } = transfer;
   let title = amount_idr > 0 ? t("Refund payout bounced") : t("Transfer failed");
   if (isDispute) title = t("Dispute won");
@@ -116,7 +116,7 @@ function ofFailure({ payment, transfer }, isDispute) {
  * @param {NonNullable<OrderEvent["reversal"]>} reversed
  * @returns {Description}
  */
-function ofReversal({ payment, reversal }) {
+function describeReversal({ payment, reversal }) {
   const part = reversal.refund_part_idr;
   return [
     part === reversal.amount_idr ? "info" : "bad",
@@ -132,7 +132,7 @@ function ofReversal({ payment, reversal }) {
  * @param {boolean} isWrongEntry The event is the entry that it undid.
  * @returns {Description}
  */
-function ofCorrection(correction, isWrongEntry) {
+function describeCorrection(correction, isWrongEntry) {
   const isPayout = correction.outcome === "unspecified";
   const entry = [`${rupiah(correction.amount_idr)}, `, paymentLink(correction.payment), "."];
   if (isWrongEntry) {
@@ -153,7 +153,7 @@ function ofCorrection(correction, isWrongEntry) {
  * @param {Order | undefined} order
  * @returns {Child[]}
  */
-function ofStamp({ stamping, seal }, order) {
+function describeStamp({ stamping, seal }, order) {
   const stamp = stamping ?? seal;
   if (!stamp) return [];
   // After a restore, a stamping's serial may be of another range or series than the order's.
@@ -178,10 +178,10 @@ function ofStamp({ stamping, seal }, order) {
  * @returns {Description}
  */
 function describe(event, order) {
-  if (event.change && order) return ofChange(event, order);
-  if (event.payment) return ofPayment(event.payment);
-  if (event.stamping) return ["good", t("Document stamped"), ...ofStamp(event, order)];
-  if (event.seal) return ["good", t("File sealed"), ...ofStamp(event, order)];
+  if (event.change && order) return describeChange(event, order);
+  if (event.payment) return describePayment(event.payment);
+  if (event.stamping) return ["good", t("Document stamped"), ...describeStamp(event, order)];
+  if (event.seal) return ["good", t("File sealed"), ...describeStamp(event, order)];
   if (event.refund_due) {
     const { amount_idr, payment, reason } = event.refund_due;
     const what = rich("{amount} of {payment}.", {
@@ -190,13 +190,13 @@ function describe(event, order) {
     });
     return ["warn", t("Refund due"), ...what, ` ${why(reason)}.`];
   }
-  if (event.refund_settled) return ofPayout(t("Refund paid"), event.refund_settled);
-  if (event.refund_part_paid) return ofPayout(t("Refund paid in part"), event.refund_part_paid);
-  if (event.transfer_failed) return ofFailure(event.transfer_failed, false);
-  if (event.dispute_won) return ofFailure(event.dispute_won, true);
-  if (event.reversal) return ofReversal(event.reversal);
-  if (event.wrong_entry) return ofCorrection(event.wrong_entry, true);
-  if (event.correction) return ofCorrection(event.correction, false);
+  if (event.refund_settled) return describePayout(t("Refund paid"), event.refund_settled);
+  if (event.refund_part_paid) return describePayout(t("Refund paid in part"), event.refund_part_paid);
+  if (event.transfer_failed) return describeFailure(event.transfer_failed, false);
+  if (event.dispute_won) return describeFailure(event.dispute_won, true);
+  if (event.reversal) return describeReversal(event.reversal);
+  if (event.wrong_entry) return describeCorrection(event.wrong_entry, true);
+  if (event.correction) return describeCorrection(event.correction, false);
   return ["plain", t("Other event"), t("Reload the page to see its details.")];
 }
 
@@ -233,7 +233,7 @@ function folded(run, order) {
   const unfold = () => {
     for (const event of run) {
       const when = `${dateTime(event.at_ms)}${event.seal ? `, ${t("file sealed")}` : ""}: `;
-      details.append(el("div", {}, when, ...ofStamp(event, order), ...callerNotes([event])));
+      details.append(el("div", {}, when, ...describeStamp(event, order), ...callerNotes([event])));
     }
   };
   details.addEventListener("toggle", unfold, { once: true });
@@ -251,7 +251,7 @@ function titleOfRun(run) {
 }
 
 /** @param {OrderEvent} event */
-function isOfDocument({ stamping, seal }) {
+function isDocumentEvent({ stamping, seal }) {
   return Boolean(stamping ?? seal);
 }
 
@@ -264,7 +264,7 @@ export function timeline(events, order) {
   const runs = [];
   for (const event of events) {
     const run = runs.at(-1);
-    if (run && isOfDocument(event) && isOfDocument(run[0])) run.push(event);
+    if (run && isDocumentEvent(event) && isDocumentEvent(run[0])) run.push(event);
     else runs.push([event]);
   }
   const items = runs.flatMap((run) =>

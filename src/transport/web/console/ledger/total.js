@@ -9,7 +9,10 @@ import { PAGE_SIZE, rowCount } from "./csv.js";
 
 /** @import { ListedRecord, ListPage } from "../../shared/api.d.ts" */
 
-/** The line above a list. No index has the sums, so it reads the other pages only on demand. */
+/**
+ * The totals above a list. Summing the whole list means reading every page, so that happens only on
+ * request.
+ */
 export class Total {
   #text = el("span", {});
   #button = el("button", { type: "button" }, t("Count all"));
