@@ -130,9 +130,10 @@ fn digests(internals: &NodeInternals) -> String {
     newest.iter().map(|(index, digest)| format!("{index} {digest}\n")).collect()
 }
 
-/// Lists the size and name of each file under `root`.
+/// Lists the size and name of the files under `root`, sorted by name. If there are more than
+/// [`DEBUG_NAMES_MAX`], the last line says that some are left out.
 fn listing(root: &Path) -> String {
-    let mut lines = Vec::new();
+    let mut files = Vec::new();
     let mut folders = vec![root.to_owned()];
     while let Some(folder) = folders.pop() {
         // Skip entries that were deleted in the meantime.
@@ -141,21 +142,51 @@ fn listing(root: &Path) -> String {
                 Ok(metadata) if metadata.is_dir() => folders.push(entry.path()),
                 Ok(metadata) => {
                     let path = entry.path();
-                    lines.push(format!(
-                        "{:>14} {}\n",
-                        metadata.len(),
-                        path.strip_prefix(root).unwrap_or(&path).display()
-                    ));
+                    let name = path.strip_prefix(root).unwrap_or(&path).display().to_string();
+                    files.push((name, metadata.len()));
                 }
                 Err(_) => {}
             }
         }
-        if lines.len() > DEBUG_NAMES_MAX {
-            lines.truncate(DEBUG_NAMES_MAX);
-            lines.push("and more\n".to_owned());
+        if files.len() > DEBUG_NAMES_MAX {
             break;
         }
     }
-    lines.sort_unstable_by(|a, b| a[15..].cmp(&b[15..]));
-    lines.concat()
+    let has_more = files.len() > DEBUG_NAMES_MAX;
+    files.truncate(DEBUG_NAMES_MAX);
+    files.sort_unstable();
+    let mut text: String =
+        files.iter().map(|(name, size)| format!("{size:>14} {name}\n")).collect();
+    if has_more {
+        text.push_str("and more\n");
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn listing_is_sorted_by_name() {
+        let root = tempfile::tempdir().unwrap();
+        std::fs::create_dir(root.path().join("a")).unwrap();
+        std::fs::write(root.path().join("a/large"), "123").unwrap();
+        std::fs::write(root.path().join("small"), "1").unwrap();
+        assert_eq!(listing(root.path()), "             3 a/large\n             1 small\n");
+    }
+
+    #[test]
+    fn listing_says_when_files_are_left_out() {
+        let root = tempfile::tempdir().unwrap();
+        for number in 0..DEBUG_NAMES_MAX {
+            std::fs::write(root.path().join(number.to_string()), "").unwrap();
+        }
+        assert_eq!(listing(root.path()).lines().count(), DEBUG_NAMES_MAX);
+
+        std::fs::write(root.path().join("extra"), "").unwrap();
+        let text = listing(root.path());
+        assert_eq!(text.lines().count(), DEBUG_NAMES_MAX + 1);
+        assert!(text.ends_with("\nand more\n"));
+    }
 }
