@@ -24,7 +24,7 @@ const CONNECTION: &[&str] = &["server", "admin", "context", "tls_dir", "api_key_
 
 /// Ids of global options, and the commands on which they have no effect. A command stands for its
 /// subcommands too.
-const UNUSED_OPTIONS: [(&[&str], &[&str]); 12] = [
+const UNUSED_OPTIONS: [(&[&str], &[&str]); 13] = [
     (&["admin", "context", "timeout", "output"], &["sealer"]),
     (CONNECTION, &["node", "demo", "config", "generate", "version", "repair", "audit verify"]),
     (CONNECTION, &["cert create-ca", "cert create-node", "cert signing", "cert inspect"]),
@@ -34,7 +34,6 @@ const UNUSED_OPTIONS: [(&[&str], &[&str]); 12] = [
     (
         CONNECTION,
         &[
-            "backup list",
             "backup verify",
             "backup prune",
             "backup restore",
@@ -44,6 +43,7 @@ const UNUSED_OPTIONS: [(&[&str], &[&str]); 12] = [
             "context delete",
         ],
     ),
+    (&["admin", "context", "tls_dir", "api_key_file"], &["backup list"]),
     (&["context", "timeout"], &["context"]),
     (&["output"], &["node", "demo", "config", "generate", "events", "portal events"]),
     (

@@ -66,7 +66,8 @@ fn global_option_is_shown_only_where_it_has_an_effect_and_is_accepted_everywhere
     for (command, expected) in [
         ("node", &[][..]),
         ("cert create-ca", &["--output"]),
-        ("backup list", &["--output"]),
+        ("backup list", &["--timeout", "--output"]),
+        ("backup verify", &["--output"]),
         ("backup create", &["--admin", "--timeout", "--output"]),
         ("order place", &["--server", "--timeout", "--output"]),
         ("order void", &["--server", "--admin", "--timeout", "--output"]),

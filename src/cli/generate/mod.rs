@@ -139,7 +139,7 @@ pub(super) struct PrometheusRulesArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct DashboardsArgs {
-    /// Dashboard to print: overview, raft, storage, api, business or drill
+    /// Dashboard to print: overview, raft, storage, api, business, portals or drill
     #[arg(conflicts_with = "dir")]
     name: Option<String>,
     #[command(flatten)]

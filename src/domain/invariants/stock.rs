@@ -1,5 +1,5 @@
-//! Stock invariant: capacity = issued + voided + reserved + free, and the counters of a series
-//! match its orders.
+//! Stock invariant: capacity = issued + voided + replacements + gaps - restored + reserved + free,
+//! and the counters of a series match its orders.
 
 use std::collections::BTreeMap;
 
