@@ -80,7 +80,8 @@ pub fn destroy_snapshots(data: &Path, choice: u32) -> std::io::Result<bool> {
 }
 
 /// Replaces the file with a stopped node's log mark by a copy. As after a reboot, the node then
-/// cannot tell whether the file has all that was written to it (`docs/concepts/disk-faults.md`).
+/// cannot tell whether the file has all that was written to it
+/// (`docs/reference/repair-protocol.md`).
 pub fn simulate_reboot(data: &Path) -> anyhow::Result<()> {
     let mark = data.join("MARK");
     // The earliest releases have no log mark.
