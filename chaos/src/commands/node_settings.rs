@@ -8,14 +8,13 @@ use std::process::{Command, Stdio};
 
 use anyhow::Context;
 use stampede_chaos_cluster::{Binaries, node_level};
+use stampede_chaos_history::cluster::INVALID_CONFIGURATION;
 use stampede_chaos_scenario::Scenario;
 use stampede_chaos_util::say;
 
 /// The name of the temporary file. The node quotes the file's name when it refuses a key, so the
 /// message points the user at the scenario's table.
 const FILE: &str = "[cluster.config]";
-/// The node's exit code for an invalid configuration.
-const INVALID_CONFIGURATION: i32 = 9;
 
 /// Leaves out a scenario's optional features if the node program is an earlier release.
 ///

@@ -10,6 +10,7 @@ use anyhow::Context;
 use stampede_chaos_cluster::limits::READY_DEADLINE;
 use stampede_chaos_cluster::{Exit, Node};
 use stampede_chaos_collect as collect;
+use stampede_chaos_history::cluster::STORAGE_CORRUPT;
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_history::cluster::repair::{ListedRepair, RepairSample};
 use stampede_chaos_host::bit_flip::{BitFlips, tear};
@@ -19,9 +20,6 @@ use tokio::time::sleep;
 
 use super::{Injection, Target, kill};
 use crate::limits;
-
-/// The node's exit code for corrupt data on its disk (`docs/reference/cli.md`).
-const STORAGE_CORRUPT: i32 = 21;
 
 impl Injection<'_> {
     /// Kills the node, corrupts its files and restarts it. Takes effect when the node refuses the

@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::Context;
 use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
 use stampede_chaos_collect as collect;
+use stampede_chaos_history::cluster::INVALID_CONFIGURATION;
 use stampede_chaos_history::{FaultStage, NodeRole, wire};
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::GetStatusResponse;
@@ -17,10 +18,6 @@ use tokio::time::sleep;
 
 use super::{Injection, POLL_INTERVAL, Target};
 use crate::limits;
-
-/// The node's exit code for a configuration error, here a missing node id
-/// (`docs/reference/cli.md`).
-const CONFIGURATION: i32 = 9;
 
 impl Injection<'_> {
     /// Takes effect when the node, with an empty disk and its old configuration, takes no part and
@@ -82,10 +79,10 @@ impl Injection<'_> {
         let rejoin_hint = format!("stampede member replace {old} --with");
         loop {
             match node.wait_down(POLL_INTERVAL).await {
-                Some(Exit { code: Some(CONFIGURATION), .. }) => return Ok(Ok(())),
+                Some(Exit { code: Some(INVALID_CONFIGURATION), .. }) => return Ok(Ok(())),
                 Some(exit) => {
                     return Ok(Err(format!(
-                        "node {id} lost its disk and exited with {}, not {CONFIGURATION}",
+                        "node {id} lost its disk and exited with {}, not {INVALID_CONFIGURATION}",
                         node.describe(exit)
                     )));
                 }

@@ -6,7 +6,7 @@ use anyhow::{Context, bail, ensure};
 use futures_util::future::join_all;
 use stampede_chaos_cluster::limits::READY_DEADLINE;
 use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
-use stampede_chaos_history::cluster::STORAGE_IO;
+use stampede_chaos_history::cluster::{SIGKILL, STORAGE_IO};
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_host::resources::ControlGroup;
@@ -20,8 +20,6 @@ use crate::limits;
 
 /// Time between attempts to lower a node's memory to its limit.
 const RECLAIM_INTERVAL: Duration = Duration::from_millis(50);
-/// The signal with which the kernel kills a process that is out of memory.
-const SIGKILL: i32 = 9;
 
 impl Injection<'_> {
     fn node_and_group(&self, target: Target) -> anyhow::Result<(&Node, &ControlGroup)> {

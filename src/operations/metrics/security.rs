@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwap;
 use stampede_base::metrics::publish::{self, as_f64};
-use stampede_transport::security::{Denials, HttpsCertificate, Tls};
+use stampede_transport::security::{Denials, HttpsCertificate, Tls, Validity};
 
 /// Files that a node reloads together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,17 +47,22 @@ impl SecurityStats {
     pub const fn is_reload_failing(&self, files: Reloaded) -> &AtomicBool {
         &self.failing[files as usize]
     }
+
+    /// Returns the name of each kind of certificate, with its validity period if one is in use.
+    pub(crate) fn validity_periods(&self) -> [(&'static str, Option<Validity>); 3] {
+        let node = self.node.as_ref().map(Tls::current);
+        [
+            ("node", node.as_ref().map(|node| node.validity)),
+            ("ca", node.as_ref().map(|node| node.ca_validity)),
+            ("webhook", self.webhook.as_ref().map(|webhook| webhook.load().validity)),
+        ]
+    }
 }
 
 pub(super) fn publish(stats: &SecurityStats) {
-    let node = stats.node.as_ref().map(Tls::current);
-    let periods = [
-        ("node", node.as_ref().map(|node| node.validity)),
-        ("ca", node.as_ref().map(|node| node.ca_validity)),
-        ("webhook", stats.webhook.as_ref().map(|webhook| webhook.load().validity)),
-    ];
-    let periods =
-        periods.map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
+    let periods = stats
+        .validity_periods()
+        .map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
     publish::gauges(
         "stampede_certificate_expiry_timestamp_seconds",
         "Unix time at which a certificate in use expires, or the first of several; 0 if there is \

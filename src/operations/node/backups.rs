@@ -13,7 +13,7 @@ use stampede_backup::target::Target;
 use stampede_base::exit::{Code, Failure};
 use tokio::sync::watch;
 
-use super::RunningNode;
+use super::{RunningNode, threads};
 use crate::config::Config;
 
 pub(super) fn stats(config: &Config) -> Arc<BackupStats> {
@@ -34,7 +34,7 @@ pub(super) fn start(
     running: &RunningNode,
     admin: &Admin,
     stats: Arc<BackupStats>,
-    mut closed: watch::Receiver<bool>,
+    closed: watch::Receiver<bool>,
 ) -> Result<(), Failure> {
     if config.backup.target.is_empty() {
         return Ok(());
@@ -72,27 +72,5 @@ pub(super) fn start(
         is_halted: Box::new(move || node.is_halted() || leases.is_held()),
         problems: running.lifecycle.backup_problems(),
     };
-    let cannot = |error| {
-        Failure::new(
-            Code::Failed,
-            format!("cannot start threads: {error}"),
-            "check the machine's resource limits",
-        )
-    };
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .thread_name("backup")
-        .enable_all()
-        .build()
-        .map_err(cannot)?;
-    let run = move || {
-        runtime.block_on(async {
-            tokio::select! {
-                () = schedule.run_with(&settings) => {}
-                _ = closed.wait_for(|is_closed| *is_closed) => {}
-            }
-        });
-        drop((schedule, settings));
-        runtime.shutdown_background();
-    };
-    std::thread::Builder::new().name("backup".to_owned()).spawn(run).map(drop).map_err(cannot)
+    threads::spawn("backup", closed, async move || schedule.run_with(&settings).await)
 }

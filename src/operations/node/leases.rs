@@ -6,11 +6,11 @@
 use stampede_admin::Admin;
 use stampede_backup::leases::{Settings, Task};
 use stampede_backup::limits::{LEASE_POLL_MAX, LEASE_POLL_MIN};
-use stampede_base::exit::{Code, Failure};
+use stampede_base::exit::Failure;
 use stampede_transport::ClusterNode;
 use tokio::sync::watch;
 
-use super::{RunningNode, new_cluster};
+use super::{RunningNode, new_cluster, threads};
 use crate::config::Config;
 
 /// Keeps a node that has a target from proposing, until the guard has compared its history.
@@ -24,7 +24,7 @@ pub(super) fn start(
     config: &Config,
     running: &RunningNode,
     admin: Admin,
-    mut closed: watch::Receiver<bool>,
+    closed: watch::Receiver<bool>,
 ) -> Result<Admin, Failure> {
     let backup = &config.backup;
     let archive_interval = Some(backup.archive_interval).filter(|interval| !interval.is_zero());
@@ -49,28 +49,8 @@ pub(super) fn start(
     let admin = admin.with_leases(task.stats.hints.clone());
     task.prepare();
     new_cluster::prepare(&task);
-    let cannot = |error| {
-        Failure::new(
-            Code::Failed,
-            format!("cannot start threads: {error}"),
-            "check the machine's resource limits",
-        )
-    };
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .thread_name("leases")
-        .enable_all()
-        .build()
-        .map_err(cannot)?;
-    let run = move || {
-        runtime.block_on(async {
-            let work = futures_util::future::join(task.run(), new_cluster::watch_target(&task));
-            tokio::select! {
-                _ = work => {}
-                _ = closed.wait_for(|is_closed| *is_closed) => {}
-            }
-        });
-        drop(task);
-        runtime.shutdown_background();
-    };
-    std::thread::Builder::new().name("leases".to_owned()).spawn(run).map(|_| admin).map_err(cannot)
+    threads::spawn("leases", closed, async move || {
+        futures_util::future::join(task.run(), new_cluster::watch_target(&task)).await;
+    })?;
+    Ok(admin)
 }

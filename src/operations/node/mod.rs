@@ -29,6 +29,7 @@ mod scrub;
 mod settings;
 pub mod stop;
 pub mod supervisor;
+mod threads;
 mod waiting;
 
 use std::sync::Arc;

@@ -249,13 +249,7 @@ async fn start_handler(
     keys: KeyRing,
 ) -> Result<Handler<ClusterNode>, Failure> {
     let handler = Handler::start_with_keys(running.node.clone(), keys, running.on_storage_error())
-        .map_err(|error| {
-            Failure::new(
-                Code::Failed,
-                format!("cannot start threads: {error}"),
-                "check the machine's resource limits",
-            )
-        })?;
+        .map_err(super::threads::start_failure)?;
     // Load the series before the first code is requested. A read error either stops the node
     // elsewhere or is retried.
     let _ = handler.meet_all_series().await;

@@ -3,7 +3,6 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use stampede_proto::admin::{BackupDetails, CertificateExpiry, DiskSpace, NodeDetails};
-use stampede_transport::security::Tls;
 use stampede_transport::{ClusterNode, wire};
 
 use crate::metrics::Metrics;
@@ -42,12 +41,7 @@ pub(super) fn node_details(metrics: &Metrics<ClusterNode>) -> NodeDetails {
 }
 
 fn certificates(metrics: &Metrics<ClusterNode>) -> Vec<CertificateExpiry> {
-    let node = metrics.security.node.as_ref().map(Tls::current);
-    let periods = [
-        ("node", node.as_ref().map(|node| node.validity)),
-        ("ca", node.as_ref().map(|node| node.ca_validity)),
-        ("webhook", metrics.security.webhook.as_ref().map(|webhook| webhook.load().validity)),
-    ];
+    let periods = metrics.security.validity_periods();
     let ms = |seconds: u64| wire::ms(seconds.saturating_mul(1_000));
     let in_use = periods.into_iter().filter_map(|(name, period)| Some((name.to_owned(), period?)));
     in_use

@@ -12,6 +12,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use stampede_chaos_history::cluster::SIGKILL;
 use stampede_chaos_history::{Bounds, FaultStage, ProcessStep, Purpose};
 use stampede_chaos_scenario::{FaultEffect, FaultKind};
 use stampede_chaos_util::stats::{MS, percentile};
@@ -23,7 +24,6 @@ use super::timeline::{
 use super::{low_disks, write_stalls};
 use crate::evidence::{CallSummary, Known};
 use crate::measurement::Objective;
-use crate::replication::corruption::SIGKILL;
 use crate::{Evidence, Finding, Invariant};
 
 /// Width of a latency window.

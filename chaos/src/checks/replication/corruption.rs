@@ -10,7 +10,7 @@
 //! A node that is started with another node's id or data also exits with a dedicated code, and so
 //! does a node whose disk fails.
 
-use stampede_chaos_history::cluster::STORAGE_IO;
+use stampede_chaos_history::cluster::{SIGKILL, STORAGE_CORRUPT, STORAGE_IO};
 use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{Phase, ProcessEvent, ProcessStep, StatusSample};
 use stampede_chaos_scenario::{FaultEffect, Mistake};
@@ -21,14 +21,10 @@ use super::periods::{FaultPeriod, fault_periods, is_during};
 use super::raft;
 use crate::{Evidence, Finding, Invariant};
 
-/// The node's exit codes (`docs/reference/cli.md`) for data that is corrupted, and for data that
-/// does not belong to the node.
-pub(super) const CORRUPT: i32 = 21;
+/// The node's exit code for data that does not belong to the node (`docs/reference/cli.md`).
 pub(super) const UNUSABLE: i32 = 22;
 /// After a disk write fails, the work that was already in flight finishes within this time.
 const IN_FLIGHT_NS: u64 = 3_000 * MS;
-/// The signal of a kill from outside the process.
-pub(crate) const SIGKILL: i32 = 9;
 /// An entry that a node knew to be committed this long before it was killed is in its log. The
 /// margin exists because a follower may learn the commit index before it has written the entry.
 const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
@@ -74,7 +70,7 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
             continue;
         }
         match (damaged.iter().find(is_then), code, signal) {
-            (Some(_), Some(CORRUPT), _) => {}
+            (Some(_), Some(STORAGE_CORRUPT), _) => {}
             // A node may learn only from a peer that its log is too short.
             (Some(_), Some(UNUSABLE), _) if shortened.iter().any(|period| is_then(&period)) => {}
             (Some((number, ..)), _, Some(SIGKILL)) => {
@@ -90,12 +86,12 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
                 finding.violated(&[], None, || {
                     format!(
                         "fault {number}: node {node} was corrupted and ended with {how}, not exit \
-                         code {CORRUPT}"
+                         code {STORAGE_CORRUPT}"
                     )
                 });
             }
-            (None, Some(CORRUPT), _) if is_during(&without_folder, node, event.at_ns) => {}
-            (None, Some(code @ (CORRUPT | UNUSABLE)), _) => {
+            (None, Some(STORAGE_CORRUPT), _) if is_during(&without_folder, node, event.at_ns) => {}
+            (None, Some(code @ (STORAGE_CORRUPT | UNUSABLE)), _) => {
                 let text = format!(
                     "node {node} rejected its data with exit code {code}, but no fault had \
                      corrupted it"
@@ -162,7 +158,7 @@ fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Find
         return;
     };
     // A signal or a clean stop may have an outside cause. Rejected data has already been reported.
-    if !matches!(code, 0 | STORAGE_IO | CORRUPT | UNUSABLE) {
+    if !matches!(code, 0 | STORAGE_IO | STORAGE_CORRUPT | UNUSABLE) {
         finding.violated(&[], None, || {
             format!(
                 "fault {number}: node {node} could not write to its disk and exited with code \
@@ -283,7 +279,7 @@ mod tests {
     #[test]
     fn node_with_a_wrong_id_exits_as_unusable() {
         for (code, signal, violations) in
-            [(Some(UNUSABLE), None, 0), (Some(CORRUPT), None, 1), (None, Some(SIGKILL), 1)]
+            [(Some(UNUSABLE), None, 0), (Some(STORAGE_CORRUPT), None, 1), (None, Some(SIGKILL), 1)]
         {
             let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
             let processes = vec![ProcessEvent {
@@ -341,16 +337,16 @@ mod tests {
     #[test]
     fn only_a_corrupted_node_exits_as_corrupt() {
         for (node, at_ns, code, signal, expected) in [
-            (2, 15, Some(CORRUPT), None, (0, 0)),
-            (2, 10, Some(CORRUPT), None, (0, 0)),
-            (2, 20, Some(CORRUPT), None, (0, 0)),
+            (2, 15, Some(STORAGE_CORRUPT), None, (0, 0)),
+            (2, 10, Some(STORAGE_CORRUPT), None, (0, 0)),
+            (2, 20, Some(STORAGE_CORRUPT), None, (0, 0)),
             (2, 15, Some(101), None, (1, 0)),
             (2, 15, Some(UNUSABLE), None, (1, 0)),
             (2, 15, None, Some(6), (1, 0)),
             (2, 15, None, Some(SIGKILL), (0, 1)),
-            (2, 9, Some(CORRUPT), None, (1, 0)),
-            (2, 21, Some(CORRUPT), None, (1, 0)),
-            (1, 15, Some(CORRUPT), None, (1, 0)),
+            (2, 9, Some(STORAGE_CORRUPT), None, (1, 0)),
+            (2, 21, Some(STORAGE_CORRUPT), None, (1, 0)),
+            (1, 15, Some(STORAGE_CORRUPT), None, (1, 0)),
             (1, 15, Some(UNUSABLE), None, (1, 0)),
             (1, 15, Some(0), None, (0, 0)),
             (1, 15, None, Some(SIGKILL), (0, 0)),
@@ -368,7 +364,7 @@ mod tests {
         for (kind, code, signal, violations) in [
             ("wrong-id-follower", None, Some(SIGKILL), 0),
             ("old-disk-follower", Some(STORAGE_IO), None, 0),
-            ("kill-follower", Some(CORRUPT), None, 1),
+            ("kill-follower", Some(STORAGE_CORRUPT), None, 1),
         ] {
             let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
             let processes = vec![ProcessEvent {
@@ -410,7 +406,7 @@ mod tests {
 
     #[test]
     fn stopped_run_still_requires_the_corruption_code() {
-        for (code, violations) in [(CORRUPT, 0), (101, 1)] {
+        for (code, violations) in [(STORAGE_CORRUPT, 0), (101, 1)] {
             let faults = vec![event(1, FaultStage::Injected, "flip-log-follower", 2, 10)];
             let step = ProcessStep::Exited { code: Some(code), signal: None };
             let processes = vec![ProcessEvent { at_ns: 15, node: 2, step }];
@@ -429,7 +425,7 @@ mod tests {
             let processes = vec![ProcessEvent {
                 at_ns,
                 node,
-                step: ProcessStep::Exited { code: Some(CORRUPT), signal: None },
+                step: ProcessStep::Exited { code: Some(STORAGE_CORRUPT), signal: None },
             }];
             assert_eq!(
                 proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
@@ -443,7 +439,7 @@ mod tests {
     fn failed_or_full_disk_exits_with_the_io_code() {
         for kind in ["fail-disk-follower", "fill-disk-follower"] {
             for (code, violations) in
-                [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(CORRUPT), 1)]
+                [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(STORAGE_CORRUPT), 1)]
             {
                 let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
                 let processes = vec![ProcessEvent {

@@ -3,16 +3,12 @@
 //!
 //! A mistake destroys nothing that the node needs, so the other checks excuse no loss.
 
-use stampede_chaos_history::cluster::STORAGE_IO;
+use stampede_chaos_history::cluster::{INVALID_CONFIGURATION, SIGKILL, STORAGE_CORRUPT, STORAGE_IO};
 use stampede_chaos_history::{Phase, ProcessStep};
 use stampede_chaos_scenario::{FaultKind, Mistake};
 
-use super::corruption::{CORRUPT, SIGKILL};
 use super::periods::fault_periods;
 use crate::{Evidence, Finding, Invariant};
-
-/// The exit code of a node whose id is neither in its configuration nor in its directory.
-const CONFIGURATION: i32 = 9;
 
 pub(crate) fn correction_is_enough(evidence: &Evidence) -> Finding {
     check_mistakes(evidence, evidence.phase_start(Phase::Heal).is_some())
@@ -57,8 +53,8 @@ fn explains_exit(mistake: Mistake, code: i32) -> bool {
     match mistake {
         Mistake::DeniedFolder | Mistake::NoSpace | Mistake::ReadOnly => code == STORAGE_IO,
         // A node that is not allowed to repair itself exits instead of waiting for the folder.
-        Mistake::MissingFolder => code == CORRUPT,
-        Mistake::LateMount => matches!(code, STORAGE_IO | CONFIGURATION),
+        Mistake::MissingFolder => code == STORAGE_CORRUPT,
+        Mistake::LateMount => matches!(code, STORAGE_IO | INVALID_CONFIGURATION),
         Mistake::LostSnapshots => false,
     }
 }
@@ -128,9 +124,9 @@ mod tests {
     fn exit_code_must_fit_the_mistake() {
         for (kind, code, violations) in [
             (FaultKind::DeniedFolderAll, STORAGE_IO, 0),
-            (FaultKind::DeniedFolderAll, CORRUPT, 1),
-            (FaultKind::MissingFolderAll, CORRUPT, 0),
-            (FaultKind::LateMountAll, CORRUPT, 1),
+            (FaultKind::DeniedFolderAll, STORAGE_CORRUPT, 1),
+            (FaultKind::MissingFolderAll, STORAGE_CORRUPT, 0),
+            (FaultKind::LateMountAll, STORAGE_CORRUPT, 1),
             (FaultKind::LostSnapshotsAll, STORAGE_IO, 1),
         ] {
             let mut evidence = hit_by(kind);

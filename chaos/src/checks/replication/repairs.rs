@@ -5,6 +5,7 @@
 
 use std::ops::RangeInclusive;
 
+use stampede_chaos_history::cluster::STORAGE_CORRUPT;
 use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, ProcessStep, StatusSample};
 use stampede_chaos_scenario::{FaultEffect, FaultKind};
@@ -12,7 +13,7 @@ use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
 
-use super::corruption::{CORRUPT, UNUSABLE};
+use super::corruption::UNUSABLE;
 use super::periods::{FaultPeriod, fault_periods};
 use crate::{Evidence, Finding, Invariant};
 
@@ -135,7 +136,7 @@ fn loss_is_reported(
         .iter()
         .filter(|event| event.node == *node && times.contains(&event.at_ns));
     if events.any(|event| {
-        matches!(event.step, ProcessStep::Exited { code: Some(CORRUPT | UNUSABLE), .. })
+        matches!(event.step, ProcessStep::Exited { code: Some(STORAGE_CORRUPT | UNUSABLE), .. })
     }) {
         return;
     }

@@ -6,8 +6,15 @@ use super::observed::LedgerTotals;
 use super::values::Text;
 use repair::RepairSample;
 
-/// A node's exit code for a failed read, write or sync of its disk (`docs/reference/cli.md`).
+/// A node's exit code for an invalid configuration, such as a missing node id.
+/// `docs/reference/cli.md` lists all exit codes.
+pub const INVALID_CONFIGURATION: i32 = 9;
+/// A node's exit code for a failed read, write or sync of its disk.
 pub const STORAGE_IO: i32 = 20;
+/// A node's exit code for corrupt data on its disk.
+pub const STORAGE_CORRUPT: i32 = 21;
+/// The signal of a kill from outside the process, for example by the kernel when memory runs out.
+pub const SIGKILL: i32 = 9;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultStage {

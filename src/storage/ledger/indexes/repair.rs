@@ -15,8 +15,8 @@ use super::rebuild::rebuild;
 use crate::codec::corrupt;
 use crate::files::{io, remove_dir, rocks};
 use crate::ledger::generation::Generation;
-use crate::ledger::scan::{digest_of_database, open_checkpoint};
-use crate::ledger::view;
+use crate::ledger::scan::open_checkpoint;
+use crate::ledger::verify::verify_digest;
 use crate::{MemoryBudget, StorageError};
 
 /// Verifies the records and checks the indexes, without modifying `ledger_dir`.
@@ -25,14 +25,7 @@ pub(crate) fn examine_indexes(ledger_dir: &Path) -> Result<Vec<IndexFault>, Stor
 }
 
 pub(in crate::ledger) fn examine(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
-    let kept = view::stored_meta(db)?.digest;
-    let scanned = digest_of_database(db)?;
-    if scanned != kept {
-        return Err(corrupt(
-            "the ledger",
-            format_args!("it has digest {kept}, but its records hash to {scanned}"),
-        ));
-    }
+    verify_digest(db)?;
     faults_of_database(db)
 }
 
