@@ -102,6 +102,19 @@ impl<'a> Unpaired<'a> {
     }
 }
 
+/// Returns the row that was paired with `payment`.
+fn paired_row<'a>(pairs: &[Finding<'a>], payment: &Recorded) -> Option<&'a Entry> {
+    let is_payment = |recorded: &Recorded| std::ptr::eq(recorded, payment);
+    pairs.iter().find(|pair| pair.recorded.is_some_and(is_payment))?.entry
+}
+
+/// Returns how much of `payment` the ledger shows as returned, beyond what `rows` account for.
+fn unmatched_returns_idr(payment: &Recorded, rows: &[&Entry]) -> i64 {
+    let amounts = rows.iter().filter(|row| row.takes_money()).map(|row| row.amount_idr);
+    let matched_idr = amounts.fold(0, i64::saturating_add);
+    payment.reversed_idr() + payment.by_hand_idr - matched_idr
+}
+
 /// Only a UUID is certain to be spelled the same in a statement and in a notification.
 fn is_uuid(id: &&String) -> bool {
     OrderId::parse(id).is_ok()
@@ -269,61 +282,61 @@ impl Scope {
     ) -> (Vec<Vec<&'a Entry>>, Vec<&'a Entry>) {
         let mut owned = vec![Vec::<&Entry>::new(); order.ledger.len()];
         let mut ownerless = Vec::new();
-        let row_of = |at: usize| {
-            pairs
-                .iter()
-                .find(|it| it.recorded.is_some_and(|it| std::ptr::eq(it, &order.ledger[at])))?
-                .entry
-        };
-        let (named, unnamed): (Vec<_>, Vec<_>) = order
-            .rows
-            .returns
-            .iter()
+        let returns = order.rows.returns.iter();
+        let (named, unnamed): (Vec<_>, Vec<_>) = returns
             .map(|entry| (*entry, self.named_by(entry, order.ledger)))
             .partition(|(_, at)| at.is_some());
+        // Rows that name a payment go first, so that the other rows take only what is left.
         for (entry, named) in named.into_iter().chain(unnamed) {
-            let has_same_charge = |at: &usize| row_of(*at).is_some_and(|row| row.is_same_charge(entry));
-            let may_be_owner = |at: &usize| {
-                let recorded = &order.ledger[*at];
-                let is_free =
-                    entry.movement.is_transfer() || row_of(*at).is_none() || has_same_charge(at);
-                self.is_ours(recorded) && !self.is_charge_of(order.id, recorded) && is_free
-            };
-            let room_idr = |at: usize| {
-                let taken_idr = owned[at]
-                    .iter()
-                    .filter(|it| it.takes_money())
-                    .map(|it| it.amount_idr)
-                    .fold(0, i64::saturating_add);
-                order.ledger[at].reversed_idr() + order.ledger[at].by_hand_idr - taken_idr
-            };
-            let has_room = |at: &usize| room_idr(*at) >= entry.amount_idr;
-            let is_due = |at: &usize| room_idr(*at) + order.ledger[*at].due_idr >= entry.amount_idr;
-            let candidates = || (0..order.ledger.len()).filter(may_be_owner);
-            // At Midtrans, further transactions share the order id, and are refunded as duplicates.
-            // So a refund that names only the order id may belong to any of them.
-            let is_shared = |at: &usize| {
-                self.source == Source::Midtrans
-                    && entry.movement.is_transfer()
-                    && !self.has_same_transaction(entry, &order.ledger[*at])
-            };
-            let owner = match named {
-                Some(at) if !is_shared(&at) => Some(at),
-                Some(at) => {
-                    let all = || std::iter::once(at).chain(candidates());
-                    all().find(has_room).or_else(|| all().find(is_due)).or(named)
-                }
-                None => candidates()
-                    .find(has_same_charge)
-                    .or_else(|| candidates().find(has_room))
-                    .or_else(|| candidates().next()),
-            };
-            match owner {
+            match self.choose_owner(order, pairs, &owned, entry, named) {
                 Some(at) => owned[at].push(entry),
                 None => ownerless.push(entry),
             }
         }
         (owned, ownerless)
+    }
+
+    /// Returns the index of the payment to which a row of returned money belongs. `owned` has the
+    /// rows that are already assigned, and `named` is the payment that `entry` names.
+    fn choose_owner(
+        &self,
+        order: &Order<'_>,
+        pairs: &[Finding<'_>],
+        owned: &[Vec<&Entry>],
+        entry: &Entry,
+        named: Option<usize>,
+    ) -> Option<usize> {
+        let row_of = |at: usize| paired_row(pairs, &order.ledger[at]);
+        let has_same_charge = |at: &usize| row_of(*at).is_some_and(|row| row.is_same_charge(entry));
+        let may_be_owner = |at: &usize| {
+            let recorded = &order.ledger[*at];
+            let is_free =
+                entry.movement.is_transfer() || row_of(*at).is_none() || has_same_charge(at);
+            self.is_ours(recorded) && !self.is_charge_of(order.id, recorded) && is_free
+        };
+        let candidates = || (0..order.ledger.len()).filter(may_be_owner);
+
+        let unmatched_idr = |at: usize| unmatched_returns_idr(&order.ledger[at], &owned[at]);
+        let is_returned = |at: &usize| unmatched_idr(*at) >= entry.amount_idr;
+        let is_returned_or_due =
+            |at: &usize| unmatched_idr(*at) + order.ledger[*at].due_idr >= entry.amount_idr;
+
+        let Some(named_at) = named else {
+            return candidates()
+                .find(has_same_charge)
+                .or_else(|| candidates().find(is_returned))
+                .or_else(|| candidates().next());
+        };
+        // At Midtrans, further transactions share the order id, and are refunded as duplicates.
+        // So a refund that names only the order id may belong to any of them.
+        let is_name_shared = self.source == Source::Midtrans
+            && entry.movement.is_transfer()
+            && !self.has_same_transaction(entry, &order.ledger[named_at]);
+        if !is_name_shared {
+            return named;
+        }
+        let named_first = || std::iter::once(named_at).chain(candidates());
+        named_first().find(is_returned).or_else(|| named_first().find(is_returned_or_due)).or(named)
     }
 
     fn may_have_unplaced_refund(&self, entry: &Entry) -> bool {
@@ -374,7 +387,6 @@ impl Scope {
         entry: &'a Entry,
         unpaired: &[&'a Recorded],
     ) -> Finding<'a> {
-        let links_ids = self.level >= FeatureLevel::ONE;
         let is_second = self.level >= FeatureLevel::TWO
             && order.ledger.iter().any(|it| self.is_second_transaction(order, entry, it));
         let is_name_taken =
@@ -387,37 +399,12 @@ impl Scope {
             .iter()
             .copied()
             .find(|it| !is_earlier(it) && !self.is_second_transaction(order, entry, it));
-        // If several rows share an order id, the first is recorded under that id. The other rows
-        // have to wait for a second run.
-        let shares_id = |it: &&Entry| {
-            let are_apart = links_ids
-                && it.transaction_id().zip(entry.transaction_id()).is_some_and(|(a, b)| a != b);
-            let can_go_first = are_apart && (is_second || entry.location < it.location);
-            !std::ptr::eq(*it, entry) && it.is_same_charge(entry) && !can_go_first
-        };
-        let may_return_this_payment = |it: &&Entry| {
-            it.takes_money()
-                && self.named_by(it, order.ledger).is_none_or(|at| {
-                    self.has_same_name(entry, &order.ledger[at])
-                        && !self.has_same_transaction(it, &order.ledger[at])
-                })
-        };
-        let ids: Vec<_> = match (&entry.notified_as, entry.transaction_id().filter(|_| links_ids)) {
-            (Some(_), Some(transaction)) if is_second => vec![transaction.to_ascii_lowercase()],
-            (Some(id), transaction) => [id.clone()]
-                .into_iter()
-                .chain(transaction.map(|id| id.to_ascii_lowercase()))
-                .collect(),
-            (None, _) => entry.linked_ids.iter().filter(|_| links_ids).cloned().collect(),
-        };
+        let ids = self.ids_to_record(entry, is_second);
         let checks = [
             (entry.movement == Movement::Unknown, Problem::UnknownType),
-            (
-                entry.movement == Movement::Refunding || order.rows.returns.iter().any(may_return_this_payment),
-                Problem::MoneyReturned,
-            ),
+            (self.may_be_returned(order, entry), Problem::MoneyReturned),
             (self.may_have_unplaced_refund(entry), Problem::UnplacedRefund),
-            (order.rows.payments.iter().any(shares_id), Problem::DuplicateId),
+            (self.is_id_contested(order, entry, is_second), Problem::DuplicateId),
             (other.is_some() || is_name_taken, Problem::PossibleDuplicate),
             (entry.movement == Movement::Captured, Problem::NotSettled),
             (ids.is_empty(), Problem::UncertainId),
@@ -427,6 +414,46 @@ impl Scope {
             ids: if problem.is_none() { ids } else { Vec::new() },
             ..Finding::new(FindingKind::MissingInLedger, Some(entry), other, problem)
         }
+    }
+
+    fn allows_aliases(&self) -> bool {
+        self.level >= FeatureLevel::ONE
+    }
+
+    /// Returns the ids under which to record the row, starting with its name. `is_second` says that
+    /// the ledger has another transaction under the row's order id.
+    fn ids_to_record(&self, entry: &Entry, is_second: bool) -> Vec<String> {
+        let transaction = entry.transaction_id().filter(|_| self.allows_aliases());
+        let transaction = transaction.map(|id| id.to_ascii_lowercase());
+        match (&entry.notified_as, transaction) {
+            (Some(_), Some(transaction)) if is_second => vec![transaction],
+            (Some(id), Some(transaction)) => vec![id.clone(), transaction],
+            (Some(id), None) => vec![id.clone()],
+            (None, _) if self.allows_aliases() => entry.linked_ids.clone(),
+            (None, _) => Vec::new(),
+        }
+    }
+
+    /// Whether the statement shows a return of money that may belong to the payment in `entry`.
+    fn may_be_returned(&self, order: &Order<'_>, entry: &Entry) -> bool {
+        let may_belong_to_entry = |row: &Entry| {
+            let Some(at) = self.named_by(row, order.ledger) else { return true };
+            let named = &order.ledger[at];
+            self.has_same_name(entry, named) && !self.has_same_transaction(row, named)
+        };
+        entry.movement == Movement::Refunding
+            || order.rows.returns.iter().any(|row| row.takes_money() && may_belong_to_entry(row))
+    }
+
+    /// Whether another row with the same order id keeps `entry` from being recorded. If the rows
+    /// are different transactions, the first is recorded, and the others wait for a second run.
+    fn is_id_contested(&self, order: &Order<'_>, entry: &Entry, is_second: bool) -> bool {
+        order.rows.payments.iter().any(|row| {
+            let transactions = row.transaction_id().zip(entry.transaction_id());
+            let are_distinct = self.allows_aliases() && transactions.is_some_and(|(a, b)| a != b);
+            let can_go_first = are_distinct && (is_second || entry.location < row.location);
+            !std::ptr::eq(*row, entry) && row.is_same_charge(entry) && !can_go_first
+        })
     }
 
     /// Reports a payment without a row, if the statement should have had one.

@@ -66,7 +66,8 @@ impl MoneySums {
         // The seller keeps the fee and the price of void stamps, as far as they did not go back.
         let Some(payment) = issuing else { return };
         let refund = refund.map_or(0, |refund| idr(refund.total()));
-        let kept = (idr(payment.fee) + void).saturating_sub(refund + idr(payment.withdrawn()));
+        let returned_or_owed = refund + idr(payment.withdrawn());
+        let kept = (idr(payment.fee) + void).saturating_sub(returned_or_owed);
         self.fees += kept.min(idr(payment.fee));
         self.held += kept.saturating_sub(idr(payment.fee));
     }

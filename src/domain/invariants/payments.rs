@@ -37,14 +37,15 @@ fn keeps_transfers(before: &Payment, after: &Payment) -> bool {
         })
     };
     let has_failed = after.failures.len() > before.failures.len();
-    after.failures.starts_with(&before.failures)
+    let keeps_reversals = if has_failed {
+        before.reversals.iter().all(is_kept)
+    } else {
+        after.reversals.starts_with(&before.reversals)
+    };
+    keeps_reversals
+        && after.failures.starts_with(&before.failures)
         && after.disputes.starts_with(&before.disputes)
         && after.paid_links.starts_with(&before.paid_links)
-        && if has_failed {
-            before.reversals.iter().all(is_kept)
-        } else {
-            after.reversals.starts_with(&before.reversals)
-        }
 }
 
 fn is_same_but_for_transfers(before: &Payment, after: &Payment) -> bool {

@@ -90,17 +90,17 @@ fn undone_conflict(
     order: &Order,
     voided: Option<Place>,
 ) -> Option<&'static str> {
-    let back = refund.map_or(0, |refund| idr(refund.total())) + idr(payment.withdrawn());
-    let revoked = idr(order.value_of(order.revoked_stamps()));
-    let reason =
-        refund.map(|refund| refund.reason).filter(|reason| *reason == RefundReason::SellerFault);
-    let share = voided.map_or(0, |void| {
-        share_of_void(policies, payment, reason.unwrap_or(RefundReason::Void), void)
-    });
+    let refund_total = refund.map_or(0, |refund| idr(refund.total()));
+    let returned_or_owed = refund_total + idr(payment.withdrawn());
+    let revoked_value = idr(order.value_of(order.revoked_stamps()));
+    let valid_value = || idr(order.value_of(order.valid_stamps()));
+    let is_seller_fault = refund.is_some_and(|refund| refund.reason == RefundReason::SellerFault);
+    let reason = if is_seller_fault { RefundReason::SellerFault } else { RefundReason::Void };
+    let share = voided.map_or(0, |void| share_of_void(policies, payment, reason, void));
     let is_due = refund.is_some_and(|refund| refund.settled.is_none());
-    if back < revoked.max(share) {
+    if returned_or_owed < revoked_value.max(share) {
         Some("has void stamps whose money is neither returned nor owed")
-    } else if is_due && back + idr(order.value_of(order.valid_stamps())) > idr(payment.amount) {
+    } else if is_due && returned_or_owed + valid_value() > idr(payment.amount) {
         Some("has a refund due for stamps that are valid")
     } else {
         None
@@ -129,11 +129,11 @@ pub(super) fn check_void_window(
     let OrderState::Voided { place: void, .. } = order.state else { return None };
     let waited_ms = refund.due_at.0 - payment.recorded_at.0.min(refund.due_at.0);
     // A void at the last instant of the window is in time.
-    (refund.reason == RefundReason::Void && waited_ms > terms_at(policies, void).void_window_ms())
-        .then(|| Violation::RefundMisplaced {
-            payment: payment.name.clone(),
-            conflict: "was voided after its window closed",
-        })
+    let is_late = waited_ms > terms_at(policies, void).void_window_ms();
+    (refund.reason == RefundReason::Void && is_late).then(|| Violation::RefundMisplaced {
+        payment: payment.name.clone(),
+        conflict: "was voided after its window closed",
+    })
 }
 
 fn share_of_void(
@@ -142,8 +142,9 @@ fn share_of_void(
     reason: RefundReason,
     void: Place,
 ) -> u128 {
-    let hundredths = idr(payment.amount.minus(payment.fee))
-        * u128::from(terms_at(policies, void).void_refund_percent().get());
+    let price = idr(payment.amount.minus(payment.fee));
+    let percent = u128::from(terms_at(policies, void).void_refund_percent().get());
+    let hundredths = price * percent;
     if reason == RefundReason::Void { hundredths.div_ceil(100) } else { idr(payment.amount) }
 }
 

@@ -69,23 +69,17 @@ fn conflict(
             .iter()
             .any(|reversal| reversal.place > due && reversal.refund_part < reversal.amount)
     };
-    let sum_of = |kind| {
-        payment
-            .gateway_reversals()
-            .filter(|it| it.kind == kind)
-            .map(|it| idr(it.amount))
-            .sum::<u128>()
+    let exceeds_payment = |kind| {
+        let reversals = payment.gateway_reversals().filter(|reversal| reversal.kind == kind);
+        let reversed: u128 = reversals.map(|reversal| idr(reversal.amount)).sum();
+        reversed > idr(payment.amount)
     };
+    let possible_refund_parts = returned.saturating_sub(by_hand)..=paid_out;
     if is_corrected {
         Some("was corrected, but is still recorded")
-    } else if [ReversalKind::Refund, ReversalKind::Chargeback]
-        .into_iter()
-        .any(|kind| sum_of(kind) > idr(payment.amount))
-    {
+    } else if exceeds_payment(ReversalKind::Refund) || exceeds_payment(ReversalKind::Chargeback) {
         Some("is reversed by more than its amount")
-    } else if !(returned.saturating_sub(by_hand)..=paid_out).contains(&refund_parts)
-        || by_hand > paid_out
-    {
+    } else if !possible_refund_parts.contains(&refund_parts) || by_hand > paid_out {
         Some("has reversals that disagree with its refund")
     } else if payment.failures.iter().any(|failure| payment.has_reversal(&failure.reference)) {
         Some("has a reversal that is known to have failed")
@@ -116,15 +110,11 @@ fn revocation_conflict(
         );
     }
     let issuing = issuing?;
+    let stamps_to_revoke = |reversed_idr: u128| (reversed_idr / face_value).min(unused);
     if issuing.undone_reversals().next().is_some() {
-        let stamps: u128 = issuing
-            .reversals
-            .iter()
-            .chain(issuing.undone_reversals())
-            .map(|it| u128::from(it.stamps_voided))
-            .sum();
-        let is_short =
-            order.is_issued() && revoked < (idr(issuing.reversed()) / face_value).min(unused);
+        let reversals = issuing.reversals.iter().chain(issuing.undone_reversals());
+        let stamps: u128 = reversals.map(|reversal| u128::from(reversal.stamps_voided)).sum();
+        let is_short = order.is_issued() && revoked < stamps_to_revoke(idr(issuing.reversed()));
         return (revoked != stamps || is_short)
             .then_some("has not as many revoked stamps as its reversals paid for");
     }
@@ -135,7 +125,7 @@ fn revocation_conflict(
     let (money, stamps) = reversals.fold((0, 0), |(money, stamps), reversal| {
         (money + idr(reversal.amount), stamps + u128::from(reversal.stamps_voided))
     });
-    (revoked != (money / face_value).min(unused) || revoked != stamps)
+    (revoked != stamps_to_revoke(money) || revoked != stamps)
         .then_some("has not as many revoked stamps as its reversals paid for")
 }
 

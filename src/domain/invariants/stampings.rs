@@ -113,8 +113,9 @@ pub(super) fn check_owner(
 fn is_used(stamping: &Stamping, order: &Order) -> bool {
     let OrderState::Issued { issue, stamped } = &order.state else { return false };
     // An order uses its stamps in order, so the first `stamped` numbers of its range are used.
-    let used =
-        issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.valid_stamps()));
+    let first = issue.first.get();
+    let used_count = u64::from((*stamped).min(order.valid_stamps()));
+    let used = first..first + used_count;
     order.series == stamping.series && used.contains(&stamping.number.get())
 }
 
@@ -155,14 +156,10 @@ pub fn stamping_never_changed(
 }
 
 fn only_gained_serials(before: &Stamping, after: &Stamping) -> bool {
-    let kept = before
-        .recovery
-        .others
-        .iter()
-        .zip(&after.recovery.others)
-        .all(|(was, is)| was.is_none() || was == is);
-    kept && before.recovery.origin == after.recovery.origin
-        && *before == Stamping { recovery: before.recovery, ..*after }
+    let mut serials = before.recovery.others.iter().zip(&after.recovery.others);
+    let keeps_serials = serials.all(|(old, new)| old.is_none() || old == new);
+    let keeps_origin = before.recovery.origin == after.recovery.origin;
+    keeps_serials && keeps_origin && *before == Stamping { recovery: before.recovery, ..*after }
 }
 
 #[cfg(test)]

@@ -39,10 +39,9 @@ impl StockCounts {
     pub(super) fn add_order(&mut self, order: &Order, series: Option<&Series>) {
         let Counts { issued, voided, reserved, restored, .. } =
             self.0.entry(order.series).or_default();
-        if order
-            .issue()
-            .zip(series)
-            .is_some_and(|(issue, series)| series.is_skipped(issue.first.get()))
+        if let Some(issue) = order.issue()
+            && let Some(series) = series
+            && series.is_skipped(issue.first.get())
         {
             *restored += u64::from(order.quantity.get());
         }

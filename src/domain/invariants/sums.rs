@@ -53,11 +53,9 @@ impl Contradiction {
                 };
                 let is_over = |series: &Series| {
                     let withheld = series.reserved.max(series.skipped());
-                    let promised =
-                        [series.issued, series.voided, series.recovery.replacements, withheld]
-                            .map(u128::from)
-                            .iter()
-                            .sum::<u128>();
+                    let parts =
+                        [series.issued, series.voided, series.recovery.replacements, withheld];
+                    let promised: u128 = parts.into_iter().map(u128::from).sum();
                     promised > u128::from(series.capacity) + u128::from(series.recovery.restored)
                 };
                 sum(|series| series.issued) != u128::from(totals.serials_issued)

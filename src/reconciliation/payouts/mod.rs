@@ -88,6 +88,11 @@ pub struct Payout {
 }
 
 impl Payout {
+    /// Whether the row names a transfer and says how the transfer ended.
+    fn has_result(&self) -> bool {
+        self.status != Status::Pending && !self.reference.is_empty()
+    }
+
     /// Whether the transfer succeeded, and no row says that it came back.
     const fn has_arrived(&self) -> bool {
         matches!(self.status, Status::Paid) && self.counterpart.is_none()
@@ -179,47 +184,72 @@ fn by_payment(payouts: &[Payout]) -> Vec<Vec<usize>> {
 /// sent the transfer again under its old reference, so the result is unclear.
 pub fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
     for rows in by_payment(payouts) {
-        let mut results = HashMap::new();
-        let has_result = |it: &Payout| it.status != Status::Pending && !it.reference.is_empty();
-        for at in rows.iter().copied().filter(|at| has_result(&payouts[*at])) {
-            results
-                .entry((payouts[at].reference.clone(), payouts[at].status.is_failure()))
-                .or_insert(at);
-        }
+        let results = first_results(payouts, &rows);
         let mut arrived = 0;
-        for at in rows.iter().copied() {
-            let reference = payouts[at].reference.clone();
-            let is_failure = payouts[at].status.is_failure();
-            let opposite = results
-                .get(&(reference, !is_failure))
-                .copied()
-                .filter(|_| has_result(&payouts[at]));
-            // If the times overlap, a return below its success is taken to follow it. A plain
-            // failure may have come first, wherever its row is.
-            let may_be_earlier = |paid: usize| {
-                payouts[at]
-                    .is_before(&payouts[paid], at < paid)
-                    .unwrap_or(at < paid || payouts[at].status == Status::Failed)
-            };
-            if let Some(paid) = opposite.filter(|paid| is_failure && may_be_earlier(*paid)) {
-                return Err([at.min(paid), at.max(paid)]);
-            }
-            payouts[at].counterpart = opposite.map(|other| payouts[other].location);
-            let it = &mut payouts[at];
-            arrived += u32::from(it.has_arrived());
-            it.round = if it.has_arrived() { arrived } else { 0 };
+        for &at in &rows {
+            let counterpart = find_counterpart(payouts, &results, at)?;
+            let payout = &mut payouts[at];
+            payout.counterpart = counterpart;
+            arrived += u32::from(payout.has_arrived());
+            payout.round = if payout.has_arrived() { arrived } else { 0 };
         }
-        let mut by_amount = HashMap::<_, HashSet<String>>::new();
-        for it in rows.iter().map(|at| &payouts[*at]).filter(|it| it.has_arrived()) {
-            by_amount.entry(it.amount_idr).or_default().insert(it.reference.clone());
-        }
+        let by_amount = arrived_by_amount(payouts, &rows);
         for at in rows {
-            let it = &mut payouts[at];
-            it.is_replaced = arrived > 0 && !it.has_arrived();
-            it.alike = by_amount.get(&it.amount_idr).map_or(1, HashSet::len);
+            let payout = &mut payouts[at];
+            payout.is_replaced = arrived > 0 && !payout.has_arrived();
+            payout.alike = by_amount.get(&payout.amount_idr).map_or(1, HashSet::len);
         }
     }
     Ok(())
+}
+
+/// Row indexes, by a transfer's reference and by whether the row reports a failure.
+type ResultRows = HashMap<(String, bool), usize>;
+
+/// Finds the first success and the first failure of each transfer among `rows`.
+fn first_results(payouts: &[Payout], rows: &[usize]) -> ResultRows {
+    let mut results = HashMap::new();
+    for &at in rows {
+        let payout = &payouts[at];
+        if payout.has_result() {
+            results.entry((payout.reference.clone(), payout.status.is_failure())).or_insert(at);
+        }
+    }
+    results
+}
+
+/// Finds the row with the opposite result of the transfer in row `at`. Fails as [`relate`] does.
+fn find_counterpart(
+    payouts: &[Payout],
+    results: &ResultRows,
+    at: usize,
+) -> Result<Option<Location>, [usize; 2]> {
+    let payout = &payouts[at];
+    if !payout.has_result() {
+        return Ok(None);
+    }
+    let is_failure = payout.status.is_failure();
+    let Some(&opposite) = results.get(&(payout.reference.clone(), !is_failure)) else {
+        return Ok(None);
+    };
+    // If the times overlap, a return below its success is taken to follow it. A plain failure may
+    // have come first, wherever its row is.
+    let is_above = at < opposite;
+    let is_earlier = payout.is_before(&payouts[opposite], is_above);
+    let may_be_earlier = is_earlier.unwrap_or(is_above || payout.status == Status::Failed);
+    if is_failure && may_be_earlier {
+        return Err([at.min(opposite), at.max(opposite)]);
+    }
+    Ok(Some(payouts[opposite].location))
+}
+
+/// Returns the references of the transfers among `rows` that arrived, grouped by amount.
+fn arrived_by_amount(payouts: &[Payout], rows: &[usize]) -> HashMap<Option<i64>, HashSet<String>> {
+    let mut by_amount = HashMap::<_, HashSet<String>>::new();
+    for payout in rows.iter().map(|at| &payouts[*at]).filter(|payout| payout.has_arrived()) {
+        by_amount.entry(payout.amount_idr).or_default().insert(payout.reference.clone());
+    }
+    by_amount
 }
 
 /// Whether two rows of one payment make it unclear that the buyer was paid exactly once.
