@@ -206,7 +206,7 @@ pub(crate) const QUEUE_COMMANDS_OVERDRAFT_MAX: usize = QUEUE_COMMANDS_MAX / 2;
 /// Interval between a node's inspections of its peers, while a peer is silent or in repair. A
 /// repair makes a restart longer by about this time. Scaled with the heartbeat.
 pub(crate) const INSPECT_INTERVAL: Duration = Duration::from_millis(50);
-/// Interval at which a node saves its membership records and any evidence of a fault, and checks
+/// Interval at which a node saves its progress records and any evidence of a fault, and checks
 /// whether its repair is finished.
 pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// Time for a node to replace its stores and respond again, after a leader has permitted that. No

@@ -188,12 +188,12 @@ pub trait LogStore: Clone + Send + Sync + 'static {
         std::future::ready(Ok(()))
     }
 
-    /// Returns the membership records that were saved last. After a crash, they may be older.
+    /// Returns the progress records that were saved last. After a crash, they may be older.
     fn member_marks(&self) -> Vec<MemberMark> {
         Vec::new()
     }
 
-    /// Saves the membership records in the background, and returns at once.
+    /// Saves the progress records in the background, and returns at once.
     fn save_member_marks(&self, _members: Vec<MemberMark>) {}
 }
 

@@ -37,7 +37,7 @@ pub(crate) const RECEIPT_BYTES_TYPICAL: usize = 256;
 /// Longest time for which a change to the log mark stays unsynced. A power cut can lose the changes
 /// of this period. Five extra syncs a second cost little.
 pub(crate) const MARK_SYNC_INTERVAL: Duration = Duration::from_millis(200);
-/// Longest time until changed membership records are written to the log mark's file while the log
+/// Longest time until changed progress records are written to the log mark's file while the log
 /// is idle.
 pub(crate) const MARK_WRITE_INTERVAL: Duration = Duration::from_millis(40);
 /// Repairs that a data directory remembers, which is more than `repair.max_per_day` can allow.

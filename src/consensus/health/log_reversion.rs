@@ -8,7 +8,7 @@
 //! entries again.
 //!
 //! A leader that was elected while the follower was down knows no match index for it. The
-//! membership records cover that case (`repair::gate`).
+//! progress records cover that case (`repair::gate`).
 
 use std::collections::BTreeMap;
 

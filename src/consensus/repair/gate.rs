@@ -291,7 +291,7 @@ impl Gate {
         self.state.lock().records.retain(|node_id, _| is_member(*node_id));
     }
 
-    /// Merges a membership record into the known ones, without checking it for evidence of a loss.
+    /// Merges a progress record into the known ones, without checking it for evidence of a loss.
     pub(crate) fn merge_member_record(&self, record: &MemberMark) {
         self.state.lock().merge(record);
     }
@@ -309,7 +309,7 @@ impl Gate {
         self.state.lock().followers_in_repair.contains(&node_id)
     }
 
-    /// Merges the membership records that a peer has sent.
+    /// Merges the progress records that a peer has sent.
     ///
     /// # Errors
     /// The peer's record of this node shows that this node runs on an old copy. The gate is closed
@@ -333,7 +333,7 @@ impl Gate {
         Ok(())
     }
 
-    /// Describes what this node has lost according to a peer's membership record, if anything.
+    /// Describes what this node has lost according to a peer's progress record, if anything.
     fn evidence_of_loss(&self, record: &MemberMark) -> Option<String> {
         let node_id = self.run.node_id;
         if record.node_id != node_id
@@ -343,7 +343,7 @@ impl Gate {
             return None;
         }
         // Before it installs a snapshot, openraft may truncate entries that this node had
-        // acknowledged. Its own membership record still counts those entries, so their absence is
+        // acknowledged. Its own progress record still counts those entries, so their absence is
         // no evidence of a loss.
         let own = self.member_record(node_id).unwrap_or_default();
         let is_in_repair = self.phase() != Phase::Trusted;

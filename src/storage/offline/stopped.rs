@@ -158,7 +158,7 @@ impl StoppedNode {
         self.log_condition
     }
 
-    /// Returns the node's membership records, which say what it knows of the members' disks.
+    /// Returns the node's progress records, which say what it knows of the members' disks.
     #[must_use]
     pub fn member_marks(&self) -> &[MemberMark] {
         &self.member_marks

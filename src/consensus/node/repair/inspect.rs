@@ -2,7 +2,7 @@
 //!
 //! The task calls all members when this node starts, and whenever this node has no leader. A leader
 //! calls only the members that do not acknowledge its heartbeats. In every call, the two nodes also
-//! exchange membership records and any known fork.
+//! exchange progress records and any known fork.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;

@@ -1,4 +1,4 @@
-//! Background task that makes the gate's state durable: membership records, evidence of faults and
+//! Background task that makes the gate's state durable: progress records, evidence of faults and
 //! the end of a repair.
 
 use std::sync::atomic::Ordering;

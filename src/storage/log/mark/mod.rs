@@ -6,7 +6,7 @@
 //! The file's [`cache_tag`] tells whether that may have happened.
 //!
 //! The file also holds the commit position, so that the log needs no unsynced writes. Finally, it
-//! holds the membership records, which say what this node knows of the other members' disks.
+//! holds the progress records, which say what this node knows of the other members' disks.
 
 mod cache_tag;
 
