@@ -1,7 +1,8 @@
 //! Batch calls: many commands in one `SubmitBatch`, each recorded as a call of its own.
 //!
-//! Unlike on a stream, a command has no task, channel or timer here. A batch's timeout is longer
-//! than the node's own deadline, so the client does not listen for a late response.
+//! A command in such a batch needs no task, channel or timer of its own, as it would on a stream. A
+//! batch's timeout is longer than the node's own deadline, so the client does not listen for a late
+//! response.
 
 use futures_util::future::BoxFuture;
 use stampede_chaos_history::{HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Request};
@@ -22,8 +23,8 @@ pub struct BatchCall<'a> {
 }
 
 impl Client {
-    /// Sends once, and returns the op and outcome of each request. `beside` may add a record to
-    /// each call, given its op and time.
+    /// Sends the batch once, and returns the op id and outcome of each request. `beside` gets each
+    /// request with its op id and time, and may return an extra record for the history.
     pub fn send_batch<'a>(
         &'a self,
         call: BatchCall<'a>,
@@ -36,8 +37,8 @@ impl Client {
             let mut sent: Vec<SentCall> = Vec::with_capacity(requests.len());
             for request in requests {
                 let op = recorder.next_op();
-                // The batch takes the number of its first op. Batches on streams have numbers above
-                // every op, so the two cannot collide.
+                // The batch's number is the op id of its first request. Streams number their
+                // batches above every op id, so batch numbers stay unique.
                 let batch = sent.first().map_or(op, |first| first.op).0;
                 recorder.record(Record::Invoke(Invoke {
                     op,

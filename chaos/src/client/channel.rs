@@ -33,7 +33,8 @@ pub fn channel_without_metadata(address: &str, dialer: &Dialer) -> transport::Ch
     let mut endpoint = Endpoint::from_shared(format!("http://{address}"))
         .expect("addresses are checked when they are read");
     if dialer.external.is_some() {
-        // A machine or a pod can vanish without closing its connections.
+        // A machine or a pod can vanish without closing its connections, so send pings to detect a
+        // dead connection.
         endpoint = endpoint
             .http2_keep_alive_interval(limits::KEEP_ALIVE_INTERVAL)
             .keep_alive_timeout(limits::KEEP_ALIVE_TIMEOUT);

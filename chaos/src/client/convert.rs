@@ -212,8 +212,8 @@ pub(crate) fn redeemed(response: v1::RedeemReceiptResponse) -> Outcome {
 }
 
 pub(crate) fn read(mark: Option<v1::ReadMark>, answer: ReadAnswer) -> Outcome {
-    // A missing read position is recorded as missing, because the checker knows which responses may
-    // lack it.
+    // A missing read position is not an error here. It is recorded as `None`, and the checker
+    // decides whether this response needed one.
     let ledger_time_ms = mark.map(|mark| mark.ledger_time_ms).unwrap_or_default();
     Outcome::Read(Read { read_index: mark.map(|mark| mark.read_index), ledger_time_ms, answer })
 }

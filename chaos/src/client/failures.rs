@@ -12,7 +12,8 @@ use crate::limits;
 /// The reasons with which a node denies access (`issuance.proto`).
 const DENIALS: [&str; 3] = ["TLS_REQUIRED", "CREDENTIALS_INVALID", "NOT_PERMITTED"];
 
-/// The reason of a denial. The tool stays within its roles, so it should get none.
+/// Returns the reason if the node denied access. The tool makes only calls that its roles allow, so
+/// no call should be denied.
 pub(crate) fn denial(result: &CallResult) -> Option<&str> {
     let CallResult::Sent(_, Outcome::Refused { reason, .. }) = result else { return None };
     Some(reason.as_str()).filter(|reason| DENIALS.contains(reason))
@@ -24,7 +25,7 @@ pub struct FailedCalls(Mutex<Tally>);
 #[derive(Default)]
 struct Tally {
     count: u64,
-    /// Descriptions of the first few.
+    /// Descriptions of the first few failed calls.
     first: Vec<String>,
 }
 

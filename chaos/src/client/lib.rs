@@ -128,7 +128,7 @@ pub type ExtraRecord = Box<dyn FnOnce(OpId, u64) -> Record + Send>;
 /// The result of one call.
 #[derive(Debug, Clone)]
 pub enum CallResult {
-    /// It was sent as this op.
+    /// The call was sent, and the history records it under this op id.
     Sent(OpId, Outcome),
     /// It was never sent, because the stream to the node is down or full. The history has no record
     /// of it.
@@ -136,8 +136,9 @@ pub enum CallResult {
 }
 
 impl CallResult {
-    /// Whether the node is down or partitioned: it refused the connection, knows no leader, or has
-    /// no stream. A full stream looks the same.
+    /// Whether the node seems to be down or partitioned: it refused the connection, it knows no
+    /// leader, or the stream to it is down. A full stream counts too, because it also gives
+    /// `NotSent`.
     #[must_use]
     pub fn found_node_away(&self) -> bool {
         match self {
@@ -328,8 +329,8 @@ impl Client {
         let result = match call.way {
             Transport::Stream => node.stream_for(&call.request).submit(call, beside).await,
             Transport::Unary { deadline_on_wire } => {
-                // tonic's channel times out at exactly the deadline that it sends. The node's own
-                // error arrives in time only because the node responds a little earlier.
+                // tonic's channel gives up at exactly the deadline that it sends to the node. The
+                // node responds a little before that deadline, so its error can still arrive.
                 let wire_deadline = deadline_on_wire.then_some(deadline);
                 let answer = self.call_grpc(node, call.request.clone(), wire_deadline);
                 self.send_single(node, call, answer, deadline, beside).await
@@ -405,8 +406,9 @@ impl Client {
         }
     }
 
-    /// Records that the product may send `request` on the tool's behalf until the returned guard is
-    /// dropped. Its outcome is then unknown.
+    /// Records a call that the product, not the tool, may send, such as a payment that
+    /// reconciliation records. The call is in flight until the returned guard is dropped, and then
+    /// ends with an unknown outcome.
     pub fn expect_indirect(
         &self,
         session: u32,
@@ -545,7 +547,8 @@ mod tests {
     }
 
     impl TestHistory {
-        /// Takes the client, because the history is complete only when all writers are gone.
+        /// Consumes the client, because the history is complete only when all its writers are
+        /// dropped.
         pub(crate) async fn read(self, client: Client) -> Vec<Record> {
             drop(client);
             let Self { folder, writer } = self;

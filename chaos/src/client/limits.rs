@@ -20,8 +20,8 @@ pub const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 64;
 /// Commands queued for the stream to one node. A full queue rejects, and the buyer tries another
 /// node.
 pub const STREAM_QUEUE_MAX: usize = 512;
-/// An idle webhook connection is not reused after this long. A node closes it after five seconds,
-/// and a notification that picks it at that moment fails.
+/// An idle webhook connection is not reused after this long. A node closes idle connections after
+/// five seconds, and a notification that is sent just then would fail.
 pub const WEBHOOK_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Delay before a broken stream is reopened.
 pub const STREAM_REOPEN_PAUSE: Duration = Duration::from_millis(50);
@@ -37,12 +37,12 @@ pub const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(5);
 pub const WEBHOOKS_IN_FLIGHT_MAX: u32 = 128;
 /// Size of a webhook response, which holds an outcome and its log position.
 pub const WEBHOOK_RESPONSE_BYTES_MAX: usize = 64 << 10;
-/// Concurrent REST calls to one node. The portal's calls and payments each have this limit, and
-/// each call has its own connection. Even with equally many idle connections, and twice the total
-/// during a certificate rotation, the tool stays within a node's limit of 1,024.
+/// Concurrent REST calls to one node. The portal's calls and the payments each have a pool with
+/// this limit, and each call uses one connection. Idle connections can double the 256 connections,
+/// and a certificate rotation can double them again. The total still fits a node's limit of 1,024.
 pub const REST_CALLS_IN_FLIGHT_MAX: u32 = 128;
-/// An idle REST connection is not reused after this long. A node closes it after 30 seconds, and a
-/// call that picks it at that moment ends unknown.
+/// An idle REST connection is not reused after this long. A node closes idle connections after 30
+/// seconds, and a call that is sent just then would have an unknown outcome.
 pub const REST_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Polling interval of each node's status.
@@ -56,14 +56,15 @@ pub const FORM_DEADLINE: Duration = Duration::from_secs(30);
 /// Timeout of a batch call. A node responds by `SERVER_DEADLINE`.
 pub const BATCH_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// Time after which an upload is unknown. A sealer allows itself 10 s for each of four steps.
+/// Timeout of an upload, after which its outcome is unknown. A sealer allows itself 10 s for each
+/// of four steps.
 pub(crate) const UPLOAD_DEADLINE: Duration = Duration::from_secs(45);
 /// Longest time from the start of an upload until `kill-sealer` fires. It is short, so that the
 /// fault can try several uploads within `TARGET_WAIT_MAX`.
 pub(crate) const KILL_DELAY_MAX: Duration = Duration::from_secs(1);
 
-/// Unknown outcomes after which a request still has its first deadline. It can thus try three nodes
-/// before the deadline grows.
+/// The number of unknown outcomes that do not lengthen a request's deadline. A request can
+/// therefore try three nodes before its deadline starts to double.
 pub(crate) const UNKNOWNS_AT_FIRST_DEADLINE: u32 = 2;
 /// The longest deadline of a retry. A cluster that serves a hundred calls a second finishes all
 /// retries in flight within this time. It is below `SERVER_DEADLINE`, which is how long the tool

@@ -148,7 +148,7 @@ impl Receipts {
         self.keep(&take(&mut response.recovery_receipt), convert::order_read(response))
     }
 
-    /// The latest receipt of the sale or the stamping that a response shows.
+    /// Returns the latest recovery receipt for the sale or the stamping in `outcome`.
     pub fn for_outcome(&self, outcome: &Outcome) -> Option<Text> {
         self.kept.get()?.lock().get(&Subject::from_outcome(outcome)?).cloned()
     }

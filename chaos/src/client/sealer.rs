@@ -67,7 +67,7 @@ impl SealerClient {
     /// Returns when an upload is in flight, about `percent` of the way to its response.
     pub async fn wait_mid_request(&self, percent: u32) {
         let mut started = self.uploads.subscribe();
-        // One of the receivers is this function's.
+        // This function holds one receiver itself, so only further receivers are uploads.
         let is_busy = || self.uploads.receiver_count() > 1;
         loop {
             started.mark_unchanged();

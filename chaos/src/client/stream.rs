@@ -256,8 +256,9 @@ struct SentBatches {
     waiting: BTreeMap<u64, Vec<PendingCommand>>,
     /// The deadline of each batch, earliest first.
     deadlines: VecDeque<(Instant, u64)>,
-    /// Batches that timed out, or were answered within the last [`limits::LATE_RESPONSE_TIMEOUT`].
-    /// A response to one counts as an observation.
+    /// Batches that timed out, and batches that were answered within the last
+    /// [`limits::LATE_RESPONSE_TIMEOUT`]. They are kept so that a late or second response can be
+    /// recorded.
     settled: BTreeMap<u64, SettledBatch>,
     /// When to remove each batch from `settled`, earliest first.
     forget: VecDeque<(Instant, u64)>,

@@ -57,7 +57,8 @@ pub(crate) struct Unary {
     /// Payments do not come from the portal. They have their own connection, so that none queues
     /// behind a rush of orders in the tool.
     gateways: IssuanceServiceClient<Channel>,
-    /// With roles, a portal would not see a payment for an unknown order, so a clerk looks it up.
+    /// Reads payments in a clerk's role, because a portal may not see a payment for an unknown
+    /// order.
     payment_reads: IssuanceServiceClient<Channel>,
     redemptions: ReceiptServiceClient<Channel>,
     pub(crate) operators: AdminServiceClient<Channel>,
@@ -90,12 +91,13 @@ impl Unary {
         }
     }
 
-    /// The same clients, with another connection for the portal's calls.
+    /// Returns these clients with the portal's calls moved to the connection `portal`.
     pub(crate) fn through(self, portal: Channel) -> Self {
         Self { public: IssuanceServiceClient::new(portal), ..self }
     }
 
-    /// The client whose role allows this command of a batch.
+    /// The client for a batch that holds `request`. Payments need a different role from other
+    /// commands.
     pub(crate) fn for_command(self, request: &Request) -> IssuanceServiceClient<Channel> {
         if matches!(request, Request::RecordPayment { .. }) { self.gateways } else { self.public }
     }

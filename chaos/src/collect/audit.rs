@@ -34,8 +34,8 @@ pub fn hashes(
     })
 }
 
-/// The hash of the record at `kept_through`, and the entries that follow it. The last one that a
-/// restore writes is the new membership.
+/// Returns the hash of the audit record at `kept_through`, and the log entries that the restore
+/// wrote after that record. A restore's last entry is the new membership.
 pub fn restore_entries(
     node: &Node,
     kept_through: u64,

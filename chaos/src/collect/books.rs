@@ -44,8 +44,9 @@ pub fn save_books<'a>(node: &'a Node, folder: &'a RunFolder) -> BoxFuture<'a, an
     })
 }
 
-/// The periods to read: yesterday, from today on, and from tomorrow on. Each has either ended by
-/// ledger time or has no end, so reading it adds nothing to the log.
+/// The periods to read: yesterday, from today on, and from tomorrow on. The first has already ended
+/// in ledger time, and the other two are open-ended. A node can report on such periods without
+/// writing to the log.
 fn periods(ledger_time_ms: i64) -> [GetBooksRequest; 3] {
     let day = |days_ahead: i64| {
         let in_jakarta_ms = ledger_time_ms + (7 + 24 * days_ahead) * HOUR_MS;

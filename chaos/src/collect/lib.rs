@@ -70,7 +70,7 @@ pub fn read_all_data<'a>(
                 })?;
             }
         }
-        // The audit record has files of its own, which a scan does not read.
+        // Read the audit trail separately, because a scan does not touch its files.
         let _may_exit = audit::hashes(node, 0).await;
         match log.add_all_of(node).await {
             Ok(()) | Err(ReadError::Node(_)) => Ok(()),

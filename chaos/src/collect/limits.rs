@@ -7,7 +7,8 @@ pub const WATCH_IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Polling interval of each node's digests. A node keeps the last 4,096.
 pub const DIGEST_INTERVAL: Duration = Duration::from_millis(500);
-/// The history keeps the digest of every n-th log index: enough to compare, and cheap to write.
+/// The history keeps the digests at log indexes that are multiples of this number. That is enough
+/// to compare the nodes, and is cheap to write.
 pub const DIGEST_STRIDE: u64 = 4;
 /// Time for a replica to send the next part of a scan. It is long because the replica reads its
 /// whole ledger before it sends the first part.
@@ -22,8 +23,8 @@ pub(crate) const READ_BACK_PAGE_RECORDS: u32 = 1_000;
 /// Keys that each kind of look-up reads on each node. Together, the kinds make about a thousand
 /// calls.
 pub(crate) const READ_BACK_KEYS_MAX: usize = 100;
-/// The length of a list up to which a report can name the wrong record. The descriptions of this
-/// many records take a few megabytes.
+/// Records of one list whose descriptions are kept, so that a report can name a wrong record. This
+/// many descriptions take a few megabytes.
 pub(crate) const READ_BACK_NAMED_ROWS_MAX: usize = 20_000;
 
 /// Sampling interval of the nodes' resource use.

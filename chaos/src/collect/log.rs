@@ -174,8 +174,8 @@ impl LogTail {
     pub fn finish(mut self, cluster: &Cluster, index: u64) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
             if cluster.live().is_some() {
-                // A live cluster's log keeps growing, and the events were collected only up to
-                // `index`.
+                // A live cluster's log keeps growing. Stop at `index`, because the events were
+                // collected only that far.
                 self.last_index = index;
             }
             for node in cluster.nodes() {

@@ -84,8 +84,8 @@ pub async fn recorded_status(
         .await
 }
 
-/// Records a status sample which says that the node has logged a repair. Sampling alone could miss
-/// a repair whose only cause is a restart, because the status does not list it and it can end
+/// Records a status sample which says that the node has logged a repair. Periodic sampling could
+/// miss a repair that only a restart caused: the status does not list such a repair, and it can end
 /// between two samples.
 pub async fn record_logged_repair(node: &Node, recorder: &Recorder) -> Result<(), HistoryClosed> {
     let record = |status: &GetStatusResponse| {
@@ -179,9 +179,9 @@ async fn sample_digests(
     Ok(newest.map_or(from_index, |newest| newest + 1))
 }
 
-/// Keeps the same indexes for every node: multiples of the stride, and the newest. A node must have
-/// a digest for each index that it applied, so an index that it omitted is kept with an empty
-/// digest.
+/// Selects the digests to record: those at multiples of `DIGEST_STRIDE`, and the newest. A node
+/// must have a digest for every index that it applied. If it skips indexes, the first skipped index
+/// is recorded with an empty digest, so that the omission shows.
 fn digests_to_keep(digests: &[IndexDigest]) -> Vec<(u64, Text)> {
     let newest = digests.last().map(|digest| digest.log_index);
     let is_kept = |index: u64| index.is_multiple_of(limits::DIGEST_STRIDE) || Some(index) == newest;

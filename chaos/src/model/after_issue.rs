@@ -93,7 +93,8 @@ impl Ledger {
         match self.refunds.get_mut(&paid_by) {
             _ if refund_idr == 0 => {}
             None => self.owe(place, &paid_by, id, refund_idr, reason),
-            // An undone reversal has left a refund for some of the stamps.
+            // The payment already has a refund, which an undone reversal left for some of the
+            // stamps. Add the void's refund to it.
             Some(earlier) => {
                 earlier.reason = reason;
                 if earlier.settled.is_some() {

@@ -7,8 +7,9 @@ use stampede_chaos_history::{
 
 use super::ledger::{Ledger, Order, Refund};
 
-/// The part of a payment that its buyer has neither as valid stamps nor as money returned or owed.
-/// If the buyer has more than was paid, the excess is a loss.
+/// The difference between what a buyer paid and what the buyer has in return: valid stamps, and
+/// money that was returned or is still owed. If the buyer has less, the seller keeps the rest as
+/// fees and held money. If the buyer has more, the excess is the seller's loss.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Balance {
     /// The part of the fee that the buyer did not get back.
@@ -67,8 +68,9 @@ impl Ledger {
         self.totals.issued_value_idr -= order.value_of(stamps);
     }
 
-    /// Voids unused stamps, the last ones first, until at most `revoked_max` are void. Returns how
-    /// many it voided, and whether that voided the order.
+    /// Voids the order's unused stamps, starting from the last, until `revoked_max` stamps are void
+    /// or no unused stamp is left. Returns how many stamps this call voided, and whether it voided
+    /// the whole order.
     pub(crate) fn revoke(&mut self, place: Place, id: OrderId, revoked_max: u32) -> (u32, bool) {
         let order = &mut self.orders[&id];
         let Some(issued) = order.issued.as_mut().filter(|_| order.state == OrderState::Issued)

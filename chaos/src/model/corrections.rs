@@ -48,8 +48,9 @@ impl Ledger {
         let paid_out =
             (settled.is_some() || !progress.parts.is_empty()).then_some("REFUND_SETTLED");
         let disputed = self.open_disputes(name).next().map(|_| "PAYMENT_DISPUTED");
-        // The order of the refusals matters. A dispute is reported before a full settlement, but
-        // after a partial settlement or a payout in flight.
+        // If several refusals apply, their precedence matters. For a fully settled refund, a
+        // dispute comes first. Otherwise a partial settlement comes first, then a payout in flight,
+        // and then a dispute.
         let first = if settled.is_some() {
             disputed.or(paid_out)
         } else {

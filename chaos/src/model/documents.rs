@@ -79,7 +79,7 @@ impl Ledger {
         }
     }
 
-    /// Whether a stamp verifies with this digest: that of its document, or of a sealed file.
+    /// Whether `digest` is the digest of the stamp's document, or of one of its sealed files.
     pub fn verifies_with(&self, serial: Serial, key: &Digest, digest: &Digest) -> bool {
         let files = self.documents.seals.get(&serial).into_iter().flatten();
         self.document_of(key).0 == *digest || files.map(|(file, _)| file).any(|file| file == digest)
@@ -248,7 +248,8 @@ impl Ledger {
         let serial = (series_code(&seal.series_code)?, seal.number);
         let document = wire::digest(&seal.document_sha256)?;
         let file = wire::digest(&seal.sealed_sha256)?;
-        // A ledger that was never restored cannot lack a genuine seal, so it accepts only repeats.
+        // A ledger that was never restored has lost no seal. The limit of 0 makes it refuse a new
+        // seal, but still accept the repeat of a known one.
         let seals_max = if self.has_begun_recovery() { RESTORED_SEALS_MAX } else { 0 };
         let reply = self.record_seal(place, serial, document, file, seals_max);
         if reply.answer != Answer::SealRecorded {
@@ -320,8 +321,8 @@ mod tests {
         LoggedCommand::Document(Box::new(command))
     }
 
-    /// Checks the result of each row, after order 2 has got the stamps 100 and 101, and then
-    /// order 1 the stamps 102 and 103.
+    /// Runs each row's command and checks its result. At the start, order 2 has the stamps 100 and
+    /// 101, and order 1 has the stamps 102 and 103.
     fn check(rows: Vec<(LoggedCommand, &str)>) -> Ledger {
         let sales = [place(1, 2), place(2, 2), pay("b", 2, 20_000), pay("a", 1, 20_000)];
         let (commands, expected): (Vec<_>, Vec<_>) = rows.into_iter().unzip();

@@ -31,7 +31,7 @@ pub struct Series {
     pub voided: u64,
     pub reserved: u64,
     pub opened: Place,
-    /// Numbers that are never issued, in ascending order. None is empty.
+    /// Ranges of serial numbers that a restore skipped, in ascending order. No range is empty.
     pub gaps: Vec<Range<u64>>,
     pub recovery: SeriesRecovery,
 }
@@ -161,7 +161,8 @@ pub struct Policy {
 pub(crate) const FIRST_POLICY: Policy =
     Policy { void_refund_percent: 75, void_window_ms: 3 * 24 * 60 * 60 * 1_000, set: None };
 
-/// Orders per block. A search for low ids skips whole blocks.
+/// Orders in one block of `Ledger::orders`. The ledger keeps each block's lowest id, so that
+/// `rows_up_to` can skip whole blocks.
 const BLOCK_ORDERS: usize = if cfg!(test) { 2 } else { 4_096 };
 
 #[derive(Debug, Clone, Default)]
@@ -210,8 +211,8 @@ impl Ledger {
         }
     }
 
-    /// The length of a prefix of `orders` that contains every order whose id is at most `id`. Ids
-    /// are nearly chronological.
+    /// Returns how many rows of `orders`, from the start, must be searched to find every order with
+    /// an id up to `id`. Ids are nearly chronological, so most later orders can be skipped.
     #[must_use]
     pub fn rows_up_to(&self, id: OrderId) -> usize {
         let blocks =

@@ -53,8 +53,8 @@ impl LoggedCommand {
         matches!(self, Self::RecordRestore { .. } | Self::SkipSerials { .. })
     }
 
-    /// Whether a restore may write this command after it has skipped serials. `SetLeases` is one
-    /// such command, although a leader also writes it later.
+    /// Whether this is `Begin` or `SetLeases`, which a restore may write after it has skipped
+    /// serials. A leader can write `SetLeases` too.
     pub fn is_of_recovery_start(&self) -> bool {
         matches!(self, Self::Recovery(command) if matches!(**command, Recovery::Begin(_) | Recovery::SetLeases(_)))
     }

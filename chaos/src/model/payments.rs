@@ -43,8 +43,8 @@ fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
 }
 
 impl Payment {
-    /// The fields in which a repeated report differs from this payment. Unless both state a fee,
-    /// their amounts may differ by exactly the fee.
+    /// The fields in which a repeated report differs from this payment. If only one of the two
+    /// states a fee, amounts that differ by exactly that fee count as equal.
     fn differences(&self, order: OrderId, amount_idr: i64, fee_idr: i64) -> Vec<Text> {
         let both_state_fees = self.fee_idr > 0 && fee_idr > 0;
         let lacks_only_the_fee =

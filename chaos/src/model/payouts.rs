@@ -21,7 +21,8 @@ pub struct Payouts {
     pub(crate) failures: Map<PaymentName, Vec<FailureSeen>>,
     /// The references of the payout links that have paid, even if they then bounced.
     pub(crate) paid_links: Map<PaymentName, Vec<Text>>,
-    /// The second clerk's approvals, by the payment id that the approved entry must use.
+    /// The second clerk's approvals, by payment id. An approval applies only to an entry that names
+    /// the payment by the same id.
     pub(crate) approvals: Map<PaymentName, (ManualEntry, Settled)>,
     /// Each payment method that the log has named. A payment stores its method's position in this
     /// list, counted from 1.
@@ -78,8 +79,8 @@ impl Progress {
             .or(self.claim.as_ref().map(|_| "REFUND_CLAIMED"))
     }
 
-    /// Makes a clerk pay the refund next. This applies when the only evidence that a payout came
-    /// back is a clerk's entry.
+    /// Leaves the next payout of this refund to a clerk. This is for a bounced payout that only a
+    /// clerk has reported.
     pub(crate) fn leave_to_clerk(&mut self) {
         self.obstacle = "payout_bounced".into();
     }

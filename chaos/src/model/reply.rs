@@ -91,7 +91,7 @@ coded_enum! {
 }
 
 impl Answer {
-    /// Whether the command changed the ledger, unless it is a replay.
+    /// Whether the command was accepted. This is also true for a replay, which changes nothing.
     #[must_use]
     #[inline]
     pub const fn has_effect(&self) -> bool {

@@ -36,8 +36,8 @@ impl Series {
         self.first_number.saturating_add(self.capacity)
     }
 
-    /// Retires the series if it could still issue `number`, which a lost history has already
-    /// issued.
+    /// Retires the series if `number` is its next number or a later one. A lost sale has already
+    /// used `number`, so the series must not issue it again.
     pub(crate) fn retire_if_reached(&mut self, number: u64) {
         if number >= self.next_number() {
             self.skip_to(self.end_number());

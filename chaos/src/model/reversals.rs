@@ -130,8 +130,9 @@ impl Ledger {
         let (reference, kind, _) = transfer;
         let before = self.balance(name);
         let (refund_part_idr, settles_refund) = self.pay_refund(place, name, transfer, amount_idr);
-        // If an order with valid stamps has a refund, the refund is for stamps that an undone
-        // reversal voided. It therefore counts toward the stamps that must be void.
+        // Include the refund in the money that decides how many stamps must be void. An order with
+        // valid stamps has a refund only if a reversal voided some stamps and was then undone, and
+        // those stamps are still void.
         let refund_idr = self.refunds.get(name).map_or(0, Refund::total_idr);
         let taken_idr = withdrawn_idr(&self.payments[name].reversals) + amount_idr
             - refund_part_idr
@@ -158,8 +159,8 @@ impl Ledger {
         self.rebalance(name, before);
         let payment = &mut self.payments[name];
         let reversal = payment.reversals.last_mut().expect("it was just added");
-        // The payment's loss can shrink, when two partial reversals together void a stamp. A
-        // reversal's own loss is never negative.
+        // The payment's loss shrinks when two partial reversals together void a stamp. The second
+        // reversal then has a loss of 0, not a negative loss.
         reversal.effect.loss_idr = (payment.lost_idr - before.lost_idr).max(0);
         reversal.clone()
     }

@@ -100,8 +100,8 @@ fn push_digits(value: u64, text: &mut String) {
     }
 }
 
-/// ISO 7064 MOD 37,36: a hybrid system over 0-9 A-Z that catches every single slip and every swap
-/// of neighbours.
+/// Computes the check character by ISO 7064 MOD 37,36, a hybrid system over 0-9 and A-Z that
+/// detects typing errors.
 fn check_character(text: &[u8]) -> char {
     let mut product = 36;
     for &byte in text {

@@ -20,7 +20,7 @@ struct Bar {
 impl Bar {
     fn draw(&self) -> Markup {
         let (top, height) = match self.class {
-            // Below the bar of the fault itself.
+            // The impact is drawn as a thin bar below the fault's own bar.
             "impact" => (HEIGHT * 0.82, HEIGHT * 0.18),
             _ => (HEIGHT * 0.15, HEIGHT * 0.6),
         };

@@ -17,7 +17,7 @@ const SLICE_WIDTHS_MS: [u64; 7] = [200, 400, 1_000, 2_000, 4_000, 10_000, 20_000
 const SLICES_MAX: u64 = 240;
 /// The number of fine slices in one coarse slice.
 const FINER: u64 = 4;
-/// The fine slices appear when the view spans at most this many coarse ones.
+/// A plot switches to fine slices when it is zoomed in to at most this many coarse slices.
 const FINE_BELOW_SLICES: u64 = 30;
 
 /// One line of a plot. `value` computes a point from a slice and the slice's width in milliseconds.

@@ -96,7 +96,8 @@ fn round_up(value: f64) -> f64 {
     steps.into_iter().find(|step| *step >= value).unwrap_or(value)
 }
 
-/// Returns the y-axis labels and the lines, both with the class of their `detail`.
+/// Returns the y-axis labels and the lines. Both get `curves.detail` as a CSS class, so that the
+/// page can show either the coarse or the fine version.
 pub(crate) fn curves(scale: Scale, curves: &Curves) -> (Markup, Markup) {
     let axis = Axis::over(scale, &curves.lines);
     let labels = html! {

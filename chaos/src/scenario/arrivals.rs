@@ -21,15 +21,15 @@ pub const CASN2024_TOTALS: [(f64, f64); 4] = [
     (21.0 * 24.0 + 23.0 + 59.0 / 60.0, 3_963_832.0),
 ];
 
-/// The fraction by which the rate is above the day's mean in the busiest hour, and below the mean
-/// in the quietest hour.
+/// The amplitude of the daily cycle: the rate is 70 % above the day's mean in the busiest hour, and
+/// 70 % below it in the quietest hour.
 const DAY_SWING: f64 = 0.7;
 /// The busiest hour of the day.
 const DAY_PEAK_HOURS: f64 = 20.0;
 
-/// The start and end of a surge's ramp, as shares of the time, and its peak as a multiple of the
-/// base rate. The ramp is slow enough to reveal the cluster's capacity, wherever that lies between
-/// the two rates.
+/// The shape of a surge. The ramp's start and end are fractions of the total time, and the peak is
+/// a multiple of the base rate. The ramp is slow enough to reveal the cluster's capacity, wherever
+/// that lies between the base rate and the peak.
 const SURGE_RAMP_START: f64 = 0.15;
 const SURGE_RAMP_END: f64 = 0.4;
 const SURGE_PEAK: f64 = 3.0;

@@ -38,8 +38,8 @@ impl CrashPoint {
         self.0
     }
 
-    /// Whether the point is reached by building a snapshot, which flushes the ledger first and
-    /// purges the log afterwards.
+    /// Whether a node reaches this point when it builds a snapshot. That includes the ledger flush
+    /// before the snapshot and the log purge after it.
     #[must_use]
     pub fn is_of_snapshots(self) -> bool {
         ["ledger.flush", "snapshot.build", "snapshot.remove", "log.purge"]

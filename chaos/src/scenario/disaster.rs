@@ -16,7 +16,8 @@ pub struct Disaster {
     /// The time from the start of the fault phase. The disaster is delayed until the last fault is
     /// undone.
     pub at: Span,
-    /// How long the cluster acknowledges writes that its backup or its survivors do not get.
+    /// The length of the period whose writes are lost. The cluster acknowledges these writes, but
+    /// they do not reach the backup or the surviving nodes.
     pub lag: Span,
     /// Series for which the operator proves a floor. Without serial leases, all others are retired.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]

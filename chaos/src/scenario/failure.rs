@@ -1,5 +1,5 @@
-//! Names of the five failures of September 2024. A scenario lists those whose situation its run
-//! must bring about.
+//! Names of the five failures of September 2024. A scenario lists the failures whose conditions its
+//! run must reproduce.
 
 use serde::{Deserialize, Serialize};
 

@@ -14,7 +14,8 @@ pub struct Guards {
     pub disk: Size,
     /// Time without a response from any node, unless the tool has stopped them all.
     pub no_contact: Option<Span>,
-    /// A fault does not fire if it would leave fewer nodes than a majority plus this many.
+    /// A fault fires only if it leaves a majority and this many further nodes. With five nodes and
+    /// a margin of 1, four nodes must remain.
     pub quorum_margin: Option<u16>,
     pub money_at_risk: Option<MoneyAtRisk>,
     /// This guard is on by default on a live cluster.

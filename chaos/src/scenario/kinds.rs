@@ -33,9 +33,9 @@ macro_rules! kinds {
             }
 
             /// The smallest cluster in which the fault is meaningful. Many kinds need three nodes,
-            /// so that the unaffected nodes or clocks are a majority. The minority kinds need five,
-            /// because a minority of three nodes is one node, which other kinds cover. The ring
-            /// needs five, because with four nodes it is almost a full mesh.
+            /// so that the unaffected nodes or clocks are a majority. The minority kinds need five:
+            /// in a cluster of three, a minority is a single node, and other kinds already cover
+            /// that case. The ring needs five, because with four nodes it is almost a full mesh.
             #[must_use]
             pub const fn nodes_min(self) -> u16 {
                 match self { $( Self::$kind => $nodes_min, )* }
@@ -173,8 +173,9 @@ kinds! {
     ProviderSlow "provider-slow" SlowsNotices "" 1;
     /// Kills a follower, and zeroes or truncates the synced end of its log.
     LoseTailFollower "lose-tail-follower" LosesWrites "follower" 3;
-    /// A follower loses the end of its log, and is restarted with the nodes that never had those
-    /// entries. The nodes that have them stay down until the fault ends.
+    /// A follower loses the last entries of its log. It restarts together with the nodes that never
+    /// received those entries. The nodes that still have the entries stay down until the fault
+    /// ends.
     LoseTailInOutage "lose-tail-in-outage" LosesWrites "" 3;
     /// Like `LoseTailInOutage`, but the follower's disk is reverted to an old copy.
     OldDiskInOutage "old-disk-in-outage" LosesWrites "" 3;
@@ -291,8 +292,8 @@ impl FaultKind {
         )
     }
 
-    /// Whether the targets are unavailable to the other nodes while the fault lasts. All other
-    /// kinds leave some connected majority.
+    /// Whether the fault makes its targets unavailable to the other nodes. If it does not, as with
+    /// a slow link or a wrong clock, some majority stays connected.
     #[must_use]
     pub const fn takes_away(self) -> bool {
         let only_degrades_links = matches!(
@@ -319,9 +320,9 @@ impl FaultKind {
             )
     }
 
-    /// Whether the remaining nodes stay fully connected, so that any majority of them works,
-    /// whichever other nodes fail. It is also false for a fault that can be healed only with all
-    /// the remaining nodes.
+    /// Whether the fault leaves the other nodes alone, so that a second fault may overlap with it.
+    /// A bridge and a ring do not, because they also cut links between those nodes. `GiveUpMember`
+    /// and the operator mistakes do not either, because healing them needs all the other nodes.
     #[must_use]
     pub const fn leaves_majority_alone(self) -> bool {
         !matches!(self, Self::Bridge | Self::MajoritiesRing | Self::GiveUpMember)

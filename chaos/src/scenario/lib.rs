@@ -138,8 +138,8 @@ pub struct Scenario {
     /// The scenario needs the whole machine, so `suite` runs nothing else concurrently.
     #[serde(default)]
     pub alone: bool,
-    /// Failures of 2024 whose situation the faults must bring about, in addition to those that the
-    /// traffic provokes ([`Self::provoked`]).
+    /// Failures of 2024 whose conditions the faults must reproduce. [`Self::provoked`] adds the
+    /// failures whose conditions the traffic reproduces.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub provokes: BTreeSet<FailureOf2024>,
     pub cluster: Cluster,
@@ -213,7 +213,7 @@ impl Cluster {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Phases {
-    /// Before the first fault; its latency is the baseline.
+    /// The time before the first fault. The latency in this phase is the baseline.
     pub warm_up: Span,
     /// The length of the fault phase. With a bulk load, the phase ends earlier if the load
     /// finishes.
@@ -226,16 +226,20 @@ pub struct Phases {
 #[derive(Debug, Clone, Copy, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct TimeBounds {
-    /// From a healthy majority to the first acknowledged write.
+    /// Maximum time from the moment that a majority is healthy to the first acknowledged write.
     pub first_success: Span,
-    /// From a healthy majority until the 99th percentile is back at the baseline.
+    /// Maximum time from the moment that a majority is healthy until the p99 latency is back at the
+    /// baseline.
     pub p99_back: Span,
-    /// A p99 up to this multiple of the warm-up's counts as back at the baseline.
+    /// The p99 latency counts as back at the baseline if it is at most this multiple of the
+    /// warm-up's p99.
     pub p99_factor: f64,
-    /// A p99 up to this always counts as back at the baseline.
+    /// A p99 latency at or below this value counts as back at the baseline, whatever `p99_factor`
+    /// allows.
     pub p99_floor: Span,
-    /// Time after the heal to resolve every unknown outcome, and for each node to accept a fresh
-    /// order. For a request whose sender gave up, it counts from the tool's look-up.
+    /// Maximum time after the heal until every unknown outcome is resolved, and each node has
+    /// accepted a fresh order. If a request's sender gave up, the time counts from when the tool
+    /// looks the request up.
     pub known: Span,
     /// Time after the last fault until buyers are served as well as before the first fault.
     pub whole_again: Span,
@@ -396,13 +400,14 @@ impl Scenario {
         }
     }
 
-    /// The failures of 2024 whose situation the run must bring about to be conclusive about them.
+    /// The failures of 2024 whose conditions the run must reproduce. If it does not reproduce a
+    /// failure's conditions, the run is inconclusive about that failure.
     #[must_use]
     pub fn provoked(&self) -> BTreeSet<FailureOf2024> {
         let shares = &self.traffic.shares;
         let mut provoked = self.provokes.clone();
         provoked.insert(FailureOf2024::PaidButNoQuota);
-        // A bulk load may end the run before most buyers have arrived.
+        // Count on no buyers if there is a bulk load, which may end the run before most arrive.
         let buyers = if self.traffic.bulk.is_some() { 0 } else { self.buyers() };
         let double_payments =
             u64::from(buyers) * u64::from(shares.double_payment.ppm()) / u64::from(Share::WHOLE);

@@ -45,8 +45,8 @@ pub const FAULTS_MAX: u32 = 10_000;
 
 /// Number of times that a condition may fire its faults.
 pub const WHEN_TIMES_MAX: u32 = 1_000;
-/// Length of a fault that may overlap another. One fault may wait for a node that the other fault
-/// still affects, so this limit is below the timeout of every such wait
+/// Length of a fault that may overlap another. The other fault may have to wait for a node that
+/// this fault still affects. The limit is therefore below the timeouts of such waits
 /// (`DISK_FAILURE_EXIT_TIMEOUT`, `STOP_DEADLINE`, `READY_DEADLINE`).
 pub const OVERLAPPING_FAULT_MAX: Duration = Duration::from_secs(8);
 
@@ -54,8 +54,8 @@ pub const OVERLAPPING_FAULT_MAX: Duration = Duration::from_secs(8);
 /// which can be stepped and slewed; the tool uses the monotonic clock.
 pub const CLOCK_SLACK_MS: u64 = 1_000;
 
-/// If a run expects this many double payments, the chance that it has none is below one in a
-/// hundred million.
+/// A run is required to have a double payment only if at least this many are expected on average.
+/// The chance of having none is then below one in a hundred million.
 pub const DOUBLE_PAYMENTS_EXPECTED_MIN: u64 = 20;
 /// The fees that the provider adds. Without Midtrans' status API, a node accepts no fee above
 /// [`FEE_IDR_MAX`].
@@ -104,10 +104,11 @@ pub const BULK_SENDERS_MAX: u32 = 10;
 pub(crate) const REFUNDS_MAX: u32 = 1_000_000;
 /// The nodes' default `refunds.request_timeout`.
 pub(crate) const REFUND_REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
-/// The nodes' `refunds.status_lag` exceeds the provider's lag by this, because their clocks differ.
+/// How much longer the nodes' `refunds.status_lag` is than the provider's lag. The margin allows
+/// for the difference between their clocks.
 pub(crate) const STATUS_LAG_MARGIN: Duration = Duration::from_millis(100);
 
-/// Sealers of a run. Their ports come from a block that is made for nodes.
+/// Sealers of a run. They get their ports in the same way as nodes, and so have the same limit.
 pub(crate) const SEALERS_MAX: u16 = NODES_MAX;
 /// Buyers with documents in a run. Each adds about 20 KB to `uploads.bin`.
 pub(crate) const DOCUMENT_BUYERS_MAX: u32 = 100_000;
@@ -118,15 +119,16 @@ pub(crate) const ACCOUNT_BUYERS_PER_S_MAX: u32 = 200;
 /// Portals of a run. Each has a connection to every node, and a listener for its webhooks.
 pub(crate) const PORTALS_MAX: u32 = 32;
 
-/// A flood's multiple of the capacity. Above it, the nodes would do nothing but shed.
+/// The rate of a flood, as a multiple of the cluster's capacity. At a higher rate, the nodes would
+/// do nothing but shed.
 pub(crate) const FLOOD_MULTIPLE_MAX: u32 = 100;
 /// Orders a second of a flood. Each takes about 100 bytes of the history.
 pub(crate) const FLOOD_ORDERS_PER_S_MAX: u32 = 1_000_000;
 /// Concurrent calls of a flood. Three nodes can carry this many, with one connection to each.
 pub(crate) const FLOOD_SENDERS_MAX: u32 = 768;
 
-/// An error suggests a name that is at least this similar, from 0 to 1. A three-letter name with
-/// one wrong letter is still similar enough.
+/// The minimum similarity, from 0 to 1, at which an error message suggests a known name for a
+/// misspelt one. A three-letter name with one wrong letter is still similar enough.
 pub(crate) const SUGGESTION_SIMILARITY_MIN: f64 = 0.6;
 /// Names that an error lists if no name is similar enough to suggest. They fit on two lines of a
 /// terminal.

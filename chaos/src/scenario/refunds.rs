@@ -17,7 +17,8 @@ pub struct Refunds {
     pub transfer_delay_max: Span,
     /// Longest time from a transfer's step to its notification, and from a payout to its bounce.
     pub notice_delay_max: Span,
-    /// After the traffic, the run waits for the refunds until none has been paid for this long.
+    /// After the traffic, the run waits for the remaining refunds. It gives up if this much time
+    /// passes without a payout.
     pub stall_max: Span,
     /// The daily cap in the first refund policy. The operator lifts the cap once it delays refunds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -66,14 +67,14 @@ pub enum Mishap {
     Bounce,
     ExpiredLink,
     RepeatedNotice,
-    /// A notification arrives after that of a later step.
+    /// The notification of a transfer's step arrives after the notification of a later step.
     OvertakenNotice,
     LowBalance,
     DailyCap,
-    /// Look-ups show each step of a transfer late, but no later than the nodes allow for.
+    /// Look-ups show each step of a transfer late, but within the nodes' `refunds.status_lag`.
     LaggingStatus,
-    /// The nodes hear nothing of a refund for longer than they allow for. The provider still
-    /// remembers the refund's idempotency key.
+    /// The provider hides a refund for longer than the status lag that the nodes tolerate, but
+    /// still remembers its idempotency key.
     StalledStatus,
     TemporaryRefusal,
     /// A buyer gives the portal a stranger's address, and then corrects it.
@@ -173,7 +174,8 @@ pub struct RefundTimes {
 }
 
 impl RefundTimes {
-    /// The time after which a node repeats an unanswered request that no look-up shows.
+    /// How long a node waits before it repeats a refund request, if the request got no response and
+    /// look-ups do not show the refund.
     pub fn repeat_after(self) -> Duration {
         self.request_timeout.saturating_mul(2).saturating_add(self.status_lag)
     }

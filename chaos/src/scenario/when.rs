@@ -22,8 +22,8 @@ pub struct FaultsWhen {
     /// inconclusive.
     #[serde(default = "once")]
     pub required: u32,
-    /// The latest time at which the condition may fire, from the start of the phase. By default it
-    /// may fire while there is still time to undo its faults.
+    /// The latest time at which the condition may fire, from the start of the phase. The default is
+    /// the last moment that leaves time to undo the faults.
     pub within: Option<Span>,
     /// Shortest time since the last fault was undone.
     #[serde(default)]
@@ -93,8 +93,9 @@ pub struct State(pub BTreeMap<Measure, Threshold>);
 #[serde(deny_unknown_fields)]
 pub struct Threshold {
     pub at_least: u64,
-    /// The condition fires again only after the measure has been below this. Without it, the
-    /// condition also fires again if the measure stays high.
+    /// After firing, the condition waits until the measure has dropped below this value before it
+    /// can fire again. If no value is set, the condition can fire repeatedly while the measure
+    /// stays high.
     pub again_below: Option<u64>,
 }
 

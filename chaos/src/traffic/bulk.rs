@@ -102,7 +102,8 @@ impl BulkLoad {
         let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
         rng.set_stream(FIRST_STREAM + u64::from(numbers.start));
         let order = |number: u32| {
-            // The UUID's version and variant overwrite parts of the first three bytes.
+            // Leave the first three bytes unused, because the UUID's version and variant overwrite
+            // parts of them.
             let mut tail = [0; 10];
             tail[3..7].copy_from_slice(&number.to_be_bytes());
             rng.fill(&mut tail[7..]);

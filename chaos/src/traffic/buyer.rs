@@ -316,8 +316,8 @@ mod tests {
     use super::super::tests::{Recorded, UNUSED_PORT, test_workload};
     use super::*;
 
-    /// Thousands of these futures are created and copied each second, on the cores that the nodes
-    /// use.
+    /// A buyer's future must stay small. The tool creates and copies thousands of them each second,
+    /// on cores that it shares with the nodes.
     #[tokio::test]
     async fn buyer_future_is_a_few_kilobytes() {
         let (workload, _) = test_workload(&[UNUSED_PORT], |_| {});

@@ -72,8 +72,9 @@ pub fn measure_capacity<'a>(
 }
 
 /// Returns the scenario that the probe's buyers follow, and the number of buyers. Before a surge,
-/// they behave like the surge's buyers, because V22 compares the goodput of the two. Otherwise they
-/// never pause, so that the result measures the cluster and not the scenario's think time.
+/// they behave like the surge's buyers, because V22 compares the probe's goodput with the surge's.
+/// With `capacity_share`, they never pause, so that the probe measures the cluster and not the
+/// think time.
 fn probe_scenario(scenario: &Scenario) -> (Scenario, u32) {
     let mut probe = scenario.clone();
     let traffic = &mut probe.traffic;

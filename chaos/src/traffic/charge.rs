@@ -18,7 +18,8 @@ use super::method::{Method, QRIS};
 pub(crate) const WRONG_BY_IDR: i64 = 500;
 /// Gateways that charges go through.
 pub(crate) const GATEWAYS: [Gateway; 2] = [Gateway::Midtrans, Gateway::Xendit];
-/// Added to the number of a forged charge. Charge numbers have at most two digits.
+/// A forged charge's number is the real charge's number plus this offset. The sum must fit in two
+/// digits.
 const FORGED_FROM: u32 = 90;
 /// The prefixes of Xendit's ids.
 pub(crate) const V3_PAYMENT_PREFIX: &str = "py-";
@@ -157,8 +158,9 @@ impl Charge {
         Request::RecordPayment { payment, order: self.order, amount_idr, details }
     }
 
-    /// A look-up, a repeat and a conflict, each of which names the payment only by its second id.
-    /// The payment must already be recorded with both of its ids.
+    /// Three requests that name the payment only by its second id: a look-up, a repeated
+    /// notification and a conflicting notification. The payment must already be recorded with both
+    /// of its ids.
     pub(crate) fn calls_by_second_id(&self) -> [(Purpose, Request); 3] {
         let payment = PaymentName {
             gateway: self.payment.gateway.clone(),

@@ -33,11 +33,12 @@ use crate::restore::ClientRecords;
 use crate::retry::RetryableCall;
 use crate::{Workload, limits};
 
-/// One refund in this many is first settled with a wrong amount. After the correct settlement it is
-/// repeated, once identically and once with another reference.
+/// For one refund in this many, the clerk sends extra settlements. It sends a wrong amount before
+/// the correct settlement. Afterwards it repeats the correct one twice: unchanged, and with another
+/// reference.
 const CONFLICT_ONE_IN: u32 = 50;
-/// One refund in this many is first retried and claimed by a rival clerk. Equally many have a
-/// payout that bounces.
+/// For one refund in this many, a rival clerk retries and claims the refund first. For another one
+/// in this many, the payout bounces.
 const MISHAP_ONE_IN: u32 = 10;
 /// The batch name in all of the clerk's claims. With a single name, a claim that arrives late
 /// cannot conflict with the clerk's other claims.
@@ -46,7 +47,8 @@ pub(crate) const BATCH: &str = "drill";
 /// How far the clerk has come with a refund.
 #[derive(Clone)]
 enum Stage {
-    /// The clerk has seen the refund, and will not repeat its deliberate wrong entries.
+    /// The clerk has seen the refund but not paid it. Deliberate wrong entries are made only the
+    /// first time that the clerk sees a refund.
     Unpaid,
     /// The refund was paid out, with this amount and reference.
     Paid(i64, Text),
@@ -177,9 +179,9 @@ impl Clerk {
         }
         let sends_conflicts = is_new && drawn.is_multiple_of(CONFLICT_ONE_IN);
         let is_mistaken = is_new && drawn_again % Share::WHOLE < self.wrong_share.ppm();
-        // Two kinds of refund get no mishap. If a wrong settlement is sent, a node could still hold
-        // it and apply it after the bounce. If automatic refunds are on, a retry would hand the
-        // refund to the leader.
+        // A refund with a deliberately wrong settlement gets no mishap, because a node could apply
+        // that settlement late, after the bounce. Nor is there a mishap while automatic refunds are
+        // on, because the rival clerk's retry would hand the refund to the leader.
         let is_manual =
             refund.payout.as_ref().is_some_and(|payout| payout.obstacle == "automatic_off");
         let mishap = (claims && is_new && is_manual && !sends_conflicts && !is_mistaken)

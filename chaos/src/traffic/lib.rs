@@ -254,8 +254,8 @@ mod tests {
     pub(crate) const UNUSED_PORT: u16 = 1;
 
     impl TestHistory {
-        /// Takes the last reference, because the history is complete only when all writers are
-        /// gone.
+        /// Consumes the last reference to the workload, because the history is complete only when
+        /// all its writers are dropped.
         pub(crate) async fn read(self, workload: Arc<Workload>) -> Recorded {
             drop(Arc::into_inner(workload).expect("this is the last reference"));
             let Self { folder, writer } = self;

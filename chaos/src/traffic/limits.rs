@@ -20,7 +20,8 @@ pub const SETTLEMENTS_IN_FLIGHT_MAX: usize = 16;
 /// Tick of the arrival schedule. Arrivals within one tick start together, and each keeps its
 /// intended time.
 pub const ARRIVAL_TICK: Duration = Duration::from_millis(2);
-/// The delay of the heal above which a run gets overtime. Every heal is slightly late.
+/// A run gets overtime only if the heal is more than this late, because every heal is slightly
+/// late.
 pub(crate) const OVERTIME_MIN: Duration = Duration::from_secs(1);
 
 /// Records per page, and pages per list, that the auditor reads.
@@ -42,15 +43,16 @@ pub const PREFILL_BUYERS: usize = 200;
 /// Interval at which a prefilled order and its payment are sent again.
 pub const PREFILL_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Lost issues whose serials are verified after a restore.
+/// Lost sales whose serials are verified after a restore.
 pub const LOST_ISSUES_VERIFIED_MAX: usize = 20;
 /// Lost orders that the portals bring up to date concurrently. More would slow down the buyers.
 pub(crate) const LOST_ORDERS_IN_FLIGHT_MAX: usize = 16;
-/// Time for the leader to issue the orders whose payments came first. It needs about 100 ms.
+/// Time for the leader to apply the payments that reached a restored cluster before their orders
+/// did. The leader needs about 100 ms.
 pub(crate) const REAPPLY_DEADLINE: Duration = Duration::from_secs(10);
-/// In a scenario with a disaster, the longest pause before a buyer stamps a document. It is a large
-/// part of the time that a restore loses, so that the restore keeps some sales but loses their
-/// stampings.
+/// In a scenario with a disaster, the longest pause before a buyer stamps a document. The pause is
+/// a large fraction of the period that a restore loses. Some sales therefore survive the restore
+/// while their stampings are lost.
 pub(crate) const STAMPING_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// The provider's connections, transfers and notifications. No scenario comes near this limit.
@@ -67,7 +69,8 @@ pub(crate) const LINK_NOTICE_RETRIES_MAX: u32 = 6;
 pub(crate) const UNPAID_REFUNDS_PAGE: u32 = 1_000;
 /// Concurrent requests for payout links.
 pub(crate) const LINK_REQUESTS_IN_FLIGHT_MAX: usize = 128;
-/// Time for which a payout link outlives the slowest claim, so that its id can reach the portal.
+/// A payout link stays valid for this much longer than the slowest buyer takes to claim one. The
+/// margin gives the link's id time to reach the portal.
 pub(crate) const LINK_EXPIRY_MARGIN: Duration = Duration::from_secs(1);
 /// How long the daily cap holds refunds back before the operator lifts it.
 pub(crate) const CAP_LIFTED_AFTER: Duration = Duration::from_secs(1);
@@ -94,8 +97,8 @@ pub(crate) const CONSOLE_READS_MAX: usize = 4;
 pub(crate) const SALES_COUNT_PAUSE: Duration = Duration::from_millis(250);
 /// Events in the page that an account buyer reads.
 pub(crate) const FEED_PAGE: u32 = 20;
-/// The most buyers in a prefill who behave like ordinary buyers. It is enough for a behaviour with
-/// a share of 1 % to occur.
+/// The maximum number of ordinary buyers in a prefill. With this many, even a behaviour with a
+/// share of 1 % occurs.
 pub(crate) const OLD_BUYERS_MAX: u32 = 1_000;
 /// Account buyers of a prefill.
 pub(crate) const OLD_ACCOUNT_BUYERS: u32 = 20;
@@ -119,7 +122,7 @@ pub(crate) const FLOOD_INTERVAL_MAX: Duration = Duration::from_millis(50);
 /// How often the flood checks whether it may send another batch.
 pub(crate) const FLOOD_TICK: Duration = Duration::from_millis(2);
 
-/// Events in a page of the feed. It is small, so that pages end within log entries.
+/// Events in a page of the feed. It is small, so that some pages end in the middle of a log entry.
 pub(crate) const FEED_PAGE_EVENTS: u32 = 7;
 /// How long a node may wait for the next event of a feed.
 pub(crate) const FEED_WAIT_MS: u32 = 200;

@@ -33,7 +33,7 @@ impl Overtime {
         self.planned.get_or_init(|| PlannedEnd { at: Instant::now() + length, stretched });
     }
 
-    /// Notes that the faults are healed.
+    /// Call this when the faults are healed. Overtime ends at most `settle` from now.
     pub fn end_after(&self, settle: Duration) {
         self.settled_at.get_or_init(|| Instant::now() + settle);
     }

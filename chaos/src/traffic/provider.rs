@@ -210,8 +210,8 @@ impl Delivery {
         let mut due_ns = self.wait_until_due(charged_ns, self.charge.notice_delay_ms).await;
         let notice = self.charge.notice();
         if let Some(reversal) = &self.charge.overtaken_by {
-            // If a reversal's notification names an unknown payment, the node records the payment
-            // too. The history must expect that write.
+            // The reversal arrives before the payment, so the node records the payment from the
+            // reversal's notification. Enter that write in the history as an indirect call.
             let _recorded_by_node = self
                 .workload
                 .client

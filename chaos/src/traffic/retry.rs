@@ -16,7 +16,8 @@ use super::Workload;
 use super::restore::ClientRecords;
 use crate::{limits, operator};
 
-/// A needless backoff of this length would use much of the recovery time that V14 allows.
+/// A backoff of this length or more is skipped if only a minority of nodes seems to be down.
+/// Waiting would use up much of the recovery time that V14 allows.
 const LONG_BACKOFF: Duration = Duration::from_millis(500);
 
 /// A request, and how to send it.
@@ -27,7 +28,7 @@ pub struct RetryableCall {
     pub intended_ns: u64,
     pub purpose: Purpose,
     pub request: Request,
-    /// Index among the nodes; a retry goes to the next.
+    /// The index of the node that gets the first attempt. Each retry goes to the next node.
     pub first_node: usize,
     pub way: Transport,
 }
@@ -112,8 +113,8 @@ impl Workload {
         };
         let outcome =
             self.retry_until(retryable, self.client.node_ids().collect(), u32::MAX, is_last).await?;
-        // Wait out the attempts without a response. A node that still holds one could repeat the
-        // wrong entry after its correction.
+        // Wait until the unanswered attempts have expired. Otherwise a node could apply one of them
+        // late, and so make the wrong entry again after its correction.
         if is_mistake && was_unknown.into_inner() {
             tokio::time::sleep(limits::SERVER_DEADLINE).await;
         }
@@ -149,7 +150,8 @@ impl Workload {
             }
             let call = Call {
                 session: retryable.session,
-                // The same for every attempt, so that latency includes the whole of an outage.
+                // Every attempt keeps the first intended time, so that latency includes the whole
+                // of an outage.
                 intended_ns: retryable.intended_ns,
                 node: nodes[(retryable.first_node + attempt) % nodes.len()],
                 purpose,
@@ -160,7 +162,9 @@ impl Workload {
             let backoff = pause.after(&answer);
             match answer {
                 CallResult::Sent(_, outcome) if is_last(&outcome) => {
-                    // *Not done* says nothing about an earlier attempt that got no response.
+                    // *Not done* applies only to this attempt. An earlier attempt without a
+                    // response may still have taken effect, so *not done* does not make the outcome
+                    // known.
                     if !matches!(outcome, Outcome::NotDone { .. }) {
                         open.mark_known();
                     }
@@ -212,8 +216,9 @@ impl RetryBudget {
     }
 }
 
-/// A request between its first attempt and its outcome. If it is dropped while its effect is
-/// unknown, because its sender gave up or was cancelled, it is queued for a look-up after the heal.
+/// A guard for a request whose outcome is not known yet. If the sender gives up or is cancelled
+/// after an attempt with an unknown outcome, dropping the guard queues the request for a look-up
+/// after the heal.
 pub(crate) struct PendingRequest<'a> {
     workload: &'a Workload,
     request: Option<Request>,
@@ -282,7 +287,7 @@ impl<'a> PendingRequest<'a> {
         answer
     }
 
-    /// Records that a response has settled the request, including its attempts without a response.
+    /// Records that the request's outcome is now known, even if earlier attempts got no response.
     pub(crate) fn mark_known(&mut self) {
         // A restore may lose this response, so the outcome is looked up again in the end.
         let may_be_lost =
@@ -327,8 +332,9 @@ impl Backoff {
         Self { next, max, jitter, minority: nodes.saturating_sub(1) / 2, skipped: 0 }
     }
 
-    /// The delay before calling the next node. A node that is down or partitioned says nothing
-    /// about the others, so a minority of such nodes causes no long backoff.
+    /// Returns the delay before the next node is called. If this node is down or partitioned, the
+    /// next may still be healthy, so a long backoff is skipped. At most `minority` backoffs are
+    /// skipped in a row.
     pub(crate) fn after(&mut self, answer: &CallResult) -> Duration {
         if answer.found_node_away() && self.next >= LONG_BACKOFF && self.skipped < self.minority {
             self.skipped += 1;

@@ -71,8 +71,9 @@ pub fn resolve_unknowns(
     })
 }
 
-/// The request that reveals the outcome of `request`: a read, or a retry if no read shows it. A
-/// read has no outcome to resolve.
+/// Returns the request that reveals whether `request` took effect. That is a read if one can show
+/// the effect, and otherwise `request` itself as a retry. Returns `None` if there is nothing to
+/// resolve, as for a read.
 fn lookup_for(request: &Request) -> Option<Request> {
     let consistency = Consistency::Linearizable;
     match request {
@@ -160,10 +161,9 @@ pub async fn place_fresh_orders(
     Ok(())
 }
 
-/// Places the order at the next node in `turns`. A node that gives no definite response `within`
-/// the time is removed from `turns`, and the next node gets the same order. Some node must answer,
-/// because the look-ups need a fresh write before them, and this order's outcome must not stay
-/// unknown.
+/// Places the order at the next node in `turns`. If that node gives no definite response in the
+/// time `within`, it is removed from `turns` and the next node gets the order. It is an error if no
+/// node responds, because the look-ups that follow need a fresh write with a known outcome.
 async fn place_in_turn(
     workload: &Workload,
     turns: &mut VecDeque<usize>,

@@ -197,8 +197,7 @@ pub(crate) fn stamp_from_account(request: &DocumentCall) -> v1::StampFromAccount
     }
 }
 
-/// Converts the response by adding the order id, which is the only difference between the two
-/// types.
+/// Converts a `StampDocumentResponse` to a `StampFromAccountResponse` by adding the order id.
 pub(crate) fn with_order(
     order: OrderId,
     response: v1::StampDocumentResponse,

@@ -49,7 +49,8 @@ impl<'a> Object<'a> {
         values.iter().map(|value| Self::nested(key, value, parse)).collect()
     }
 
-    /// Parses a group of fields that an older node lacks, if the response has the first of them.
+    /// Runs `parse` if the response has the field `key`, and returns the default otherwise. This is
+    /// for a group of fields that older nodes do not send.
     fn if_present<T: Default>(self, key: &str, parse: impl FnOnce() -> Parsed<T>) -> Parsed<T> {
         if self.0.contains_key(key) { parse() } else { Ok(T::default()) }
     }

@@ -110,8 +110,8 @@ impl Rest {
             Err(error) if error.is_connect() && was_never_sent(&error) => {
                 return Err(Outcome::NotDone { reason: CONNECTION_REFUSED.into() });
             }
-            // The outcome is unknown even if the node only closed a pooled connection just as the
-            // call picked it.
+            // Any other error leaves the outcome unknown. This includes the harmless race in which
+            // the node closes an idle connection just as the call reuses it.
             Err(error) => return Err(unknown(anyhow::Error::new(error).root_cause())),
         };
         let body = Limited::new(body, limits::MESSAGE_BYTES_MAX)

@@ -51,7 +51,8 @@ impl Response {
         Self { status: head.status, media_type, body }
     }
 
-    /// Whether it is an error without problem details, which no node sends.
+    /// Whether the response is an error without problem details. Nodes always send the details, so
+    /// such an error may come from a proxy.
     pub(super) fn is_foreign_error(&self) -> bool {
         self.status != StatusCode::OK && self.media_type != PROBLEM_JSON
     }
@@ -147,7 +148,7 @@ fn result(request: &Request, body: &[u8]) -> Result<Outcome, String> {
             unreachable!("only calls of the public API go through REST: {other:?}")
         }
     };
-    // A successful response converts to an unknown outcome only if it lacks a required message, so
-    // it is malformed.
+    // The conversion gives `Unknown` only if a required message is missing. Report such a response
+    // as malformed.
     if let Outcome::Unknown { why } = outcome { Err(why.into()) } else { Ok(outcome) }
 }

@@ -34,8 +34,8 @@ impl RestShare {
     }
 }
 
-/// The kind of a call, and a number for its caller that timing does not affect. `None` for a call
-/// that the tool sends only over gRPC.
+/// Returns a number for the kind of call and a number for the caller, which seed the choice of
+/// transport. Neither depends on timing. Returns `None` for a call that is sent only over gRPC.
 fn identity(call: &Call) -> Option<(u8, u64)> {
     let kind = match &call.request {
         // The provider's session ids depend on timing. Use the end of the order id instead, which

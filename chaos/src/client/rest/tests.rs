@@ -222,7 +222,7 @@ async fn request_carries_drill_key_and_deadline() {
     }
 }
 
-/// If the response were only unknown, a successful retry over gRPC would hide the defect.
+/// Recording an unknown outcome is not enough: a successful retry over gRPC would hide the defect.
 #[tokio::test]
 async fn malformed_response_is_unknown_and_a_problem_of_the_run() {
     let (port, _) = serve(http(200, JSON, &"{}")).await;

@@ -52,7 +52,8 @@ impl Expected {
 
     fn new(node: u16) -> Self {
         let mut expected = Self { node, ..Self::default() };
-        // A list is read even if it must be empty.
+        // Include these lists even if the scan has no records for them, to check that the node
+        // returns them empty.
         for list in [
             Lookup::Orders,
             Lookup::Payments,
@@ -219,7 +220,7 @@ mod tests {
         })
     }
 
-    /// The report on each look-up of this method, if it returned nothing.
+    /// The differences that would be reported if every look-up of this method returned no rows.
     fn if_empty(expected: Expected, method: &str) -> Vec<String> {
         let lookups = expected.into_lookups().into_iter();
         let wanted = lookups.filter(|(lookup, _)| lookup.method() == method);

@@ -22,7 +22,7 @@ pub(super) enum Lookup {
     Balance(String),
     /// The payments for this order that issued nothing. Only they have index entries.
     UnappliedPayments(String),
-    /// This order, and a check that its first serial verifies as belonging to it.
+    /// Reads this order, and checks that its first serial verifies as belonging to the order.
     Holder(String),
     Alias {
         gateway: String,

@@ -16,7 +16,8 @@ use super::rows::{self, Row, Rows};
 use crate::books::is_temporary;
 use crate::limits::{self, READ_BACK_PAGE_RECORDS};
 
-/// The node has applied all that its own scan shows, so a look-up need not ask the leader.
+/// Look-ups use stale reads. The node has already applied everything in its own scan, so it need
+/// not ask the leader.
 const STALE: i32 = v1::ReadConsistency::Stale as i32;
 
 #[derive(Default)]

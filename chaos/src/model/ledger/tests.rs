@@ -4,8 +4,8 @@ use super::*;
 
 pub(in super::super) const SERIES: SeriesCode = *b"A24";
 
-/// One series of five stamps at 10,000, whose orders wait for a second; each row is at its own log
-/// index and time.
+/// Opens a series of five stamps at Rp10,000 with a payment window of one second. Then applies each
+/// row's command at the row's time, in a log entry of its own.
 pub(in super::super) fn replayed(rows: &[(i64, LoggedCommand)]) -> (Ledger, Vec<Reply>) {
     let open = Request::OpenSeries {
         series: SERIES,

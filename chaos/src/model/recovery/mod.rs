@@ -42,7 +42,8 @@ pub struct Recovery {
     stampings: BTreeMap<(OrderId, Digest), Stamping>,
     /// The order and the document of each serial in `stampings`.
     documents: Map<Serial, (OrderId, Digest)>,
-    /// Orders' own serials whose stamp was used by a replacement or a restored stamping.
+    /// Serials that an order gave up, because the stamp was spent on a stamping with a replacement
+    /// serial or on a restored stamping.
     replaced: Set<Serial>,
     /// Serials in gaps that belong to an order again.
     restored: Map<Serial, OrderId>,
@@ -147,8 +148,8 @@ impl Ledger {
         }
     }
 
-    /// The reason to refuse a request because the restore is a rehearsal, or because it still holds
-    /// back traffic. Even a repeated request is refused.
+    /// Returns the reason to refuse `request` if the restored cluster is a rehearsal, or is still
+    /// holding back traffic. Even a repeated request is refused.
     pub(crate) fn hold_on(&self, request: &Request) -> Option<&'static str> {
         match request {
             Request::OpenSeries { .. }
@@ -208,7 +209,8 @@ impl Ledger {
             && !self.series.is_empty()
     }
 
-    /// Whether a lost history may have put the order's unused serials on documents.
+    /// Whether the order's stamps were sold before a restore. If so, a lost stamping may have used
+    /// a stamp that now looks unused.
     pub fn is_unconfirmed(&self, order: &Order) -> bool {
         let Some(issued) = order.issued.as_ref().filter(|_| self.has_begun_recovery()) else {
             return false;
@@ -228,8 +230,8 @@ impl Ledger {
         !self.recovery.lease_target.is_empty()
     }
 
-    /// Whether the lease allows the series to issue `stamps` more. The ceiling is the first number
-    /// that is not allowed, so the next number may reach it.
+    /// Whether the lease allows the series to issue `stamps` more. The ceiling is exclusive: with a
+    /// next number of 100 and a ceiling of 105, the lease covers five stamps.
     pub(crate) fn lease_covers(&self, series: &Series, stamps: u64) -> bool {
         !self.has_leases() || series.next_number() + stamps <= series.recovery.ceiling
     }
@@ -302,8 +304,8 @@ impl Ledger {
             .is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr);
         let is_refund = matches_refund
             || self.progress(&name).parts.iter().any(|part| part.reference == reference);
-        // Assume a lost void only if the payment has no refund. Otherwise more would be due after
-        // the void than the transfer paid.
+        // Assume that a void was lost only if the payment has no refund yet. A void adds to an
+        // existing refund, so the total due would exceed this payout.
         let may_be_lost_void = is_new && refund.is_none();
         let void = self.lost_void(&name, amount_idr).filter(|_| may_be_lost_void);
         let is_due = refund.is_some_and(|refund| refund.settled.is_none());

@@ -51,7 +51,8 @@ impl Ledger {
         self.recovery.stampings.iter()
     }
 
-    /// The position and the key of each stamping that used none of the order's stamps.
+    /// The position and the key of each surplus stamping of the order. A stamping is surplus if it
+    /// was put back when the order had no stamp left.
     pub(crate) fn surplus_keys(&self, id: OrderId) -> impl Iterator<Item = (Place, &Digest)> {
         let unusual = self.recovery.stampings.range((id, [0; 32])..=(id, [u8::MAX; 32]));
         unusual
@@ -59,15 +60,17 @@ impl Ledger {
             .map(|((_, key), stamping)| (stamping.stamped.place, key))
     }
 
-    /// The order and the document of a serial of [`Self::unusual_stampings`].
+    /// The order and the document that `serial` belongs to, if the serial is in one of the
+    /// [`Self::unusual_stampings`].
     pub fn unusual_document(&self, serial: Serial) -> Option<&(OrderId, Digest)> {
         self.recovery.documents.get(&serial)
     }
 
-    /// Whether verification reports this serial as being in a gap, provided that it is on no
-    /// document.
+    /// Whether the serial was replaced, or lies in a gap and was not given back to an order.
+    /// Verification reports both cases as a gap, unless the serial is on a document.
     pub fn is_lost_or_replaced(&self, serial @ (code, number): Serial) -> bool {
-        // The lost history may have opened a series that a restored ledger does not know.
+        // After a restore, an unknown series counts as a gap, because the restore may have lost the
+        // command that opened the series.
         let is_in_gap = self
             .series
             .get(&code)
@@ -151,7 +154,8 @@ impl Ledger {
         Some(executed(place, Answer::Recovered { steps, is_surplus }))
     }
 
-    /// Whether the ledger has not put the serial on a document, and never will.
+    /// Whether a restored stamping of `order` may use this serial. It may if this ledger has not
+    /// put the serial on a document, and would never do so itself.
     fn is_free_for(&self, order: &Order, serial: Serial) -> bool {
         let Some(at) =
             (0..order.quantity as usize).find(|at| own_serial(order, *at) == Some(serial))

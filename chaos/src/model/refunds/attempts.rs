@@ -42,7 +42,7 @@ impl Progress {
         self.latest().filter(|attempt| attempt.state == state && attempt.number == number)
     }
 
-    /// Whether an attempt may have made this refund at the gateway.
+    /// Whether the gateway's refund with this reference may come from one of the leader's attempts.
     pub(crate) fn may_have_made(&self, reference: &str) -> bool {
         self.latest().is_some_and(|it| {
             it.reference == reference

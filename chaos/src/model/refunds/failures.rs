@@ -252,7 +252,8 @@ impl Ledger {
         self.change_progress(name, |it| it.parts = parts);
     }
 
-    /// All that the buyer should get back, given what became of the stamps.
+    /// The total that the buyer is entitled to get back. It depends on whether the payment issued
+    /// stamps, and on how many of them were voided and why.
     fn entitlement_idr(&self, name: &PaymentName) -> i64 {
         let whole_idr = self.payments[name].amount_idr;
         let Some((_, order)) = self.issued_by(name) else { return whole_idr };

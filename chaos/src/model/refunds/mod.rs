@@ -288,8 +288,8 @@ impl Ledger {
         }
     }
 
-    /// Whether no refund policy or payout step has affected this refund. Only then may a node of a
-    /// release without payouts show it.
+    /// Whether no refund policy is set and this refund has no payout progress. Only then may a
+    /// response omit the payout's state, as a node of an older release does.
     pub fn is_payout_untouched(&self, name: &PaymentName) -> bool {
         self.payouts.policy.version == 0 && !self.payouts.progress.contains_key(name)
     }

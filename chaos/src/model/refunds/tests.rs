@@ -33,7 +33,7 @@ impl Story {
         story
     }
 
-    /// The whole payment is due, and the leader pays up to that much a day.
+    /// A ledger in which the whole payment is due as a refund. The daily cap equals that amount.
     fn due() -> Self {
         let mut story = Self::paid();
         story.runs(&[(seller_fault(), "done"), (policy(1, |_| {}), "done")]);

@@ -366,8 +366,9 @@ fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Each `beside` fault overlaps with a different random fault, its host. A suitable host must
-/// remain for each of them, whichever hosts the other `beside` faults have taken.
+/// Checks that every `beside` fault can get a host: a random fault of its own to overlap with. In
+/// the worst case, all `beside` faults compete for the same hosts. So each kind needs as many
+/// suitable hosts as there are `beside` faults in total.
 fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
     let count = |faults: &dyn Fn(&&RandomFaults) -> bool| {
         random.iter().filter(faults).map(|one| one.count).sum::<u32>()
@@ -440,7 +441,8 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
 fn check_guards(scenario: &Scenario) -> anyhow::Result<()> {
     let guards = &scenario.guards;
     let nodes = scenario.cluster.nodes;
-    // A guard shorter than the run itself, with the longest possible delays, would stop every run.
+    // `guards.wall_time` must cover the traffic and the longest stay of the last buyer. A shorter
+    // limit could stop a healthy run.
     let length = scenario.traffic_length() + scenario.stay_max();
     check_span_range("guards.wall_time", guards.wall_time, length, limits::WALL_TIME_MAX)?;
     if let Some(margin) = guards.quorum_margin {

@@ -67,8 +67,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             "traffic.shares.lost_notice or traffic.notice_retry_max; remove them",
         ),
         (
-            // The charges that the clerk refunds go through a bank, and the recovery has no
-            // statement from that bank.
+            // The clerk's refunds cannot be combined with a disaster here. Their charges go through
+            // a bank, and the recovery has no statement from that bank.
             scenario.disaster.is_some() && traffic.shares.settle_refund > Share::default(),
             "both a disaster and traffic.shares.settle_refund; set that to \"0%\"",
         ),

@@ -49,8 +49,8 @@ pub struct Traffic {
     pub arrivals: Arrivals,
     /// Mean arrival rate.
     pub orders: Rate,
-    /// Sets a surge's peak rate to this multiple of the capacity that is measured before it.
-    /// `orders` is then the upper limit.
+    /// Sets a surge's peak rate to this multiple of the cluster's capacity, which the tool measures
+    /// first. `orders` is then the upper limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times_served: Option<u32>,
     /// Scales the load to the machine: the mean rate is this share of the capacity that is measured
@@ -124,8 +124,9 @@ impl Traffic {
         self.notice_retry_max.is_some() || self.shares.lost_notice > Share::default()
     }
 
-    /// The first key that is set and that needs feature level 1 or the provider's statement. Such
-    /// keys cannot be combined with an upgrade or a disaster.
+    /// Returns the first incident key that the scenario sets, such as `shares.reversal`. These keys
+    /// need feature level 1 or the provider's statement, so they cannot be combined with an upgrade
+    /// or a disaster.
     pub(crate) fn key_of_incidents(&self) -> Option<&'static str> {
         let shares = &self.shares;
         let is_set = |share: Share| share > Share::default();
@@ -199,7 +200,7 @@ pub struct Shares {
     pub ask_stale: Share,
     pub ask_payment: Share,
     pub verify_serial: Share,
-    /// Buyers who void their order once it is issued, or try to although it never was.
+    /// Buyers who void their order. They send the void even if the order was never issued.
     pub void: Share,
     /// Voiding buyers who stamp a document concurrently. One of the two must be rejected.
     pub void_beside_stamp: Share,
@@ -209,8 +210,8 @@ pub struct Shares {
     pub stamp_again: Share,
     /// Stamping buyers who then try to void, which must be rejected.
     pub void_after_stamp: Share,
-    /// Buyers who leave without a retry when a call ends *not done*. If the call did have an
-    /// effect, no retry hides it.
+    /// Buyers who leave without a retry when a call ends *not done*. They expose a call that took
+    /// effect all the same, which a retry would hide.
     pub believe_not_done: Share,
     /// Refunds due that the provider's clerk pays out and settles.
     pub settle_refund: Share,

@@ -446,7 +446,8 @@ fn advance_page(list: &mut Query, page: ReadAnswer) -> bool {
                 }
                 _ => return false,
             };
-            // After an empty page, the checker would not know where the next one starts.
+            // Stop after an empty page, because the checker would not know where the next page
+            // starts.
             !page_token.is_empty() && after.is_some()
         }
         _ => false,

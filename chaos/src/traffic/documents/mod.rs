@@ -55,7 +55,7 @@ pub struct DocumentTraffic {
     evidence: SharedWriter,
     /// The accounts that have stamps.
     accounts: Mutex<Vec<String>>,
-    /// For the code and digest of each stamped file, the digest of a changed copy.
+    /// Maps the code and digest of each stamped file to the digest of an altered copy of that file.
     files: Mutex<BTreeMap<(String, Digest), Digest>>,
 }
 

@@ -170,8 +170,9 @@ pub(crate) async fn after_use(
     match incident {
         Incident::Reversed { after_payout, reversals, then } => {
             let is_paid = *after_payout && workload.pay_if_due(&charge.payment).await?;
-            // No reversal is undone after a payout. The ledger would treat the settlement and the
-            // later refund as one payout, although here they are two.
+            // Do not undo a reversal if the clerk has already paid the refund. The ledger would
+            // treat the clerk's settlement and the gateway's refund as one payout, although here
+            // they are two.
             if workload.reverse_all(charge, reversals, !is_paid).await? && *after_payout {
                 workload.pay_if_due(&charge.payment).await?;
             }

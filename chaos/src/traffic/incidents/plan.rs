@@ -77,9 +77,9 @@ pub(crate) fn draw_incidents(
         charge.has_second_id = draw(rng, shares.second_id) && !charge.is_of(Gateway::Midtrans);
     }
     buyer.incident = draw_incident(&mut buyer, traffic, rng).map(Box::new);
-    // A notification may be lost only if `reconcile` can record the payment by itself. It cannot if
-    // money of the order was returned, or if the order has a payment at another gateway. It would
-    // also mistake a small overpayment for a fee.
+    // A notification may be lost only if `reconcile` can record the payment without an operator.
+    // That rules out an order with returned money, and an order with a payment at another gateway.
+    // It also rules out a small overpayment, which `reconcile` would mistake for a fee.
     let is_reversed = matches!(buyer.incident.as_deref(), Some(Incident::Reversed { .. }));
     let is_in_statement = buyer
         .payments
@@ -127,7 +127,7 @@ fn draw_incident(buyer: &mut Buyer, traffic: &Traffic, rng: &mut ChaCha8Rng) -> 
     }
 }
 
-/// One or two reversals, reported in the way that the payment was.
+/// Draws one or two reversals, which are reported through the same transport as the payment.
 fn draw_reversals(charge: &Charge, rng: &mut ChaCha8Rng) -> Vec<Reversal> {
     let whole_idr = charge.amount_idr;
     let [quarter_idr, half_idr] = [4, 2].map(|parts| (whole_idr / parts).max(1));

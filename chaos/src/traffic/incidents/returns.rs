@@ -43,8 +43,8 @@ impl Workload {
                 self.open_dispute(charge, &reversal.reference).await?;
             }
         }
-        // A reversal that states a running total depends on the earlier reversals. In that case,
-        // only the last reversal may be undone.
+        // The first reversal may be undone only if each reversal states its own amount. A running
+        // total includes the earlier reversals, so with totals the last reversal is undone.
         let are_parts =
             reversals.iter().all(|reversal| matches!(reversal.stated, ReversedAmount::Part(_)));
         let undone = if undoes_first && are_parts { reversals.first() } else { reversals.last() };
@@ -81,8 +81,8 @@ impl Workload {
         if is_late { self.open_dispute(charge, WON_DISPUTE).await } else { Ok(()) }
     }
 
-    /// Tries to correct a disputed payment, which must be refused. The request is sent as a
-    /// mistake, because the tool then waits out any attempt without a response. Otherwise a node
+    /// Tries to correct a disputed payment, which must be refused. The request goes through
+    /// `enter_wrongly`, which waits until every unanswered attempt has expired. Otherwise a node
     /// could apply such an attempt after the dispute has ended.
     async fn try_to_correct(&self, charge: &Charge) -> Result<(), HistoryClosed> {
         let get = Request::GetPayment {

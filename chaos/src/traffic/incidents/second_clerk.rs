@@ -15,8 +15,9 @@ const AMOUNT_IDR: i64 = 1_000_000_000_000;
 /// An order that no buyer places.
 const ORDER: OrderId = uuid::uuid!("00000000-0001-7000-8000-000000000001").into_bytes();
 
-/// Sets the first refund policy, and makes each entry before and after its approval. It does
-/// nothing unless the tool has the certificates of two clerks.
+/// Sets a refund policy that requires a second clerk. Then sends the wrong entry and its
+/// correction, each both before and after its approval. Does nothing unless the tool has the
+/// certificates of two clerks.
 ///
 /// # Errors
 /// The history can no longer be written.

@@ -111,8 +111,8 @@ impl PortalTraffic {
         let delivered = try_join_all(self.feeds.iter().map(|feed| self.wait_delivered(feed))).await;
         for feed in &self.feeds {
             self.change(feed, Change::State(EndpointState::Disabled.into())).await?;
-            // Read the cursor before the failures. A failed event is listed before the cursor
-            // passes it, so this order misses no event.
+            // Read the endpoint's cursor first, and its failures second. A failed event is listed
+            // before the cursor moves past it, so every failure behind this cursor is in the list.
             let next_log_index = self.endpoint(feed).await?.next_log_index;
             let portal = feed.portal.clone();
             let listed = call!(
@@ -120,8 +120,9 @@ impl PortalTraffic {
                 list_delivery_failures,
                 ListDeliveryFailuresRequest { portal: portal.clone() }
             )?;
-            // A failure can cover further events without naming them. Any later event may be among
-            // those, so progress counts only up to the first such failure.
+            // A failure with `further_events` stands for later events that it does not name. No
+            // later event is then known to be delivered, so progress counts only up to the first
+            // such failure.
             let ranges = listed.failures.iter().filter(|failure| failure.further_events > 0);
             let starts = ranges.filter_map(|failure| failure.event.as_ref()?.position);
             let next_log_index = starts.map(|start| start.log_index).fold(next_log_index, u64::min);

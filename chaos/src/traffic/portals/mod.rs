@@ -88,8 +88,9 @@ impl PortalTraffic {
             let phases = self.scenario.phases;
             let faults_start = start + phases.warm_up.get();
             let faults = faults_start..faults_start + phases.faults.get();
-            // A disaster waits for these changes, to test that the restore keeps them. They are
-            // therefore made as early as possible.
+            // A disaster waits until the quotas are changed and the secret is rotated, to test that
+            // the restore keeps both changes. With a disaster, make the changes as early as
+            // possible.
             let change_at = match self.scenario.disaster {
                 Some(_) => faults.start,
                 None => faults.start + phases.faults.get() / 4,
@@ -130,7 +131,8 @@ impl PortalTraffic {
 
     /// A UUID of version 7. `tail` must be unique among the portals' own orders.
     fn order_id(now_ms: u64, tail: u64) -> OrderId {
-        // The UUID's version and variant overwrite parts of the first three bytes.
+        // Leave the first three bytes unused, because the UUID's version and variant overwrite
+        // parts of them.
         let mut bytes = [0; 10];
         bytes[3..].copy_from_slice(&tail.to_be_bytes()[1..]);
         uuid::Builder::from_unix_timestamp_millis(now_ms, &bytes).into_uuid().into_bytes()

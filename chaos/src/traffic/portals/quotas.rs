@@ -40,8 +40,8 @@ impl PortalTraffic {
         self.list_quotas_until(end).await
     }
 
-    /// Closes one portal for a moment, and leaves it with half the default quota. The repeats and
-    /// the stale versions in between must change nothing.
+    /// Sets one portal's quota to 0 for a moment, and then to half the default. It also sends
+    /// repeated requests and wrong versions, which must change nothing.
     async fn change_quotas(&self) -> anyhow::Result<()> {
         let portal = if self.terms.flood.is_some() {
             NOISY.to_owned()

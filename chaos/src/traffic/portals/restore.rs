@@ -42,8 +42,8 @@ impl PortalTraffic {
         })
     }
 
-    /// Handles the refusal of a cursor that points into the lost history, by continuing from the
-    /// cursor that the refusal names. Any other refusal is an error.
+    /// Continues the feed after a node has refused its cursor as lost in a restore. The refusal
+    /// names the cursor to continue from. Any other refusal is an error.
     pub(super) fn resume_feed(&self, feed: &Feed, refusal: &Status) -> anyhow::Result<()> {
         let resumed = resume_point(refusal).filter(|_| self.workload.is_after_disaster());
         let mut cursor = feed.cursor.lock();

@@ -42,8 +42,8 @@ impl Prefill {
         Self { workload: Arc::clone(workload), scenario: scenario.clone(), seed, epoch_ms }
     }
 
-    /// The nth order, for one stamp of the first series, and its charge. Their ids are older than
-    /// any of the run.
+    /// The `nth` prefill order, for one stamp of the first series, and its charge. The order's id
+    /// has an earlier time than the ids of the run's own orders.
     fn purchase(&self, nth: u32) -> (Request, Charge) {
         let number = FIRST_BUYER + nth;
         let traffic = &self.scenario.traffic;

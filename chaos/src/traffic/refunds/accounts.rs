@@ -38,7 +38,7 @@ pub(super) struct Transfer {
     pub(super) stage: Stage,
     /// Each stage so far, with the time at which it began.
     pub(super) timeline: Vec<(Instant, Stage)>,
-    /// The latest stage of which a node has acknowledged a notification.
+    /// The latest stage whose notification a node has acknowledged.
     pub(super) notified: Stage,
 }
 
@@ -87,8 +87,8 @@ impl Transfer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AddressEntry {
     NotAsked,
-    /// The address is wrong. From this time on, the buyer sends a correction until a node
-    /// acknowledges it.
+    /// The buyer gave a wrong address. Starting at the given time, the buyer sends the correct
+    /// address until a node acknowledges it.
     Mistyped(Instant),
     Right,
 }

@@ -65,7 +65,7 @@ pub(super) type Reply = (StatusCode, Value);
 pub(super) enum Ending {
     Reply(Reply),
     Close,
-    /// Nothing comes until the node has given up.
+    /// The provider sends no response, so the node times out.
     Silence,
 }
 

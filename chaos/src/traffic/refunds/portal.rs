@@ -160,9 +160,9 @@ impl RefundProvider {
         let address = shared.lock().mistyped_address();
         self.portal.request_link(shared, address).await;
         let mut account = shared.lock();
-        // If no link exists yet, a node may still hold this call. It could serve the call after the
-        // correction, and would then rightly use the mistyped address. So the correction waits for
-        // the call's deadline.
+        // If no link exists yet, the request with the mistyped address may still be queued in a
+        // node. If the node served it after the correction, the wrong address would win. So the
+        // correction waits until that request's deadline has passed.
         let has_taken_effect = account.transfers.iter().any(Transfer::is_link);
         let pause = if has_taken_effect { Duration::ZERO } else { limits::SERVER_DEADLINE };
         account.address_entry = AddressEntry::Mistyped(Instant::now() + pause);

@@ -63,9 +63,9 @@ impl RefundProvider {
         if transfer.stage == Stage::Voided {
             return;
         }
-        // A link expires only if the ledger knows its id, because a node cannot see the expiry
-        // otherwise. Only a clerk could then end the attempt, and the drill's clerk does not. So
-        // the buyer claims such a link after all.
+        // An ignored link expires only if the ledger knows its id. Otherwise no node could see the
+        // expiry, and the attempt would stay open, because the drill's clerk does not end attempts.
+        // So the buyer claims a link that the ledger does not know.
         if is_ignored && link.is_in_ledger {
             self.note(&account, Mishap::ExpiredLink);
             self.advance(shared, &mut account, index, Stage::Expired);

@@ -39,7 +39,7 @@ pub struct ClientRecords {
     cluster_is_lost: watch::Sender<bool>,
     /// Stamps that were ordered, by series. A repeated order counts again.
     ordered: Mutex<BTreeMap<SeriesCode, u64>>,
-    /// Acknowledged issues, each with its log index.
+    /// The serials of each acknowledged sale, with the sale's log index.
     issues: Mutex<Vec<(u64, SerialsSeen)>>,
     successors: Mutex<BTreeMap<SeriesCode, SeriesCode>>,
     journal: Mutex<Journal>,
@@ -49,7 +49,7 @@ pub struct ClientRecords {
 }
 
 impl Workload {
-    /// Completes when a disaster has destroyed the cluster that serves at the time of this call.
+    /// Completes when a disaster destroys the cluster that is serving now.
     pub(crate) fn loss_of_this_cluster(&self) -> impl Future<Output = ()> + use<> {
         let records = self.records.as_ref().filter(|records| records.is_before_disaster());
         let is_lost = records.map(|records| records.cluster_is_lost.subscribe());
@@ -137,7 +137,8 @@ impl ClientRecords {
         series.first_number + ordered.unwrap_or(0).min(series.capacity)
     }
 
-    /// The first and the last serial of some issues after `kept_through`, spread evenly.
+    /// Takes an evenly spaced sample of the sales after the log index `kept_through`, and returns
+    /// the first and the last serial of each.
     fn sample_lost_serials(&self, kept_through: u64) -> Vec<(SeriesCode, u64)> {
         let issues = self.issues.lock();
         let lost: Vec<&SerialsSeen> = issues

@@ -58,16 +58,16 @@ impl LostOrder {
         steps
     }
 
-    /// Returns the lost requests to repeat, mixed with attempts to void or reuse the stamps whose
-    /// stampings were lost.
+    /// Returns the lost requests to repeat. If a stamping was lost, the steps may also try to void
+    /// its stamp, or to use the stamp again.
     fn steps(mut self, workload: &Workload, records: &ClientRecords) -> Vec<Request> {
         let is_voided =
             self.requests.iter().any(|request| matches!(request, Request::VoidOrder { .. }));
         let mut steps = Vec::new();
         for request in std::mem::take(&mut self.requests) {
             let is_chosen = self.random.random_ratio(1, 2);
-            // The order may belong to an account buyer in a run with sealers, so the checker must
-            // be able to tell that no sealer stamped this document.
+            // Tag the digest as stamped without a sealer. In a run with sealers, the checker needs
+            // the tag to tell this stamping from a sealer's.
             let document = mark_direct(self.random.random());
             match request {
                 Request::PlaceOrder { order, account, series, quantity } => {
@@ -106,7 +106,8 @@ const fn is_receipt(request: &Request) -> bool {
     matches!(request, Request::RedeemReceipt { .. })
 }
 
-/// The verification of the document that a receipt is for.
+/// If `request` redeems a stamping's receipt, returns the request that verifies the stamped
+/// document.
 fn verification(workload: &Workload, request: &Request) -> Option<Request> {
     let Request::RedeemReceipt { stamping: Some(stamping), .. } = request else { return None };
     let (document, series, number) = **stamping;
@@ -241,9 +242,9 @@ async fn await_early_payments(workload: &Workload, records: &ClientRecords) -> a
     Ok(())
 }
 
-/// Writes the provider's statement of the charges whose notification a cluster has accepted. Until
-/// the returned guards are dropped, `stampede reconcile` may record the payments that [`catch_up`]
-/// left out.
+/// Writes the provider's statement. It lists each charge whose notification the old or the new
+/// cluster has accepted. Until the returned guards are dropped, `stampede reconcile` may record the
+/// payments that [`catch_up`] left out.
 ///
 /// # Errors
 /// The file or the history cannot be written.

@@ -91,7 +91,8 @@ pub(super) fn list_disbursements(provider: &RefundProvider, call: &Call) -> Rout
     }))
 }
 
-/// Merchants' published tests against the sandbox show this error in place of an empty list.
+/// The error that Xendit returns in place of an empty list. Source: merchants' published tests
+/// against the sandbox.
 fn no_disbursement() -> Reply {
     error(StatusCode::NOT_FOUND, "DIRECT_DISBURSEMENT_NOT_FOUND_ERROR")
 }

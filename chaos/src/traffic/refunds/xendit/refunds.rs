@@ -128,8 +128,8 @@ fn instruction(call: &Call, account: SharedAccount) -> Result<Instruction, Reply
     Ok(Instruction { account, key: key.into(), amount_idr, address: None })
 }
 
-/// Source: create-a-refund. The provider never answers `REFUND_IN_PROGRESS`, which would hide a
-/// node's second refund.
+/// Source: create-a-refund. The provider never answers `REFUND_IN_PROGRESS`, because that refusal
+/// would hide the defect of a node that refunds twice.
 fn refused(refusal: Refusal) -> Reply {
     match refusal {
         // Assumption: a repeated `reference_id` causes this error. Xendit documents no cause.
