@@ -81,7 +81,8 @@ fn effective_faults(evidence: &Evidence) -> Vec<EffectiveFault> {
     faults.into_values().filter(|fault| !wants_all(fault) || is_whole(fault)).collect()
 }
 
-/// Counts how often a condition became true and all of its faults took effect.
+/// Counts the rounds in which every fault took effect. A round lists the faults that fire when a
+/// scenario's condition becomes true once.
 fn effective_rounds(effective: &[EffectiveFault], rounds: &[Vec<u32>]) -> usize {
     let took_effect = |number: &u32| effective.iter().any(|fault| fault.fault == *number);
     rounds.iter().filter(|round| round.iter().all(took_effect)).count()
@@ -99,8 +100,9 @@ fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
     fired.map_or("unknown", |event| event.role.name())
 }
 
-/// Counts snapshot installs that crashed after switching to the new snapshot, as the node's last
-/// output proves. The process that starts on such a snapshot does not report it as installed.
+/// Counts the followers that crashed just after switching to a new snapshot. These installs are
+/// counted from the faults, because the restarted process does not report the snapshot as
+/// installed.
 fn interrupted_installs(effective: &[EffectiveFault]) -> usize {
     effective.iter().filter(|fault| *fault.kind == *FaultKind::CrashInstallFollower.name()).count()
 }

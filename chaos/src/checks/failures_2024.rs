@@ -56,8 +56,8 @@ impl Failure2024 {
             if finding.id != FailureOf2024::Unreachable.name() {
                 finding = finding.inconclusive_if_empty(NOT_TRIED);
             } else if finding.checked == 0 && finding.violations == 0 {
-                // Whether a write gets through during a short outage depends on the speed of the
-                // election.
+                // A slow election can keep every write from succeeding during a short outage. So
+                // this counts as an unmeasured objective, and does not affect safety.
                 finding.unmeasured(format!("there was nothing to check: {NOT_TRIED}"));
             }
         }
@@ -288,8 +288,8 @@ fn paid_twice(case: &Case, taken: &Map<&PaymentName, AcceptedPayment>, finding: 
     }
 }
 
-/// Compares the responses, the log and the replicas, because a call without a response may have
-/// used up a stamp.
+/// Checks that a stamping with an unknown outcome wastes no stamp. The responses, the log and the
+/// replicas must all show the same serial on the document.
 fn burned_stamp(case: &Case, finding: &mut Finding) {
     let logged: Map<(OrderId, Digest), u64> =
         case.lot.commands.iter().filter_map(stamped_in_the_log).collect();
@@ -370,7 +370,8 @@ fn stamped(outcome: &Outcome) -> Option<u64> {
     }
 }
 
-/// `recovery` is the finding for V14, whose bound also applies to this failure.
+/// Checks that the service stayed reachable during outages. The violations of V14, whose finding is
+/// `recovery`, count as this failure too.
 fn unreachable(
     evidence: &Evidence,
     writes: &[Acknowledged],
@@ -439,7 +440,8 @@ fn accepted_in_outages(evidence: &Evidence, writes: &[Acknowledged]) -> u64 {
     outages.iter().map(within).sum()
 }
 
-/// Covers calls without a response (`known` is the finding for V12) and lists of refunds due.
+/// Checks that callers could learn what became of their calls and refunds. The violations are those
+/// of V12, whose finding is `known`, and each wrong page of refunds due.
 fn unknown(evidence: &Evidence, replay: &Replay, known: Option<&Finding>) -> Finding {
     let mut finding = new(FailureOf2024::Unknown);
     inherit_violations(&mut finding, known);

@@ -24,7 +24,8 @@ pub(crate) fn check_final_state(folder: &RunFolder, evidence: &Evidence, finding
     let rebuilds = faults_explain_rebuilds(folder, evidence);
     for mut result in [records, self_checks, service_came_back(folder), rebuilds] {
         if let Some(finding) = findings.iter_mut().find(|finding| finding.id == result.id) {
-            // List these violations first, because they quote what the nodes reported.
+            // Swap the findings so that the violations in `result` are listed first, because they
+            // quote what the nodes reported.
             if result.violations > 0 {
                 std::mem::swap(finding, &mut result);
             }

@@ -8,21 +8,23 @@ use serde::{Deserialize, Serialize};
 use super::Invariant;
 use crate::measurement::Measurements;
 
-/// The number of texts that are kept. Safety and objectives each have this limit, so that neither
-/// can push out the other. All violations are counted.
+/// The most violations, and the most inconclusive reasons, whose texts a finding keeps. The limit
+/// applies separately to safety and to objectives, so neither can push out the other. Violations
+/// beyond the limit are still counted.
 const SHOWN_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Violation {
     pub text: String,
-    /// The calls that prove it, by their number in the history.
+    /// The op numbers of the calls that prove the violation.
     pub ops: Vec<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_index: Option<u64>,
 }
 
 impl Violation {
-    /// The calls and the log entry that prove it, to append to its text. Empty if it cites none.
+    /// Formats the calls and the log entry that prove the violation, as a suffix for its text.
+    /// Empty if the violation cites neither.
     #[must_use]
     pub fn citations(&self) -> String {
         let calls = self.ops.iter().map(|op| format!("call {op}"));
@@ -60,11 +62,12 @@ pub struct Finding {
     /// The bounds that the check tested, each with the worst value measured.
     #[serde(default, skip_serializing_if = "Measurements::is_empty")]
     pub measurements: Measurements,
-    /// The condition that the run lacked to test the invariant. It is set only if the finding is
-    /// neither violated nor inconclusive.
+    /// What the run would have needed to test the invariant, such as a wrong clock. It is set only
+    /// if the finding is neither violated nor inconclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_provoked: Option<String>,
-    /// The times that the check gave for its violations, by their text.
+    /// The time at which each violation was seen, keyed by its text. Only `violated_at` records a
+    /// time.
     #[serde(skip)]
     seen_ns: BTreeMap<String, u64>,
     /// The earliest violation that names a defect, with its time in nanoseconds.
@@ -103,7 +106,8 @@ impl Finding {
         self.violated(&[], log_index, || text);
     }
 
-    /// Records a safety violation that names the defect itself, and so opens the explanation.
+    /// Records a safety violation that describes the defect itself, and not a symptom. The
+    /// verdict's explanation opens with such a violation.
     pub(crate) fn violated_as_cause(&mut self, at_ns: u64, ops: &[u64], text: String) {
         self.violated(ops, None, || text.clone());
         self.keep_earlier_cause(at_ns, Violation { text, ops: ops.to_vec(), log_index: None });
@@ -146,7 +150,8 @@ impl Finding {
         } else if log_index.is_some_and(|index| self.is_earliest(index))
             && let Some(last) = self.shown.iter().rposition(|shown| !self.is_objective(shown))
         {
-            // Calls are not checked in order of time, and the explanation needs the earliest.
+            // The list is full, but the verdict's explanation needs the earliest violation. So this
+            // one replaces the last safety violation in the list.
             self.shown[last] = violation();
         }
     }

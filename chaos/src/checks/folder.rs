@@ -108,7 +108,8 @@ struct Checked {
     durations: CheckDurations,
 }
 
-/// `lap` has been running since the reading began.
+/// Runs the replay and the checks. `lap` must have been started before the evidence was read, so
+/// that it measures the reading too.
 fn check(
     (mut evidence, mut parts): (Evidence, Parts),
     scratch: &Scratch,
@@ -132,7 +133,7 @@ fn check(
     }
     let shards_ms = lap.ms();
     let writes = timeline::acknowledged_writes(&evidence);
-    // Deleting gigabytes of scratch files takes as long as these checks.
+    // Deleting gigabytes of scratch files takes as long as these checks, so do both in parallel.
     let (findings, ()) = join(
         || check_all(&evidence, &replay, watched, &writes, &mut shard_results),
         || drop(sorted),

@@ -2,23 +2,24 @@
 
 use std::time::Duration;
 
-/// A cluster that accepts writes expires an overdue order within this time, because its leader
-/// checks twice a second. A run waits longer than this for the remaining orders before it scans the
-/// replicas.
+/// The time within which a healthy cluster must expire an overdue order. The leader looks for such
+/// orders twice a second. Before the final scans, the tool waits longer than this for unpaid orders
+/// to expire.
 pub const EXPIRED_WITHIN_MS: u64 = 5_000;
 
 /// The protocol's limit on printed codes in one batch response. Once the limit is reached, further
 /// issued orders are returned without their codes.
 pub const RESPONSE_CODES_MAX: u32 = 20_000;
 
-/// If the tool sends a call later than this after its intended time, it cannot blame the system for
-/// being late. The value is a hundred arrival ticks, and a tenth of the scenarios' `first_success`.
+/// The most that the tool may lag behind its schedule when it sends a call. With more lag, a missed
+/// objective is not blamed on the cluster. The value is a hundred arrival ticks, and a tenth of the
+/// scenarios' `first_success`.
 pub const SEND_LAG_MAX: Duration = Duration::from_millis(200);
 /// Bytes that each probe writes and syncs: about what a node's log syncs for one order.
 pub const MACHINE_SYNC_BYTES: usize = 4096;
-/// If the tool's probe of the disk takes longer than this, the machine is too slow to blame the
-/// system for being late. A write waits for two syncs, the leader's and a follower's, and scenarios
-/// allow it 500 ms. The value equals `SEND_LAG_MAX`.
+/// The longest that the tool's probe of the disk may take. On a slower machine, a missed objective
+/// is not blamed on the cluster. A write waits for two syncs, the leader's and a follower's, and
+/// scenarios allow the write 500 ms. The value equals `SEND_LAG_MAX`.
 pub const MACHINE_SYNC_MAX: Duration = Duration::from_millis(200);
 
 /// If Prometheus does not respond for longer than this, the tool may have missed an alert. The
@@ -28,11 +29,11 @@ pub const PROMETHEUS_SILENCE_MAX: Duration = Duration::from_secs(15);
 /// Tolerance around the time at which an old webhook secret expires. A delivery's timestamp has
 /// only whole seconds, and does not come from the ledger's clock.
 pub(crate) const SECRET_SLACK_MS: i64 = 2_000;
-/// The age of a delivery's timestamp that a receiver accepts, as Standard Webhooks libraries do.
+/// The maximum age of a webhook's timestamp. Standard Webhooks libraries use the same limit.
 pub(crate) const WEBHOOK_AGE_MS_MAX: u64 = 300_000;
 
-/// Violations this close in time count as one incident. It covers the second of writes that a disk
-/// fault takes away, and the interval between status samples.
+/// Violations this close in time count as one incident. The value allows for a disk fault that
+/// loses one second of writes, and for the interval between status samples.
 pub(crate) const SAME_INCIDENT_MS: f64 = 1_500.0;
 /// An error that a node logs up to this long after a violation may explain the violation. The value
 /// allows for a restart and an election.

@@ -12,7 +12,7 @@ use stampede_chaos_util::plain::{differing, plain};
 
 use super::{Evidence, Finding, Invariant};
 
-/// A limit of a live drill's checks.
+/// A statement of what a live drill cannot check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Narrowed {
     /// Ids of the invariants.

@@ -135,8 +135,8 @@ impl Measurements {
         self.0.iter().map(|(key, measurement)| (key.as_str(), measurement))
     }
 
-    /// Records a time, rounded up so that a miss never equals its bound. `None` is a miss whose
-    /// length is not known.
+    /// Records a time. The time is rounded up, so that a missed bound never appears to be met
+    /// exactly. `None` means that the bound was missed by an unknown amount.
     pub(crate) fn time(&mut self, objective: Objective, bound_ms: u64, took_ns: Option<u64>) {
         let took_ms = took_ns.map(|took_ns| float(took_ns.div_ceil(MS)));
         self.record(objective, Unit::Ms, float(bound_ms), took_ms);

@@ -101,8 +101,8 @@ impl ShardResults {
         let log_is_short = case::log_is_short(evidence);
         let next = AtomicUsize::new(0);
         let checked: Mutex<Vec<(usize, Self)>> = Mutex::default();
-        // Filled in arrival order, so that memory is touched gradually while the model's memory is
-        // still being freed.
+        // Append the summaries as they come, and put them in order afterwards. Memory use then
+        // grows gradually, while another thread is still freeing the model.
         let summaries =
             Mutex::new((Vec::with_capacity(evidence.calls), Vec::with_capacity(evidence.calls)));
         let check_groups = || {

@@ -264,10 +264,10 @@ pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// Writes or reads fields that are bound to variables of their names.
+/// Writes or reads a list of fields. Each field is in a local variable with the field's name.
 ///
-/// A group in square brackets is left out while all its fields have their defaults, so a record
-/// can gain fields and still read its earlier form. The field after it must be an integer.
+/// A group in square brackets is left out if all its fields have their defaults. So a record can
+/// gain fields, and older histories still decode. The field after a group must be an integer.
 #[macro_export]
 macro_rules! coded_fields {
     (put $out:ident $($([$($optional:ident),*])? $field:ident),*) => {$(

@@ -210,8 +210,8 @@ pub struct RunFacts {
     /// or failed.
     #[serde(default)]
     pub exit: Option<u8>,
-    /// The guard that stopped a run whose nodes had violated V14 or V19. Nothing else is checked
-    /// in such a run.
+    /// The guard that stopped the run. It is set only if the nodes had violated V14 or V19, and no
+    /// other invariant is then checked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped_by: Option<String>,
     /// The command that repeats this run.
@@ -357,7 +357,8 @@ impl RunFacts {
 pub struct Bounds {
     /// From a healthy majority to the first acknowledged write.
     pub first_success_ms: u64,
-    /// From a healthy majority until the 99th percentile of a second is back at the baseline.
+    /// The time allowed from a healthy majority until the p99 latency of a one-second window is
+    /// back at the baseline.
     pub p99_recovery_ms: u64,
     /// Latency is back at the baseline if it is at most this multiple of the warm-up's 99th
     /// percentile.
@@ -366,8 +367,8 @@ pub struct Bounds {
     pub p99_floor_ms: u64,
     /// From the heal until every unknown outcome is resolved.
     pub known_within_ms: u64,
-    /// From the last fault until buyers are served as well as before the first. `None` if not
-    /// required.
+    /// The time allowed after the last fault until service is as good as it was before the faults.
+    /// `None` if the scenario has no such bound.
     #[serde(default)]
     pub whole_again_ms: Option<u64>,
     /// The required goodput during the surge, as a share of the run's best rate. `None` if there is

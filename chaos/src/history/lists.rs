@@ -52,6 +52,6 @@ pub enum PaymentState {
     /// A refund is due, whole or in part.
     RefundDue,
     Refunded,
-    /// No refund is due, and money that was not owed went back at the gateway.
+    /// No refund is due, and the gateway returned money that the seller did not owe.
     Reversed,
 }

@@ -71,7 +71,7 @@ pub struct ReversalSeen {
     pub reversed_at_ms: i64,
 }
 
-/// The part of a reversal that the response to a notification shows too.
+/// The fields of a reversal that also appear in the response to a gateway's notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReversalEffect {
     pub kind: ReversalKind,
@@ -82,7 +82,7 @@ pub struct ReversalEffect {
     pub loss_idr: i64,
 }
 
-/// The money that `reversals` returned to the buyer, apart from what paid a refund that was due.
+/// The money that `reversals` returned to the buyer, minus the part that paid a refund due.
 #[must_use]
 #[inline]
 pub fn withdrawn_idr<'a>(reversals: impl IntoIterator<Item = &'a ReversalSeen>) -> i64 {

@@ -88,7 +88,8 @@ pub struct RestoreFacts {
     pub kept_at_least: u64,
     /// The old cluster's exported log has every entry that it had committed by this time.
     pub exported_ns: u64,
-    /// The old nodes had exited long before this time, and the new ones started after it.
+    /// A time that separates the two clusters. The old nodes had exited long before it, and the new
+    /// nodes started after it.
     pub restored_ns: u64,
     /// The hash of the audit record at `kept_through` in each cluster, if it exported that record.
     pub old_audit_head: Option<String>,

@@ -5,7 +5,7 @@ use stampede_chaos_util::hash::Map;
 
 #[derive(Debug)]
 pub struct CommitProgress {
-    /// Sorted by time: the highest index that had been reported by then.
+    /// Pairs of a time and the highest index that had been reported by that time, sorted by time.
     highest: Vec<(u64, u64)>,
     /// Sorted by index: the time of the earliest response with that index or a higher one.
     earliest: Vec<(u64, u64)>,

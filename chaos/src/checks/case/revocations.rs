@@ -5,7 +5,7 @@ use stampede_chaos_util::hash::{Map, Set};
 
 use crate::evidence::Op;
 
-/// Each reversal or correction among `ops`, with the order that its payment was reported for.
+/// Returns each reversal and correction among `ops`, with the order of the payment that it names.
 #[must_use]
 pub fn revocations(ops: &[Op]) -> Vec<(OrderId, &Op)> {
     let calls: Vec<(&PaymentName, &Op)> =

@@ -8,7 +8,7 @@ use stampede_chaos_history::{
 use super::Case;
 use crate::evidence::{Listed, Page};
 
-/// The op number that stands for a scan, which is not a call.
+/// The placeholder op number for an observation that comes from a scan, and so has no call.
 pub(crate) const IN_A_SCAN: u64 = 0;
 
 /// The calls that a violation cites for two observations. An observation in a scan has no call.

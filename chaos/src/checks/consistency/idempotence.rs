@@ -119,7 +119,8 @@ pub fn same_id_same_response(case: &Case) -> Finding {
         }
         never_refused_after_success(case, group, first_op, first, &mut finding);
         finding.checked += group.iter().filter(|op| is_refused_body(op, first_op)).count() as u64;
-        // A late response belongs to the same call, so count calls, not responses.
+        // Only one call may be reported as the first execution. A call can also have a late
+        // response, so compare the calls' ids instead of counting responses.
         let originals = || {
             writes(group).filter(|(_, written)| !written.receipt.replayed).map(|(op, _)| op.id())
         };

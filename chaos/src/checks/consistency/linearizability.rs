@@ -165,7 +165,7 @@ fn reads_report_their_index(case: &Case, finding: &mut Finding) {
     }
 }
 
-/// A call that is reported as a replay was executed again, so the log has a repeat for each one.
+/// Checks that the log has a repeat of the command for each call that was reported as a replay.
 fn replays_are_in_the_log(case: &Case, finding: &mut Finding) {
     if case.log_is_short {
         return;

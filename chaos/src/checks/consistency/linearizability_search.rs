@@ -51,9 +51,11 @@ struct Call<'a> {
     outcome: Option<&'a Outcome>,
     /// Identifies an order's request body, a payment's name or a stamp's document.
     number: usize,
-    /// The outcome of its payment, from its own response or else from that of a repeat.
+    /// The outcome of the call's payment. If the call's own response has no outcome, it comes from
+    /// another call for the same payment.
     reported: Option<PaymentOutcome>,
-    /// A restored cluster responded, so a gap may have taken the stamps that an order reserved.
+    /// The call did not return before the restore. Its payment may then get `NoStock`, because a
+    /// gap may have taken the stamps that the order reserved.
     is_after_restore: bool,
     /// The call took effect after a recovery began, so a stamp may be outside the order's serials.
     is_after_recovery: bool,
@@ -64,7 +66,7 @@ struct Call<'a> {
 struct Restore {
     restored_ns: Option<u64>,
     recovery_began: Option<u64>,
-    /// The entries of payments that were recorded again.
+    /// The log positions of the payments that a recovery corrected and then recorded again.
     undone: Set<Place>,
 }
 
@@ -182,9 +184,11 @@ fn calls<'a>(ops: &[&'a Op], restore: &Restore) -> Vec<Call<'a>> {
         let answer = op.known();
         let outcome = answer.map(|answer| &answer.outcome);
         let is_read = matches!(op.invoke.request, Request::GetOrder { .. });
-        // Calls that were not done constrain nothing, nor do reads and forgeries without a
-        // response. A payment's id may collide with that of another order's payment; that refusal
-        // says nothing about this order.
+        // Skip the calls that say nothing about the order's state:
+        //
+        // - calls that were not done;
+        // - reads and forged notifications without a response;
+        // - refusals for an unrelated reason, such as a payment id that another order has used.
         let says_nothing = match outcome {
             Some(Outcome::NotDone { .. }) => true,
             Some(Outcome::Refused { reason, .. }) => !REASONS.contains(&&**reason),
@@ -317,8 +321,10 @@ fn voids_order(call: &Call) -> Option<bool> {
     }
 }
 
-/// The state after a call, if its response is possible in this state. An unknown call may also have
-/// been refused for reasons outside the order, which is equivalent to never having happened.
+/// Returns the state after `call`, or `None` if its response is impossible in `state`.
+///
+/// A call with an unknown outcome may also have been refused. That case needs no step, because the
+/// search may leave such a call out.
 fn step(mut state: State, call: &Call) -> Option<State> {
     if let Some(Outcome::Refused { reason, .. }) = call.outcome {
         return may_refuse(&state, reason, call).then_some(state);
@@ -394,11 +400,12 @@ fn may_refuse(state: &State, reason: &str, call: &Call) -> bool {
             .order
             .is_some_and(|order| !matches!(order, OrderState::Issued | OrderState::Voided)),
         "ORDER_STAMPED" => is_issued && !state.documents.is_empty(),
-        // This state does not track the order's quantity.
+        // `State` does not track the quantity, so any order with a used stamp may be exhausted.
         "ORDER_EXHAUSTED" => {
             is_issued && !state.documents.is_empty() && !state.documents.contains(&call.number)
         }
-        // The clock and the policy lie outside this state.
+        // `State` tracks neither the clock nor the void policy, so the window may close at any
+        // time.
         "VOID_WINDOW_CLOSED" => is_issued && state.documents.is_empty(),
         _ => state.order == Some(OrderState::Expired),
     }

@@ -78,8 +78,9 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         {
             continue;
         }
-        // A command at or below an index that some response reported was sent before that response,
-        // so the history has its call. Above that index, a truncated history may lack the call.
+        // The history may have lost the call, and the command is then no violation. Truncation
+        // explains only the commands above the highest index in any response. Any earlier command
+        // was sent before that response, so its call is in the history.
         if evidence.lacks_calls || (evidence.history_is_cut && place.log_index > case.reach.end()) {
             unexplained += 1;
             continue;
@@ -150,8 +151,8 @@ fn stamps_account_order(case: &Case, request: &Request) -> bool {
     })
 }
 
-/// Whether the ledger forgets where the request took effect, so that a replay names its own
-/// position.
+/// Whether the ledger does not store the position of this request's first execution. The response
+/// to a replay then names the replay's own position.
 const fn is_placeless(request: &Request) -> bool {
     match request {
         Request::Refund { step, .. } => matches!(
@@ -165,8 +166,8 @@ const fn is_placeless(request: &Request) -> bool {
     }
 }
 
-/// A node retries a call at the new leader after a leader change, so a call may be reported as a
-/// replay of itself.
+/// Whether `op` may have caused the first execution at `place`. A call that was reported as a
+/// replay may still be the cause, because a node proposes a call again after a leader change.
 fn may_have_caused(op: &Op, place: Place, reach: &CommitProgress) -> bool {
     let in_time = || was_sent_before_commit(op, place, reach);
     match op.known().map(|answer| &answer.outcome) {
@@ -240,8 +241,8 @@ fn refusals_come_from_the_ledger(case: &Case, finding: &mut Finding) {
     }
 }
 
-/// Whether a call may be rejected while the disks are low: a new order, or a call that may share a
-/// batch with one and carries no money.
+/// Whether a node may reject the call while the disks are low. It may reject a new order. It may
+/// also reject a batched cancellation, void or stamping, whose batch may contain a new order.
 fn is_new_work(invoke: &Invoke) -> bool {
     match invoke.request {
         Request::PlaceOrder { .. } => true,

@@ -65,7 +65,8 @@ fn is_linearizable_read(summary: &CallSummary) -> bool {
 fn follows_completed_calls(call: &CallSummary, lower_bound: IndexLowerBound, finding: &mut Finding) {
     let (index, op) = lower_bound;
     let is_first = matches!(call.known, Known::Executed | Known::Issued | Known::RefusedThere);
-    // A replay or a weaker read only shows that its index exists.
+    // A replay or a read that is not linearizable may name an old index, so the bound does not
+    // apply to them.
     if op == 0 || !(is_first || is_linearizable_read(call)) {
         return;
     }
@@ -199,7 +200,7 @@ mod tests {
                 "{third:?}"
             );
         }
-        // A read at a higher index than its session's later write.
+        // A session reads at index 12, and later at index 11.
         let far = read(1, [1, 20], 12, Consistency::Linearizable);
         let near = read(3, [25, 30], 11, Consistency::Linearizable);
         assert_eq!(violations(&[far, second, near]), (1, 1));

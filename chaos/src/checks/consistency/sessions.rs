@@ -245,7 +245,8 @@ fn state_after_write(request: &Request, answer: &WriteAnswer) -> Option<(OrderId
     }
 }
 
-/// A reversal or a correction that voids no stamp says nothing about the order.
+/// The state of an order after a reversal or a correction. If the command voided no stamp, it does
+/// not reveal the state.
 fn state_after_revoking(
     order: OrderId,
     stamps: u32,
@@ -348,7 +349,7 @@ mod tests {
             (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 9, Voided)], 2, &[]),
             (vec![placed(), seen(2, ORDER, 9, Issued), seen(3, ORDER, 5, AwaitingPayment)], 2, &[]),
             (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 9, Cancelled)], 2, &[2, 3]),
-            // The transition is valid, but not within one position.
+            // The transition is valid, but an order cannot have two states at one log position.
             (
                 vec![placed(), seen(2, ORDER, 5, AwaitingPayment), seen(3, ORDER, 5, Issued)],
                 2,

@@ -106,15 +106,15 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         let asked: Vec<&&Op> = asked.filter(|other| tells(other) && later(other)).collect();
         let known =
             asked.iter().filter_map(|other| Some((resolved_at(other)?, other.invoke.purpose)));
-        // Traffic continues after the heal, and a call cannot be looked up before it is given up.
+        // The bound starts at the heal, or when the client gave up the call if that was later.
         let ended_ns = if op.answers.is_empty() { heal_ns } else { op.ended_ns().max(heal_ns) };
-        // A client that gave up sends nothing more, so the time until the tool's own lookup is not
-        // the system's delay.
+        // A client that gave up sends nothing more. The wait until the tool looks the call up is
+        // not the cluster's fault, so measure from the first lookup.
         let questions = asked.iter().filter(|other| other.invoke.purpose == Purpose::Ask);
         let question_ns = questions.map(|question| question.invoke.at_ns).min().unwrap_or(0);
         let took = |(known_ns, purpose): (u64, Purpose)| match purpose {
             Purpose::Ask => known_ns.saturating_sub(question_ns.max(ended_ns)),
-            // The tool kept waiting on an unresponsive node, which V14 reports.
+            // The delay comes from an unresponsive node. V14 reports that, so count no delay here.
             Purpose::FreshWrite => 0,
             _ => known_ns.saturating_sub(ended_ns),
         };
@@ -148,9 +148,10 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
     finding
 }
 
-/// A write that the tool's lookup reports as absent must not take effect above the lookup's index.
-/// The tool sends its lookups once no node can still hold an abandoned call, and after a fresh
-/// write has passed through the log as a barrier.
+/// Checks that a write never takes effect after the tool's lookup reported it as absent.
+///
+/// The tool sends its lookups only when no node can still hold an abandoned call. Before them, it
+/// commits a fresh write as a barrier.
 fn absence_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, finding: &mut Finding) {
     let Some(barrier_ns) = case.evidence.fresh_write_ns else {
         return finding.doubt(
@@ -200,7 +201,7 @@ fn absence_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, findin
     }
 }
 
-/// The index at which the response to `question` shows that `request` had no effect.
+/// Returns the read index of `question`, if its response shows that `request` had not taken effect.
 fn absent_at(request: &Request, question: &Op) -> Option<u64> {
     let Outcome::Read(read) = &question.known()?.outcome else { return None };
     let is_denied = match (request, &read.answer) {

@@ -199,7 +199,8 @@ fn missing_cause(
         }
         Ending::Served | Ending::Unknown => None,
     };
-    // One attempt without an objection explains the stamp, and `?` then returns `None`.
+    // One legitimate attempt is enough to explain the stamp. Such an attempt has no objection, so
+    // `?` returns `None`.
     let faults: Vec<String> =
         account.attempts.iter().filter(could_cause).map(objection).collect::<Option<_>>()?;
     Some(
@@ -246,7 +247,8 @@ fn wrong_outcome(seen: &Observed, attempt: &Attempt) -> Option<String> {
     }
 }
 
-/// The time at which the file's receipt was acknowledged, if its stamp still lacks the seal.
+/// Detects a recovery receipt that was acknowledged, but did not put the file's seal back. Returns
+/// the time of the acknowledgement.
 fn ignored_receipt_ns(seen: &Observed, account: &Account, attempt: &Attempt) -> Option<u64> {
     let at_ns = seen.restore.acknowledged_ns(&attempt.upload)?;
     let code = &attempt.upload.response.code;

@@ -460,7 +460,7 @@ fn public_calls_agree_with_the_files() {
 #[test]
 fn unknown_outcome_or_missing_coverage_is_inconclusive() {
     let rows: [Row; 5] = [
-        // Its stamp and its seal are then no violation.
+        // The request never got a final response, so its stamp and its seal are no violation.
         (
             |run| drop(run.uploads.remove(SERVED)),
             "1 uploads belong to requests that never got a final response",

@@ -104,8 +104,9 @@ impl<'a> Calls<'a> {
         }
     }
 
-    /// The record of a notification's response implies that it was sent, so only one of the two
-    /// records goes into the shards.
+    /// Sorts a record of the provider into the shards. A `NoticeSent` is held back, and dropped
+    /// when its `NoticeAnswered` arrives, because the answer implies that the notification was
+    /// sent.
     fn take_booking(&mut self, event: ProviderEvent) {
         let to_sort = match event.step {
             ProviderStep::NoticeSent { op, .. } => self.notices.insert(op.0, event),
@@ -315,7 +316,8 @@ impl<'a> Calls<'a> {
         let mut left: Vec<Op> = std::mem::take(&mut self.open).into_values().collect();
         left.sort_unstable_by_key(|op| op.nth);
         for op in left {
-            // Every sender records a response or a timeout before the tool exits.
+            // Every sender records a response or a timeout before the tool exits. So if the run
+            // finished, a call without a return means that a record is missing.
             if !self.evidence.history_is_cut && op.answers.iter().all(|answer| answer.is_late) {
                 self.evidence
                     .gaps

@@ -206,9 +206,11 @@ impl Evidence {
             .map(|(node, scan)| (*node, scan))
     }
 
-    /// The lowest index at which a scan shows the ledger's final state. This is the last entry, up
-    /// to the furthest scan, that has a command for this ledger. Later entries belong to other
-    /// ledgers or hold cluster-level commands, such as the audit record of a scan.
+    /// The index of the last entry with a command for this ledger, searching back from the furthest
+    /// scan.
+    ///
+    /// Any scan at or after this index shows the ledger's final state. Later entries concern only
+    /// other ledgers or the cluster, such as the audit record of a scan.
     pub(crate) fn final_index(&self) -> u64 {
         let furthest = self.furthest_scan().map_or(0, |(_, scan)| scan.header.applied_index);
         let is_foreign = |index: &u64| {

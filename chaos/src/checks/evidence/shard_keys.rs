@@ -12,15 +12,15 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_util::hash::{Map, Set};
 
-/// Look-ups per batch. The table does not fit in the CPU cache, and cache misses overlap only in a
-/// tight loop.
+/// The number of look-ups in a batch. `ShardKeys::orders` exceeds the CPU cache, so batching is
+/// faster: a tight loop lets the CPU wait for several cache misses at once.
 pub(super) const AT_ONCE: usize = 256;
 
 #[derive(Debug, Default)]
 pub struct ShardKeys {
     shard_count: usize,
-    /// The hash of each payment's order, by the hash of the payment's name. A collision looks like
-    /// one payment with two orders, which only makes the shards less even.
+    /// Maps the hash of a payment's name to the hash of its order. A hash collision looks like one
+    /// payment with two orders. That is harmless, and only makes the shards' sizes less even.
     orders: Map<u64, u64>,
     /// Orders that share a payment with another.
     entangled: Set<u64>,
@@ -71,8 +71,8 @@ impl ShardKeys {
         }
     }
 
-    /// As [`Self::of_request`], for a request in the history. The keys were built from these
-    /// requests, so a payment needs no look-up.
+    /// A faster [`Self::of_request`] for a request in the history. A `RecordPayment` there is
+    /// always in the shard of the order that it names, so its payment needs no look-up.
     #[must_use]
     pub fn of_call(&self, request: &Request) -> Option<usize> {
         if let Request::RecordPayment { order, .. } = request {

@@ -19,7 +19,7 @@ use super::spill::{Loaded, Sorted};
 /// Bytes of history per shard. A dozen checks pass over each shard, so it should fit in the CPU
 /// cache.
 const HISTORY_BYTES: u64 = 256 << 10;
-/// The most shards in a group, which is read from the files at once.
+/// The most shards in a group. A whole group is loaded from the files at once.
 const GROUP_SHARDS_MAX: usize = 32;
 /// Groups that are checked concurrently, whatever the number of cores.
 pub const CONCURRENT_GROUPS: usize = 2;
@@ -323,7 +323,7 @@ impl Shard {
         })
     }
 
-    /// An empty map with capacity for the shard's orders, at two calls per order.
+    /// An empty map with capacity for the shard's orders, assuming that each order has two calls.
     #[must_use]
     pub fn map<K, V>(&self) -> Map<K, V> {
         Map::with_capacity_and_hasher(self.ops.len() / 2, Default::default())

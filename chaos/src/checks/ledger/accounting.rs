@@ -146,7 +146,8 @@ fn apply_recovery(
     };
     let mut restored = 0;
     let mut replacements = 0;
-    // If both counts are zero, no recovery touched the series, and all serials must be consecutive.
+    // If `series.restored` and `series.replacements` are both zero, nothing is adjusted, and all
+    // serials must be consecutive.
     if series.restored > 0 {
         restored = held
             .allocated

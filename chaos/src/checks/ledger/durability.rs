@@ -325,7 +325,7 @@ fn find_lost_issue(
         // The response to a notification has no serials.
         _ => there,
     };
-    // A later void leaves the serials with the order.
+    // The order may have been voided since. That is no loss, as long as it keeps its serials.
     let is_last_step = seen.state == OrderState::Issued && seen.settled == Some(place);
     let kept =
         (is_last_step || seen.state == OrderState::Voided) && there.is_some() && there == issued;

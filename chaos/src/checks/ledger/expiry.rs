@@ -70,7 +70,8 @@ fn no_order_is_overdue(case: &Case, finding: &mut Finding) {
                 );
                 continue;
             };
-            // Since the fresh write, there has been a leader that could expire the order.
+            // Count only the delay since the fresh write. Before that write, there may have been no
+            // leader to expire the order.
             let well_ms = scan_ns.saturating_sub(fresh_ns) / MS;
             let late_ms = overdue_ms(case, scan, scan_ns, order).min(well_ms);
             if late_ms > limits::EXPIRED_WITHIN_MS {

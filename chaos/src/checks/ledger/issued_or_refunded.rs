@@ -268,8 +268,8 @@ impl<'a> Observations<'a> {
         }
     }
 
-    /// A buyer whose order was voided is due a refund, so every replica that has reached that index
-    /// must hold the order as voided.
+    /// Checks that an order which was seen as voided is still voided in the scan. A scan from
+    /// before that observation's log index is exempt.
     fn stays_void(&self, finding: &mut Finding, (node, scan, records): (u16, &Scan, &ScanRecords)) {
         let applied = scan.header.applied_index;
         for (order, (index, op)) in self.voided.iter().filter(|(_, (index, _))| *index <= applied) {
@@ -391,9 +391,9 @@ fn orders_match_payments(finding: &mut Finding, node: u16, records: &ScanRecords
     }
 }
 
-/// In a scan, a payment has a refund if and only if it does not pay for issued stamps, unless
-/// the gateway has returned its money. The refund is the full amount if the payment was never
-/// applied.
+/// Checks that each payment in a scan has either issued stamps or a refund, but not both. A payment
+/// may have neither if the gateway has returned its money. A payment that was never applied must be
+/// refunded in full.
 fn refunds_match_payments(finding: &mut Finding, node: u16, records: &ScanRecords) {
     for payment in records.payments.values() {
         finding.checked += 1;

@@ -117,7 +117,8 @@ fn count_payment(totals: &mut LedgerTotals, records: &ScanRecords, payment: &Pay
     add(&mut totals.held_idr, left_idr.wrapping_sub(fees_idr));
 }
 
-/// A corrected entry no longer adds to the sums of money, but the totals still count it.
+/// Adds a correction to the totals. The corrected entry's amount is no longer in the sums, but the
+/// entry still counts in the number of payments or settlements.
 fn count_correction(totals: &mut LedgerTotals, correction: &CorrectionSeen) {
     totals.corrections += 1;
     add(&mut totals.lost_idr, correction.loss_idr);

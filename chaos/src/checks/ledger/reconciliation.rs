@@ -229,7 +229,8 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
                             settled.reference
                         )
                     }),
-                    // V1 covers a settlement whose response was lost.
+                    // No settlement was acknowledged, so the ledger may never have learnt of the
+                    // payout. If a settlement is in the log but not in the scan, V1 reports that.
                     None if accepted.is_empty() => untold += 1,
                     None => finding.violated(&accepted, index, || {
                         format!(
@@ -337,7 +338,8 @@ fn is_refused(op: &Op, charge: &ProviderEvent) -> bool {
     is_refusal && (order, amount_idr) == (charge.order, charge.amount_idr)
 }
 
-/// Whether the call was given up and recorded as not accepted, and then got a late success.
+/// Whether the provider recorded the delivery as not accepted, and a response arrived only after
+/// the call was given up.
 fn accepted_late(op: &Op, accepted: bool) -> bool {
     !accepted && op.known().is_some_and(|answer| answer.is_late)
 }

@@ -16,8 +16,8 @@ fn issued_by<'a>(records: &'a ScanRecords, payment: &PaymentSeen) -> Option<&'a 
     records.orders.get(&payment.order).filter(|_| payment.outcome == PaymentOutcome::Applied)
 }
 
-/// The value that the buyer got for a payment: valid stamps, the refund, and reversed money that
-/// paid no refund.
+/// The value that the buyer got for a payment: valid stamps, plus the refund, plus reversals.
+/// Reversed money that paid the refund is counted only once.
 pub(super) fn given_idr(records: &ScanRecords, payment: &PaymentSeen) -> i64 {
     let stamps_idr = issued_by(records, payment).map_or(0, OrderSeen::valid_value_idr);
     let refund_idr = records.refunds.get(&payment.payment).map_or(0, RefundSeen::total_idr);
@@ -91,19 +91,21 @@ fn stamps_fault(payment: &PaymentSeen, order: &OrderSeen) -> Option<String> {
     let paid_for = withdrawn_idr(&payment.reversals) / order.face_value_idr().max(1);
     let mut expected = paid_for.min(order.quantity.saturating_sub(order.stamped).into());
     if undone_reversals(&payment.failures).next().is_some() {
-        // What an undone reversal voided stays void.
+        // Stamps stay void even if the reversal that voided them is undone.
         let all = payment.reversals.iter().chain(undone_reversals(&payment.failures));
         let voided: i64 = all.map(|reversal| i64::from(reversal.effect.stamps_voided)).sum();
         expected = expected.max(voided);
     }
-    // A void of the whole order may come before the reversals.
+    // If the whole order was voided before a reversal, that reversal found no stamps to void. So
+    // `revoked` may be lower than expected.
     let is_void_anyway = order.valid_stamps() == 0 && i64::from(order.revoked) <= expected;
     (i64::from(order.revoked) != expected && !is_void_anyway).then(|| {
         format!("its reversals pay for {expected} unused stamps, but {} are void", order.revoked)
     })
 }
 
-/// Money that goes back while a refund is due pays that refund, so that it is not owed twice.
+/// Checks that money which was returned while a refund was due reduced that refund. Otherwise the
+/// buyer would get the money twice.
 fn refund_fault(records: &ScanRecords, payment: &PaymentSeen) -> Option<String> {
     let refund = records.refunds.get(&payment.payment)?;
     let by_hand_idr = refund.parts().iter().map(|part| part.amount_idr).fold(0, i64::wrapping_add);

@@ -59,7 +59,7 @@ fn claims_of(sightings: &[Sighting]) -> Vec<Claim> {
             order: sighting.order,
             op: sighting.op,
         };
-        // Sightings are sorted by their first number.
+        // Sightings are sorted by their first number, so only the ends need comparing.
         let is_within = |there: &Claim| {
             (there.series, there.order) == (claim.series, claim.order) && claim.end <= there.end
         };
@@ -199,8 +199,8 @@ fn bindings(case: &Case) -> Vec<Binding> {
     found
 }
 
-/// A stamp stays on one document, and a document has one stamp per order, besides those that
-/// receipts put back.
+/// Checks that a stamp is on only one document, and that a document has only one stamp of each
+/// order. Stamps that recovery receipts put back are exempt from the second rule.
 fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
     let redeemed_stamping = |op: &Op| match &op.invoke.request {
         Request::RedeemReceipt { stamping: Some(stamping), .. } => Some(**stamping),
@@ -422,7 +422,8 @@ mod tests {
             (vec![claim((2, 5), 2, 2), claim((0, 3), 1, 1)], &[&[1, 2]]),
             (vec![claim((0, 3), 1, 1), other_series], &[]),
             (vec![claim((0, 5), 1, 1), claim((2, 4), 1, 2)], &[]),
-            // The claim that reaches furthest counts, whether it is the last one or not.
+            // Each claim is compared with the earlier claim that ends highest, which need not be
+            // the previous one.
             (vec![claim((0, 9), 1, 1), claim((1, 3), 1, 2), claim((5, 6), 2, 3)], &[&[1, 3]]),
             (vec![claim((0, 3), 1, 1), claim((2, 9), 1, 2), claim((5, 6), 2, 3)], &[&[2, 3]]),
             (vec![claim((0, 3), 1, 1), claim((1, 3), 1, 2), claim((2, 3), 2, 3)], &[&[1, 3]]),

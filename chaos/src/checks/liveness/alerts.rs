@@ -86,8 +86,9 @@ impl AlertHistory {
                 duration(self.longest_gap_ms)
             ));
         }
-        // `injected_ms` is when a fault hit its last target. An alert about the first target cannot
-        // precede that time, because a scrape takes longer than the injection.
+        // An alert must not fire before the first fault. `injected_ms` is when a fault hit its last
+        // target. That is still earlier than any alert about the first target, because a scrape
+        // takes longer than the injection.
         let first_fault =
             faults.iter().filter_map(|fault| fault.injected_ms).fold(f64::INFINITY, f64::min);
         for name in fire {

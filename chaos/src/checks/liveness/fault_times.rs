@@ -23,7 +23,8 @@ use super::timeline::{self, Acknowledged};
 use crate::Evidence;
 use crate::evidence::OutcomeKind;
 
-/// The step of the search for a fast second, and thus the resolution of *recovered*.
+/// The step by which the search for normal latency moves its one-second window. It is also the
+/// resolution of *recovered*.
 const STEP_NS: u64 = 100 * MS;
 
 /// The times of one planned fault, in milliseconds. Fields with `after` count from `injected_ms`,
@@ -199,7 +200,8 @@ impl<'a> Impact<'a> {
             .map(|write| write.returned_ns)
     }
 
-    /// The start of the first fast second. `None` if there is none, or the rate is too low to tell.
+    /// The start of the first one-second window with normal latency. `None` if there is none, or
+    /// the rate is too low to tell.
     fn fast_from(&self, fired_ns: u64, healthy_ns: u64, until_ns: u64) -> Option<u64> {
         let quick_ns = self.quick_ns?;
         let last_ns = self.writes.last()?.returned_ns.min(until_ns.saturating_sub(WINDOW_NS));

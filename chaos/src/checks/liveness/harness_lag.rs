@@ -22,9 +22,11 @@ pub(crate) fn lag_excuse(evidence: &Evidence, window: Range<u64>) -> Option<Stri
     ))
 }
 
-/// The share of `window`, from 0 to 1, in which neither the tool nor the machine was late. Only the
-/// remainder can excuse a low rate over a long period. The tool's part is measured as a share of
-/// its calls, because a few late calls among many cost no throughput.
+/// The share of `window`, from 0 to 1, in which neither the tool nor the machine was late. For
+/// example, 0.9 means that lag can explain a loss of at most a tenth of the throughput.
+///
+/// The tool's lag is measured as the share of its calls that were late, because a few late calls
+/// among many cost no throughput.
 pub(crate) fn share_on_time(evidence: &Evidence, window: &Range<u64>) -> f64 {
     let sent = send_lags_ms(evidence, window).count();
     let in_time = send_lags_ms(evidence, window).filter(|lag_ms| !is_late(*lag_ms)).count();

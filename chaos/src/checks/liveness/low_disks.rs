@@ -47,9 +47,12 @@ fn all_disks_low(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
     Some(times(FaultStage::Effective).max()?..times(FaultStage::Healed).min()?)
 }
 
-/// For each call that is sent early enough, some call of its kind gets the correct response within
-/// `bounds.first_success`. Deliberate duplicates prove nothing, nor does a batched order, which may
-/// be admitted together with a payment.
+/// Checks the calls of the kind `asked` while every disk is low. Within `bounds.first_success` of
+/// each call, some call of that kind must get the correct response. A call is skipped if that bound
+/// ends after `during`.
+///
+/// Deliberate duplicates are ignored. So are batched orders, because a node may admit them together
+/// with a payment.
 fn check_calls(
     evidence: &Evidence,
     fault: u32,
@@ -87,8 +90,8 @@ fn check_calls(
             });
         } else if right_ns.range(within.start..=within.end).next().is_none() {
             let why = format!("fault {fault}: no {what} for {bound_ms} ms");
-            // Later calls are still checked: an accepted order must not hide behind a slow
-            // response.
+            // Report only the first slow response, but keep checking: a later order may have been
+            // wrongly accepted.
             if std::mem::replace(&mut was_slow, true) {
                 continue;
             }

@@ -1,13 +1,13 @@
-//! V14: once a majority is healthy, writes succeed within one bound and are as fast as before
-//! within another.
+//! V14: once a majority is healthy, a write must succeed within `bounds.first_success`, and latency
+//! must return to normal within `bounds.p99_recovery`.
 //!
 //! The first bound also limits later stalls (`write_stalls.rs`) and the response time while every
 //! disk is low (`low_disks.rs`). These bounds are objectives. Two other rules count towards safety:
 //! a majority must become healthy again, and every node must accept a write after the heal.
 //!
-//! A bound is not checked if the next fault or the end of the arrivals comes before it expires. A
-//! scenario in which no fault leaves time to miss a bound is inconclusive. So is a miss while the
-//! tool itself was late.
+//! A bound is checked only if it expires before the next fault and before the end of the arrivals.
+//! If no fault leaves that much time, the result is inconclusive. The result is also inconclusive
+//! if a bound was missed while the tool itself was late.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -28,7 +28,7 @@ use crate::{Evidence, Finding, Invariant};
 
 /// Width of a latency window.
 pub(crate) const WINDOW_NS: u64 = 1_000 * MS;
-/// Writes that a window needs for a 99th percentile to mean something.
+/// The fewest writes that a window needs for a meaningful 99th percentile.
 const WINDOW_WRITES_MIN: usize = 20;
 
 #[must_use]
@@ -120,8 +120,8 @@ fn first_success(
     finding: &mut Finding,
 ) -> u64 {
     let bound_ms = evidence.facts.bounds.first_success_ms;
-    // The acknowledgement must come after the majority was healthy. The call may be older and have
-    // waited.
+    // Find the first acknowledgement after the majority became healthy. Its call may have been sent
+    // before then, but not before the fault.
     let at = writes.partition_point(|write| write.returned_ns < healthy_ns);
     let first_ns = writes[at..]
         .iter()
@@ -190,7 +190,8 @@ fn latency_limit_ns(baseline_ns: u64, bounds: &Bounds) -> u64 {
 
 /// The return of normal latency after a fault.
 struct LatencyRecovery {
-    /// From a healthy majority to the first fast second. `None` if none began within the bound.
+    /// The time from a healthy majority to the first one-second window with normal latency. `None`
+    /// if no such window began within the bound.
     took_ns: Option<u64>,
 }
 
@@ -216,8 +217,9 @@ fn latency_recovery(
     is_missed.then_some(LatencyRecovery { took_ns: None })
 }
 
-/// Whether buyers sent twice as many new writes as a percentile needs, at times when the cluster
-/// had to serve them. If so, too few responses cannot be blamed on too few calls.
+/// Whether buyers sent enough new writes to measure a percentile: on average, twice
+/// `WINDOW_WRITES_MIN` in each window. Calls do not count while there is no majority or every disk
+/// is low. If buyers sent enough, a lack of responses is the cluster's fault.
 fn had_enough_calls(evidence: &Evidence, during: &Range<u64>) -> bool {
     let is_new = |call: &&CallSummary| {
         call.is_write() && call.purpose == Purpose::Traffic && during.contains(&call.invoked_ns)
@@ -229,9 +231,11 @@ fn had_enough_calls(evidence: &Evidence, during: &Range<u64>) -> bool {
     sent >= 2 * WINDOW_WRITES_MIN as u64 * (during.end - during.start).div_ceil(WINDOW_NS)
 }
 
-/// Whether the second from `start_ns` is fast, both for the writes that completed in it and for
-/// those that were sent in it. The latter catches calls that are still waiting. `None` if there are
-/// too few responses to tell.
+/// Whether the p99 latency is at most `quick_ns` in the one-second window from `start_ns`. Returns
+/// `None` if there are too few responses to tell.
+///
+/// The limit applies to the writes that completed in the window. It also applies to the writes that
+/// were sent in the window, so that calls which are still waiting count too.
 pub(crate) fn is_fast_second(
     evidence: &Evidence,
     writes: &[Acknowledged],
@@ -246,8 +250,8 @@ pub(crate) fn is_fast_second(
     )
 }
 
-/// The p99 wait for any response, over the writes that were sent in the second from `start_ns` to
-/// nodes that were able to respond.
+/// The p99 time to a response of any kind, for the writes sent in the one-second window from
+/// `start_ns`. Writes to a node that could not respond are left out.
 fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
     let from = evidence.moments.partition_point(|call| call.invoked_ns < start_ns);
     let sent =
@@ -277,12 +281,13 @@ fn node_cannot_respond(evidence: &Evidence, call: &CallSummary) -> bool {
     })
 }
 
-/// The p99 latency of the writes that completed in the second from `start_ns`. `None` if there are
-/// too few.
+/// The p99 latency of the writes that completed in the one-second window from `start_ns`. `None` if
+/// there are too few.
 fn p99_of_window(writes: &[Acknowledged], fired_ns: u64, start_ns: u64) -> Option<u64> {
     let from = writes.partition_point(|write| write.returned_ns < start_ns);
     let to = writes.partition_point(|write| write.returned_ns < start_ns + WINDOW_NS);
-    // The fault did not affect a write that was sent before it: its response was already in flight.
+    // Skip the writes that were sent before the fault, because their responses may already have
+    // been in flight.
     let after = writes[from..to].iter().filter(|write| write.invoked_ns >= fired_ns);
     p99(after.map(Acknowledged::latency_ns).collect())
 }

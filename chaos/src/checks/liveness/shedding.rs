@@ -1,19 +1,20 @@
 //! Part of V22: load is shed in priority order. A node that admits a new order must not shed a
 //! payment, or anything else that outranks new orders: a refund settlement, a stamp or a void.
 //!
-//! A node bounds its pending requests, and the limit for payments is higher than that for new
-//! orders. So if a payment exceeds its limit, a new order must too. A shed payment is rejected at
-//! once, sooner than any admitted order completes, so no order can start and finish in the
-//! meantime. The evidence is therefore an order that was sent to the node shortly *before* the
-//! payment. The capacity that it found was available to the payment too, unless the gap between the
-//! two limits, tens of thousands of commands, filled within [`EVIDENCE_WINDOW_NS`].
+//! A node bounds its pending requests, and the limit for payments is higher than the limit for new
+//! orders. So a node that has no room for a payment has no room for a new order either.
+//!
+//! A shed payment is rejected at once, so no order can start and finish while the payment waits.
+//! The check therefore looks for an admitted order that was sent to the node shortly *before* the
+//! payment. If there was room for that order, there was room for the payment: the two limits are
+//! tens of thousands of commands apart, and that many cannot arrive within [`EVIDENCE_WINDOW_NS`].
 //!
 //! An order that was sent after the payment proves nothing: when a leader is lost, all pending
-//! requests are rejected and capacity is free at once. Nor does a batch on a stream, which does not
-//! count against the limit on calls.
+//! requests are rejected and capacity is free at once. A batch on a stream proves nothing either,
+//! because it does not count against the limit on calls.
 //!
-//! A payment that times out in the queue is rejected only at its deadline. The evidence for it is
-//! an order that was sent later and completed earlier.
+//! A payment that times out in the queue is rejected only at its deadline. In that case the check
+//! looks for an order that overtook the payment: it was sent later and completed earlier.
 
 use stampede_chaos_util::stats::MS;
 
@@ -60,7 +61,7 @@ pub(crate) fn payments_are_admitted(evidence: &Evidence, is_overload: bool, find
     }
 }
 
-/// Whether the call outranks new orders. A write other than a payment does so only outside a batch.
+/// Whether the call outranks new orders. Inside a batch, only a payment does.
 const fn outranks_new_orders(call: &CallSummary) -> bool {
     match call.asked {
         RequestKind::Payment => true,
@@ -114,8 +115,8 @@ fn check_slow_payment(call: &CallSummary, orders: &AdmittedOrders, finding: &mut
     }
 }
 
-/// Covers what the tool may not have seen: a gateway's notification that another node forwarded, or
-/// a call whose response was lost.
+/// Checks that the nodes' metrics count no shed payment. The history alone could miss one, if
+/// another node forwarded the notification or the response was lost.
 fn check_shed_metrics(evidence: &Evidence, finding: &mut Finding) {
     for (node, shed) in &evidence.facts.payments_shed {
         if *shed > 0 {
@@ -142,8 +143,8 @@ impl<'a> AdmittedOrders<'a> {
         Self(orders)
     }
 
-    /// The last order that was sent to the same node no later than the payment, and within
-    /// [`EVIDENCE_WINDOW_NS`] of the payment's response.
+    /// Returns the last order that was sent to the payment's node no later than the payment. The
+    /// order must have been sent at most [`EVIDENCE_WINDOW_NS`] before the payment's response.
     fn before(&self, payment: &CallSummary) -> Option<&'a CallSummary> {
         let until = self.0.partition_point(|order| {
             (order.node, order.invoked_ns) <= (payment.node, payment.invoked_ns)

@@ -1,10 +1,10 @@
-//! V15: no lasting degradation. Some time after the last fault, as large a share of buyers is
-//! served in time as before the first, and no backlog remains. The cluster must manage that
-//! unaided, because nothing is restarted then.
+//! V15: no lasting degradation. Some time after the last fault, the share of buyers who are served
+//! in time must be back at its level from before the faults. No backlog may remain. The cluster
+//! must recover unaided, because nothing is restarted then.
 //!
 //! An order or payment is served in time if its latency over all attempts is normal by V14's
-//! measure. This reveals a queue that never drains and a node that stays slow. Shares are
-//! comparable whatever the arrival rate does.
+//! measure. This reveals a queue that never drains and a node that stays slow. The check compares
+//! shares and not counts, because the arrival rate may change.
 
 use std::ops::Range;
 
@@ -18,9 +18,10 @@ use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
 
-/// The required fraction of the share that was served in time before the faults.
+/// After the faults, the share of requests served in time must be at least this fraction of what it
+/// was before them. For example, 80% before the faults requires 76% after them.
 const SERVED_AGAIN: f64 = 0.95;
-/// Calls that a window needs for a share to mean something.
+/// The fewest requests that a period needs for a meaningful share.
 const ASKED_MIN: usize = 50;
 
 #[must_use]
@@ -50,7 +51,8 @@ pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> F
     }
     let last_ns = at(FaultStage::Healed).map(|event| event.at_ns).max().unwrap_or(first_ns);
     let from_ns = last_ns.saturating_add(whole_again_ms.saturating_mul(MS));
-    // The tool may not have waited for the responses to later calls.
+    // Leave out the last `quick_ns` of the arrivals, because the tool may not have waited for those
+    // responses.
     let until_ns = arrivals_end(evidence).saturating_sub(quick_ns);
     for (asked, what) in [(RequestKind::NewOrder, "orders"), (RequestKind::Payment, "payments")] {
         let served = |came| Served::from_evidence(evidence, asked, came, quick_ns);

@@ -80,7 +80,8 @@ pub(crate) fn arrivals_start(evidence: &Evidence) -> u64 {
     evidence.phase_start(Phase::WarmUp).unwrap_or(0)
 }
 
-/// The time of the last arrival. Arrivals are open-loop, so an outage is noticed until then.
+/// The time of the last arrival. Buyers arrive whether or not the cluster responds, so any outage
+/// before this time shows in their calls.
 #[must_use]
 pub fn arrivals_end(evidence: &Evidence) -> u64 {
     let is_arrival = |call: &&CallSummary| {
@@ -141,8 +142,8 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
                     on_leader: false,
                     targets: 0,
                 });
-                // A fault has fired once it has hit all its targets, because the last ones may cost
-                // the majority.
+                // Keep the time at which the last target was hit, because the cluster may have had
+                // a majority until then.
                 window.injected_ns = event.at_ns;
                 window.fired_ns = event.at_ns;
                 window.on_leader |= event.role == NodeRole::Leader;

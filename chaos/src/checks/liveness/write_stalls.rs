@@ -15,11 +15,12 @@ use super::timeline::{Acknowledged, Window, arrivals_end, without_majority};
 use crate::Evidence;
 use crate::evidence::CallSummary;
 
-/// Finds the periods longer than `bounds.first_success` in which a client waited and no write
-/// succeeded, each with the last fault before it.
+/// Finds the stalls: periods longer than `bounds.first_success` in which a client waited and no
+/// write succeeded. Returns each stall with the number of the last fault before it.
 ///
-/// Every fault restarts the bound, whether or not it takes effect. `recovering` holds the periods
-/// until the first write after each fault, which are already checked.
+/// Every fault restarts the timer, whether or not the fault takes effect. The periods in
+/// `recovering` are skipped, because they are already checked. Each of them follows a fault, and
+/// lasts from a healthy majority to the first write.
 pub(crate) fn find_stalls(
     evidence: &Evidence,
     writes: &[Acknowledged],
@@ -32,8 +33,8 @@ pub(crate) fn find_stalls(
         .chain(windows.iter().map(|window| window.fired_ns));
     let edges: BTreeSet<u64> =
         fired.chain(excused.iter().flat_map(|time| [time.start, time.end])).collect();
-    // An armed fault is watched until it triggers, even after the last arrival, because payments
-    // still come then.
+    // An armed fault may trigger after the last arrival, because payments still come then. So
+    // search until the last arrival or the last trigger, whichever is later.
     let end_ns =
         windows.iter().map(|window| window.fired_ns).fold(arrivals_end(evidence), u64::max);
     let stretches = between(edges.range(..end_ns).copied().chain([end_ns]));
@@ -91,8 +92,8 @@ fn between(times: impl Iterator<Item = u64> + Clone) -> impl Iterator<Item = Ran
     times.clone().zip(times.skip(1)).map(|(from, until)| from..until)
 }
 
-/// The part of a stall that clients noticed. It starts when a write was first due and, after the
-/// last arrival, lasts only while a client is waiting.
+/// The part of `pause` that clients noticed. This part starts when the first write was due. After
+/// the last arrival, it continues only as long as some client is still waiting.
 fn noticed_part(evidence: &Evidence, pause: &Range<u64>) -> Option<Range<u64>> {
     let writes =
         evidence.moments.iter().filter(|call| call.is_write() && call.purpose != Purpose::Forged);

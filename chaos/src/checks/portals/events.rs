@@ -285,7 +285,9 @@ impl<'a> EventCheck<'a> {
         let [old, new] = secrets else { return None };
         let (rotated_at_ms, _) = self.expected.states.get(&new.log_index)?;
         let overlap_ends_ms = *rotated_at_ms + new.overlap_ms;
-        // A deposed leader may not know of the rotation, but then it has no later event either.
+        // A deposed leader may not know of the rotation, and so may keep using the old secret. The
+        // sender certainly knows of it if it used the new secret, or sent an event from after the
+        // rotation.
         let knows_rotation = is_signed(new) || event_index > new.log_index;
         match is_signed(old) {
             false if sent_at_ms + limits::SECRET_SLACK_MS < overlap_ends_ms => {

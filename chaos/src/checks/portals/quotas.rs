@@ -52,7 +52,8 @@ pub(crate) fn orders_obey_quotas(case: &Case) -> Option<Finding> {
     Some(finding)
 }
 
-/// The operator's calls are sequential, so each takes effect after the previous one.
+/// Compares the operator's `SetQuota` and `ListQuotas` calls with the model. The calls are
+/// sequential, so each must take effect after the previous one.
 pub(super) fn check_calls(seen: &[Seen], expected: &Expected, finding: &mut Finding) {
     let mut after = 0;
     let mut next = 0;

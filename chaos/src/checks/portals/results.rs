@@ -90,7 +90,8 @@ impl PortalResults {
         lines
     }
 
-    /// Names two portals, because the slowest is usually the one whose endpoint was dead.
+    /// Describes the delivery times of the two slowest portals. The slowest alone would say little,
+    /// because it is usually the portal whose endpoint was dead.
     fn slowest_deliveries(&self) -> Option<String> {
         let mut delays: Vec<_> = self.delivery_ms.iter().collect();
         delays.sort_by(|(_, left), (_, right)| right.p95.total_cmp(&left.p95));

@@ -22,7 +22,8 @@ pub(crate) fn orders_mismatch(
         (list.states.is_empty() || list.states.contains(&order.state))
             && list.account.as_ref().is_none_or(|account| *account == order.account)
     };
-    // If more pages follow, an id above the last one on this page cannot be missing from it.
+    // If more pages follow, compare only up to this page's highest id. Orders with higher ids
+    // belong to the later pages.
     let last = shown.iter().map(|seen| seen.order).max().filter(|_| has_more);
     let rows = last.map_or(ledger.orders.len(), |last| ledger.rows_up_to(last));
     let placed = within(&ledger.orders[..rows], list.placed, |order| order.placed_at_ms);
@@ -123,7 +124,8 @@ fn within<K, V>(rows: &Slice<K, V>, period: Period, at_ms: impl Fn(&V) -> i64) -
 }
 
 struct PageComparison<T> {
-    /// The model's next records after the previous pages, up to one more than this page shows.
+    /// The model's records that follow the previous pages. The list has at most one more record
+    /// than this page, which is enough to tell whether the page may be the last.
     wanted: Vec<T>,
     shown: Vec<T>,
     size: u32,

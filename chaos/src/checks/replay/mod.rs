@@ -168,7 +168,8 @@ impl Replay {
         let mut feed = FeedCheck::new(std::mem::take(&mut reads.feed_pages), &evidence.shown);
         let mut books = BooksCheck::new(std::mem::take(&mut reads.books));
         if let Some(live) = evidence.facts.live {
-            // A lagging node may serve a stale read from before the run, at an unknown ledger time.
+            // A lagging node may serve a stale read at an index from before the run. The model does
+            // not know the ledger's time there, so it uses the time that the read reports.
             while let Some(read) = reads.next_below(live.first_index)? {
                 ledger.now_ms = read.read.ledger_time_ms;
                 replay.check_read(&mut ledger, &read, codes);

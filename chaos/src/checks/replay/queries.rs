@@ -95,7 +95,8 @@ fn differs<T: PartialEq + std::fmt::Debug>(expected: &T, seen: &T) -> Option<Str
     })
 }
 
-/// A page is a prefix of what remains of its list. It may be short unless it is the last.
+/// Checks that `page` is a prefix of `remaining`. A page may have fewer items than its size allows,
+/// but the last page must have all remaining items.
 fn page_mismatch<Expected, Seen>(
     remaining: &[Expected],
     page: &[Seen],

@@ -208,7 +208,8 @@ impl<'a> Presence<'a> {
 
     fn compare(&mut self, records: &[Scanned], faults: &mut Mismatches) {
         let Ledger { orders, payments, refunds, corrections, .. } = self.ledger;
-        // Look up all rows first: the processor overlaps cache misses only in a short loop.
+        // Look up all rows first, which is faster: a tight loop lets the CPU wait for several cache
+        // misses at once.
         let row = |record: &Scanned| match record {
             Scanned::Order(OrderSeen { order, .. }) => orders.get_index_of(order),
             Scanned::Payment(seen) => payments.get_index_of(&seen.payment),

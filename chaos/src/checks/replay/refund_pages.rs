@@ -12,7 +12,8 @@ use stampede_chaos_util::hash::Map;
 
 use crate::evidence::reads::ReadAt;
 
-/// For each page token, the last refund that the page which returned it may have skipped.
+/// Maps each `next_page_token` to the position of the last refund that the pages so far may have
+/// skipped.
 #[derive(Debug, Default)]
 pub(super) struct RefundPages(Map<Text, Place>);
 

@@ -25,8 +25,9 @@ use crate::{Evidence, Finding, Invariant};
 pub(super) const UNUSABLE: i32 = 22;
 /// After a disk write fails, the work that was already in flight finishes within this time.
 const IN_FLIGHT_NS: u64 = 3_000 * MS;
-/// An entry that a node knew to be committed this long before it was killed is in its log. The
-/// margin exists because a follower may learn the commit index before it has written the entry.
+/// If a node knew that an entry was committed at least this long before a kill, its log must have
+/// the entry. The margin is needed because a follower may learn the commit index before it has
+/// written the entry.
 const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 
 #[must_use]
@@ -71,7 +72,8 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
         }
         match (damaged.iter().find(is_then), code, signal) {
             (Some(_), Some(STORAGE_CORRUPT), _) => {}
-            // A node may learn only from a peer that its log is too short.
+            // A shortened log can look intact until a peer contradicts it, so this exit code is
+            // allowed too.
             (Some(_), Some(UNUSABLE), _) if shortened.iter().any(|period| is_then(&period)) => {}
             (Some((number, ..)), _, Some(SIGKILL)) => {
                 finding.mark_inconclusive(format!(
@@ -139,8 +141,8 @@ fn may_be_teardown(
     (was_stopped && damaged.iter().any(is_cut_short)) || mistaken.iter().any(is_cut_short)
 }
 
-/// The exit of the process that the fault hit, or the start of the next process if it exited before
-/// the fault was recorded.
+/// The event that shows the end of the process which the fault hit. Normally this is its exit. If
+/// the process exited before the fault was recorded, it is the start of the next process.
 fn end_of_process<'a>(
     evidence: &'a Evidence,
     (_, node, times): &FaultPeriod,
@@ -157,7 +159,8 @@ fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Find
     else {
         return;
     };
-    // A signal or a clean stop may have an outside cause. Rejected data has already been reported.
+    // Besides `STORAGE_IO`, allow a clean stop, which may have an outside cause. Exits with
+    // `STORAGE_CORRUPT` and `UNUSABLE` have already been reported.
     if !matches!(code, 0 | STORAGE_IO | STORAGE_CORRUPT | UNUSABLE) {
         finding.violated(&[], None, || {
             format!(
@@ -168,9 +171,9 @@ fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Find
     }
 }
 
-/// Reports a node that applied new entries after its disk had failed, and did so again much later.
-/// The first time proves nothing, because an idle or delayed node may learn of the failure only
-/// from that write.
+/// Reports a node that keeps applying new entries after its disk has failed. The node must be seen
+/// to do so twice, at least `IN_FLIGHT_NS` apart. Once proves nothing, because an idle or delayed
+/// node may learn of the failure only from that write.
 fn stops_applying(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding) {
     let (number, node, times) = hit;
     let end_ns = end_of_process(evidence, hit).map_or(*times.end(), |event| event.at_ns);

@@ -16,8 +16,9 @@ struct Loss {
     node: u16,
     /// When its node was killed and the disk wiped.
     lost_ns: u64,
-    /// When the next process started, with an empty disk. A status of the previous process may be
-    /// recorded after its exit, but never after this.
+    /// When the next process started, with an empty disk. Every status that was recorded after this
+    /// time is from the new process. The old process's exit is no such boundary, because a status
+    /// can be recorded late.
     started_ns: u64,
     /// When the node was seen to refuse to take part.
     refused_ns: Option<u64>,

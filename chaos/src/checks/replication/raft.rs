@@ -60,7 +60,8 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
             let is_between = |(node, at_ns): &(u16, u64)| {
                 *node == sample.node && (before.at_ns + 1..=sample.at_ns).contains(at_ns)
             };
-            // For a repair a node restarts within its process, which the tool does not see.
+            // A repair restarts the node without a new process, so only its uptime shows the
+            // restart.
             let is_repaired =
                 reports_loss(before, sample) && (restarted || uptime_shows_restart(before, sample));
             if !is_repaired && !damaged_starts.iter().any(is_between) {
@@ -89,8 +90,8 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     finding
 }
 
-/// Whether a node that restarted between two samples reports that it has lost data. It may have
-/// listed that repair just before the restart.
+/// Whether `after` lists a repair for lost data that was not yet finished in `before`. The repair
+/// need not be new, because a node may list a repair just before it restarts.
 fn reports_loss(before: &StatusSample, after: &StatusSample) -> bool {
     let was_over = |repair: &ListedRepair| {
         before.repair.listed.iter().any(|it| it.is_same(repair) && it.is_finished)
@@ -167,8 +168,11 @@ fn indexes_are_in_order(sample: &StatusSample, finding: &mut Finding) {
     }
 }
 
-/// A restart may set back state that is kept in memory or replayed (committed, applied), or written
-/// without a sync (purged). A term, a vote and a snapshot are on disk before they are reported.
+/// Checks that a node's Raft state does not go back between two samples.
+///
+/// The committed, applied and purged indexes may go back in a restart, because they are not synced
+/// to disk. A term, a vote and a snapshot are on disk before the node reports them, so they must
+/// survive a restart.
 fn state_is_monotonic(
     before: &StatusSample,
     after: &StatusSample,
@@ -213,7 +217,7 @@ pub(crate) fn is_second_vote(before: &StatusSample, after: &StatusSample) -> boo
         && !took_over
 }
 
-/// A node that responds to a write leads in the term of the write's entry, or in a later one.
+/// Checks that the term in a write's response is at least the term of the write's log entry.
 #[must_use]
 pub fn response_terms_are_current(case: &Case) -> Finding {
     let mut finding = finding();

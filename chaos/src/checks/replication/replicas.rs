@@ -1,5 +1,6 @@
 //! V13: replicas have the same digest at the same index, and each replica's records match its
-//! digest. A live drill scans only its own ledger, whose records do not add up to the digest.
+//! digest. A live drill cannot check the second rule, because it scans only its own ledger, and the
+//! digest covers more than that.
 
 use stampede_chaos_util::hash::{Map, Set};
 use stampede_chaos_util::plain::plain;

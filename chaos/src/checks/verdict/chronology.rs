@@ -12,7 +12,7 @@ use crate::limits::SAME_INCIDENT_MS;
 use crate::liveness::fault_times::FaultTimes;
 use crate::{Evidence, Finding, Invariant, Violation};
 
-/// Checks that say what broke, with the most telling first.
+/// The checks that point to a specific defect, with the most specific first.
 const SPECIFIC: [Invariant; 6] = [
     Invariant::DiskFaults,
     Invariant::Restore,
@@ -44,7 +44,7 @@ impl Onset<'_> {
         (self.place_in(&GENERAL), self.place_in(&SPECIFIC).unwrap_or(SPECIFIC.len()))
     }
 
-    /// A violation without a time was found at the end.
+    /// The time by which to sort. A violation without a time sorts last.
     fn order_ms(&self) -> f64 {
         self.at_ms.unwrap_or(f64::MAX)
     }
@@ -122,7 +122,8 @@ impl<'a> Clock<'a> {
     }
 
     fn date_ms(&self, finding: &Finding, violation: &Violation) -> Option<f64> {
-        // Calls contradict each other once the last of them has its response.
+        // Date the violation by the last response among its calls, because the contradiction
+        // appears only then.
         let last_call_ns = violation.ops.iter().filter_map(|op| self.calls_ns.get(op)).max();
         let cited_ns = last_call_ns.copied().or_else(|| self.entry_ns(violation.log_index?));
         let cited_ms = finding.seen_ns(violation).or(cited_ns).map(ms);

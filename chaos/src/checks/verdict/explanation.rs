@@ -125,7 +125,8 @@ fn circumstance(at_ms: f64, faults: &[FaultTimes]) -> String {
     for fault in faults {
         let Some(injected_ms) = fault.injected_ms else { continue };
         if at_ms < injected_ms {
-            // A fault can lose the writes that came just before it.
+            // A fault can destroy writes that were made just before it, so a fault shortly after
+            // the violation counts too.
             if injected_ms - at_ms <= SAME_INCIDENT_MS {
                 near.push((injected_ms - at_ms, "before", fault));
             }

@@ -63,7 +63,8 @@ impl Objectives {
     }
 }
 
-/// A violation stands whatever else is missing. Safety holds only if every check was conclusive.
+/// The safety verdict. Any safety violation decides it, even if other checks were inconclusive.
+/// Safety holds only if every check was conclusive.
 pub(super) fn safety(findings: &[Finding]) -> Ruling {
     if findings.iter().any(|finding| finding.safety_violations() > 0) {
         Ruling::Violated
@@ -93,7 +94,8 @@ impl Verdict {
         })
     }
 
-    /// The result in a few words, which never lets a missed objective read like a lost order.
+    /// The result in a few words. If safety differs from the overall verdict, the text states
+    /// safety and objectives separately, so that a slow run is not mistaken for an unsafe one.
     #[must_use]
     pub fn headline(&self) -> String {
         match (self.safety, self.objectives) {

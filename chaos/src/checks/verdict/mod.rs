@@ -373,7 +373,8 @@ fn all_findings(invariants: &[Finding], failures: &[Failure2024]) -> Vec<Finding
     invariants.iter().cloned().chain(failures.iter().map(Failure2024::finding)).collect()
 }
 
-/// A violation stands whatever else is missing. The run holds only if every check was conclusive.
+/// The overall verdict. Any violation decides it, even if other checks were inconclusive. The run
+/// holds only if every check was conclusive.
 fn overall_ruling(findings: &[Finding]) -> Ruling {
     if findings.iter().any(|finding| finding.violations > 0) {
         Ruling::Violated

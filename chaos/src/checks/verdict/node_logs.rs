@@ -26,8 +26,9 @@ pub(super) struct NodeError {
     is_diagnosis: bool,
 }
 
-/// The first diagnosis since `period_ms` began, or else the first error within it that bears on
-/// the check with the id `check`.
+/// Finds a logged error that may explain a violation of `check`. Prefers the first of the
+/// `DIAGNOSES` since the start of `period_ms`, even after its end. Otherwise returns the first
+/// relevant error within the period.
 ///
 /// # Errors
 /// A log exists, but cannot be read.

@@ -2,7 +2,8 @@
 
 use stampede_chaos_scenario::FaultKind;
 
-/// A note on the first of `kinds` that is outside the promise, with the setting that covers it.
+/// Returns a note if `kinds` has a fault that the product does not promise to survive. The note
+/// names the first such fault, and the setting that protects against it.
 #[must_use]
 pub fn outside_promise(
     kinds: impl IntoIterator<Item = FaultKind>,

@@ -30,7 +30,8 @@ use crate::{
 pub(crate) trait Json {
     fn write<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error>;
 
-    /// Adds the value of a tuple variant to that variant's object. A struct adds its fields.
+    /// Adds this value, which a tuple variant holds, to the variant's JSON object under the key
+    /// `name`. Structs override this method to add their fields directly.
     fn add_to<M: SerializeMap>(&self, object: &mut M, name: &str) -> Result<(), M::Error> {
         object.serialize_entry(name, &AsJson(self))
     }

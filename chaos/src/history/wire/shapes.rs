@@ -12,7 +12,8 @@ pub(crate) trait Shape {
     /// Returns the notation of this type, and adds the objects that it names to the table.
     fn shape(table: &mut Table) -> String;
 
-    /// The keys that a tuple variant with this value has. A struct gives its fields.
+    /// The JSON keys of a tuple variant that holds this type. The default is the single key `name`.
+    /// A struct returns its fields instead.
     fn keys(table: &mut Table, name: &str) -> Vec<String> {
         vec![format!("`{name}: {}`", Self::shape(table))]
     }

@@ -53,7 +53,7 @@ fn id_has_one_body_one_response_and_one_first_execution() {
         ([(place(3), placed(5)), (place(2), refused("ORDER_ID_REUSED"))], 1, &[]),
         ([(place(3), placed(5)), (place(3), refused("STOCK_EXHAUSTED"))], 0, &[&[1, 2]]),
         ([(place(3), refused("STOCK_EXHAUSTED")), (place(3), placed(10))], 0, &[]),
-        // V11 checks two responses with one log position.
+        // The refusal and the success name the same log position. V11 reports that conflict.
         ([(place(3), refused("STOCK_EXHAUSTED")), (place(3), placed(9))], 0, &[]),
         ([(place(3), placed(5)), (place(2), unknown())], 0, &[]),
     ];

@@ -18,7 +18,7 @@ use crate::evidence::{Answered, Command, Op, Shard};
 /// The op number of a call that is not in the history.
 pub(super) const HIDDEN: u64 = 0;
 
-/// The entries of the payments that the recovery recorded again.
+/// The log positions of the payments that the recovery corrected and then recorded again.
 pub(super) fn undone(shard: &Shard) -> Set<Place> {
     let entry = |step: &Command| {
         if let Request::CorrectEntry { entry, .. } = step.request { Some(entry) } else { None }
@@ -47,8 +47,9 @@ pub(super) fn with_hidden_calls(shard: &Shard, since_ns: u64) -> Cow<'_, [Op]> {
     shard.ops.iter().cloned().chain(hidden).filter(|op| !is_surplus(op)).collect()
 }
 
-/// Whether the command voided an order because of a paid refund that the provider had accepted
-/// before the restore. The history has no calls for the notifications of such a refund.
+/// Whether the command is a lost refund that voided its order. A lost refund is one that the
+/// provider accepted before the restore, and paid. The history has no calls for the notifications
+/// of such a refund.
 fn is_void_by_lost_refund(shard: &Shard, command: &Command, restored_ns: u64) -> bool {
     let Answer::Reversed(reversed) = &command.reply.answer else { return false };
     let is_refund = reversed.reversal.effect.kind == ReversalKind::Refund;

@@ -253,7 +253,8 @@ fn low_disks_reject_orders_and_their_batches_but_never_payments() {
     }
 }
 
-/// A node's own retry of such a step is a replay that names the position of the retry.
+/// The ledger does not store the position of an `Unclaim`. If a node retries that step, the
+/// response is therefore a replay that names the retry's position.
 #[test]
 fn step_without_a_kept_position_may_be_reported_as_a_later_replay() {
     let violations = |step: RefundStep, replayed_index| {

@@ -100,7 +100,7 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
         (retry([30, 40], placed()), (1, 0, 0)),
         (retry([30, 600], absent()), (1, 0, 0)),
         (retry([30, 601], absent()), (1, 1, 0)),
-        // The retry is sent just as the call is given up, or sooner.
+        // The call is given up at 20 ms. A retry that is sent earlier does not resolve it.
         (retry([20, 40], absent()), (1, 0, 0)),
         (retry([19, 40], absent()), (1, 0, 1)),
         (retry([30, 40], stale), (1, 0, 1)),

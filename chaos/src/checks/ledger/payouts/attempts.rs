@@ -13,7 +13,8 @@ use stampede_chaos_util::hash::{Map, Set};
 /// The prefix of a payout link's key. The link's number comes next.
 const LINK_KEY_PREFIX: &str = "stampede-refund-";
 
-/// What one key stands for: an attempt at a refund API, or a payout link.
+/// Identifies what an idempotency key belongs to: an attempt through a refund API, or a payout
+/// link.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct AttemptId {
     pub(super) payment: PaymentName,

@@ -318,7 +318,8 @@ fn difference(seen: &Observed, payment: &PaymentName, recorded: &Recorded) -> Op
         ));
     }
     for transfer in paid {
-        // Midtrans reports running totals, which need not name a transfer.
+        // The ledger must record each transfer's id. A Midtrans refund is exempt, because Midtrans
+        // reports running totals, which need not name a transfer.
         let needs_name = transfer.is_link || payment.gateway != "midtrans";
         let is_named = recorded.references.iter().any(|id| transfer.has_id(id));
         if needs_name && !is_named {

@@ -70,7 +70,8 @@ pub fn loss_is_as_announced(
     Some(finding)
 }
 
-/// Each audit record contains the hash of the previous one, so equal hashes mean equal histories.
+/// Checks that both clusters have the same audit head at `kept_through`. Each audit record contains
+/// the hash of the previous one, so equal heads mean equal histories.
 fn kept_history_is_the_old_one(restore: &RestoreFacts, finding: &mut Finding) {
     let kept_through = restore.announced.kept_through;
     let announced = &restore.announced.kept_audit_head;
@@ -201,8 +202,8 @@ fn gaps_are_as_ordered(evidence: &Evidence, loss: &Loss, finding: &mut Finding) 
     }
 }
 
-/// The tool opens later series without a gap, so the announced gaps are all that a replica may
-/// have.
+/// Checks that each replica has exactly the gaps that the restore announced. No other gap is
+/// allowed, because the tool opens later series without one.
 fn gaps_are_as_announced(evidence: &Evidence, loss: &Loss, finding: &mut Finding) {
     let restore = &loss.restore;
     for (node, scan) in evidence.distinct_scans() {
@@ -352,8 +353,8 @@ pub struct OldCluster {
     pub hole: Option<String>,
 }
 
-/// Adds the old cluster's safety violations to the `findings` of the surviving history. A write
-/// that is missing from that history (V1) is also a loss that the restore did not announce.
+/// Adds the old cluster's safety violations to the `findings` of the surviving history. Also copies
+/// V1's violations to V24, because a missing write is a loss that the restore did not announce.
 pub fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: u64) {
     let durability = findings
         .iter()

@@ -314,7 +314,8 @@ fn few_responses_miss_the_bound_unless_calls_were_few() {
         violation_texts(&trickle()),
         ["fault 1: p99 latency did not return to 50 ms within 2000 ms"]
     );
-    // The two seconds that count start at the kill, and need eighty calls.
+    // The check covers the two seconds after the kill, and needs eighty calls in them to be
+    // conclusive.
     let others_from = |from_ms: u64, alter: fn(&mut CallSummary)| {
         let mut evidence = trickle();
         evidence
@@ -345,7 +346,7 @@ fn few_responses_miss_the_bound_unless_calls_were_few() {
 
 #[test]
 fn latency_recovers_within_its_bound() {
-    // Calls before `until_ms` take 300 ms. The seconds that count start at the kill.
+    // Calls before `until_ms` take 300 ms. The check's one-second windows start at the kill.
     let slow_until = |until_ms: u64| {
         check(&killed(LONG_MS, move |sent_ms| sent_ms + if sent_ms < until_ms { 300 } else { 5 }))
     };
