@@ -24,7 +24,8 @@ pub struct ExportFile<'a> {
     path: &'a Path,
     lines: BufWriter<File>,
     chain: Chain,
-    /// Hash of the file's last record, until the source has sent the same record.
+    /// Hash of the file's last record. It becomes `None` once the source has sent that record
+    /// again, which confirms that the file and the source have one history.
     unconfirmed: Option<AuditHash>,
     /// The byte offset at which the last complete line ends.
     end: u64,
@@ -179,7 +180,7 @@ fn find_resume_point(file: &mut File) -> io::Result<ResumePoint> {
     if matches!(first_bytes[..], [0xff, 0xfe] | [0xfe, 0xff]) {
         return Ok(ResumePoint::Utf16);
     }
-    // Room for a complete entry and a truncated one.
+    // Read enough of the file's end to hold one complete entry followed by a truncated entry.
     let tail_begins = length.saturating_sub(2 * limits::AUDIT_LINE_BYTES_MAX);
     file.seek(SeekFrom::Start(tail_begins))?;
     let mut tail = Vec::new();

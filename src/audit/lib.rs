@@ -16,7 +16,7 @@ pub mod verify;
 pub use line::render_line;
 use stampede_base::exit::{Code, Failure};
 
-/// Builds the error for a history that is not what was written.
+/// Builds the error for a history that fails verification.
 fn failed(message: String) -> Failure {
     Failure::new(
         Code::VerificationFailed,

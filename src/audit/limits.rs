@@ -1,4 +1,5 @@
 //! Limits of this crate, each with its unit and the reason for its value.
 
-/// Bytes in one line of an audit export, which has the record both in hexadecimal and decoded.
+/// Largest line of an audit export, in bytes. A line holds its record twice: once in hexadecimal,
+/// and once decoded.
 pub const AUDIT_LINE_BYTES_MAX: u64 = 4 * 1024 * 1024;

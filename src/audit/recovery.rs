@@ -57,7 +57,8 @@ pub(super) fn command(command: &RecoveryCommand) -> Value {
     }
 }
 
-/// Returns the name of the outcome, and its fields. A sale has the outcome of its payment.
+/// Returns the name of the outcome, and its fields. A sale is rendered with the outcome of its
+/// payment, or as `ORDER_PLACED` if it recorded no payment.
 pub(super) fn outcome(outcome: &RecoveryOutcome) -> (&'static str, Value) {
     match outcome {
         RecoveryOutcome::Done => ("DONE", json!({})),

@@ -1,4 +1,5 @@
-//! The fields of an audit line for the commands that pay refunds, undo transfers and guard both.
+//! The fields of an audit line for the commands that pay refunds or undo transfers, and for the
+//! controls on those commands, such as approvals.
 
 use serde_json::{Value, json};
 use stampede_domain::refund::approval::ManualEntry;
@@ -88,7 +89,8 @@ fn step(step: &RefundStep) -> Value {
     }
 }
 
-/// Renders an approved entry with the name and the fields of the command that would make it.
+/// Renders a manual entry that a clerk approved. The name and the fields are those of the command
+/// that records such an entry, for example `RECORD_PAYMENT`.
 fn manual_entry(entry: &ManualEntry) -> Value {
     match entry {
         ManualEntry::Payment { order, amount } => {

@@ -115,7 +115,8 @@ fn count_members(json: &[u8]) -> usize {
     members
 }
 
-/// Like `==`, but 10000.0 equals 10000 as long as a float is exact.
+/// Like `==`, but treats 10000.0 as equal to 10000. This applies only to integers below 2^53, which
+/// a float represents exactly.
 fn is_equal(saved: &Value, rendered: &Value) -> bool {
     const EXACT_BELOW: u64 = 1 << f64::MANTISSA_DIGITS;
     match (saved, rendered) {

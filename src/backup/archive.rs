@@ -270,7 +270,8 @@ pub async fn last_written_at(target: &Target, count: usize) -> Result<Vec<u64>, 
         .collect())
 }
 
-/// Returns the last log index that `segments` reach from `log_index` without a gap.
+/// Returns the last log index of the unbroken run of archived records after `log_index`. For
+/// example, with the segments 1-5, 6-9 and 12-15, the result for index 3 is 9.
 #[must_use]
 pub fn reach(segments: &[Segment], log_index: u64) -> u64 {
     let extend = |end: u64, next: &Segment| {

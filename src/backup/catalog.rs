@@ -13,7 +13,7 @@ use crate::limits::{BACKUP_MANIFEST_BYTES_MAX, BACKUP_SMALL_REQUESTS_MAX};
 
 pub(super) const OWNER: &str = "cluster.json";
 
-/// The next step for a cluster that finds another one in its target.
+/// The advice for a cluster whose backup target belongs to another cluster.
 pub(crate) const OTHER_CLUSTER_ADVICE: &str = "if this cluster has replaced that one without a \
     restore, stop it, because it sells the same codes again: see docs/operate/new-cluster.md; \
     otherwise give each cluster its own folder or prefix";
@@ -26,7 +26,7 @@ pub struct Owner {
     pub cluster_name: String,
 }
 
-/// An id, and its backup or the reason why its manifest is refused.
+/// A backup's id, paired with either the backup or the reason why its manifest is refused.
 pub type Entry = (String, Result<Backup, Failure>);
 
 pub(super) fn manifest_key(folder: &str, id: &str) -> String {
@@ -85,8 +85,9 @@ pub async fn other_cluster(
         let description = format!("cluster {} ({})", owner.cluster_name, owner.cluster_id);
         return Ok(is_other.then_some(description));
     }
-    // The owner file may have been lost, so look for other objects. They prove another cluster only
-    // before `init`, because afterwards the caller may have written them.
+    // The owner file may have been lost, so look for backups, segments and leases too. Before
+    // `init`, only another cluster can have written them. After `init`, they may be the caller's
+    // own, so they are ignored.
     for folder in [BACKUPS, AUDIT, "leases"] {
         let objects = target.list(folder).await?;
         if !objects.is_empty() && own_id().is_empty() {

@@ -104,7 +104,8 @@ pub async fn create_with(
         upload.send(file, &backup.file_key(file)).await?;
     }
 
-    // The marker may have expired while this process was suspended, so check the files again.
+    // If this process was suspended, its marker may have expired, and a prune may have removed
+    // files. So check again that the target has every file.
     let mut marker = upload.marker;
     marker.exclude_prunes(observer).await?;
     StoredFiles::list(target).await?.check(&backup).map_err(|failure| {

@@ -27,7 +27,8 @@ const KEY_SET_DIGITS: usize = 12;
 const SECRET_PREFIX: &str = "AGE-SECRET-KEY-";
 const IN_MEMORY: &str = "a write to memory cannot fail";
 
-/// The public keys to encrypt to, by their text. With none, nothing is encrypted.
+/// The public keys to encrypt to, keyed by their text form. If the map is empty, nothing is
+/// encrypted.
 #[derive(Clone, Default)]
 pub struct Recipients(BTreeMap<String, Arc<dyn age::Recipient + Send + Sync>>);
 

@@ -28,7 +28,7 @@ use super::verify::refused;
 pub struct Point {
     pub log_index: u64,
     pub(crate) audit_hash: AuditHash,
-    /// The object, as a message names it.
+    /// The name of the backup or other object that has this hash, for use in messages.
     pub source: String,
 }
 
@@ -47,7 +47,8 @@ impl Point {
 #[derive(Debug, Default)]
 pub struct Known {
     pub cluster_id: String,
-    /// The end of each backup and of each run of segments, the highest index first.
+    /// The last record's hash of each backup and of each run of consecutive segments. The highest
+    /// log index comes first.
     pub points: Vec<Point>,
     /// The highest log index in any backup or segment. A damaged segment's name gives its index.
     pub last_index: Option<u64>,
@@ -95,8 +96,8 @@ impl Known {
         let mut points: Vec<Point> = backups.iter().filter_map(Point::from_backup).collect();
         let mut newest_first: Vec<&Segment> = segments.iter().collect();
         newest_first.sort_by_key(|segment| Reverse(segment.last_index));
-        // Only the last segment of each run is read, because its hash covers the earlier segments.
-        // If that segment is unreadable, its predecessor is read instead.
+        // In a run of consecutive segments, only the last is read, because its hash covers the
+        // earlier segments. If that segment is unreadable, its predecessor is read instead.
         let mut starts: BTreeSet<u64> =
             segments.iter().map(|segment| segment.first_index).collect();
         let mut archived_index = None;
@@ -190,7 +191,8 @@ impl Known {
         })
     }
 
-    /// Checks all points up to the end of `backup` against the audit trail in its files.
+    /// Checks that the audit trail in `ledger`, which holds the files of `backup`, has the hash of
+    /// each known point. Points after the backup's last log index are skipped.
     pub fn check_trail(
         &self,
         target: &Target,
@@ -213,7 +215,8 @@ impl Known {
         Ok(())
     }
 
-    /// Returns an object that has another hash at the index of `point`.
+    /// Returns the name of a backup or segment whose hash at `point.log_index` differs from
+    /// `point.audit_hash`, if there is one.
     async fn contradiction(
         &self,
         target: &Target,

@@ -52,7 +52,7 @@ pub enum Amount {
     Entries(u64),
 }
 
-/// Builds the error for something in a target that is not what was written.
+/// Builds the error for an object in a target that fails verification.
 fn damaged(message: String) -> Failure {
     Failure::new(
         Code::VerificationFailed,

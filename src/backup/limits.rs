@@ -28,7 +28,8 @@ pub const BACKUP_MARKER_RENEWAL: Duration = Duration::from_secs(30);
 pub const BACKUP_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Longest pause after a scheduled backup has failed. Each attempt flushes the ledger.
 pub const BACKUP_RETRY_DELAY: Duration = Duration::from_secs(60);
-/// A backup dated further ahead than this was taken by a wrong clock, and does not delay the next.
+/// How far in the future a backup's time may lie. A later time comes from a wrong clock, so the
+/// schedule ignores that backup when it decides whether the next backup is due.
 pub const BACKUP_CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 /// Size at which an audit segment is closed. A segment is held in memory and sent in one request.
 pub const ARCHIVE_SEGMENT_BYTES: usize = 4 * 1024 * 1024;
@@ -36,7 +37,8 @@ pub const ARCHIVE_SEGMENT_BYTES: usize = 4 * 1024 * 1024;
 pub const BACKUP_MANIFEST_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// Default time between two checks of the target. Each check lists the whole target.
 pub const BACKUP_CHECK_INTERVAL_DEFAULT: Duration = Duration::from_secs(3 * 60);
-/// Time until the next check while the target has a problem, so that a remedy shows soon.
+/// Time until the next check while the target has a problem. It is short, so that the problem
+/// clears soon after it is fixed.
 pub(crate) const BACKUP_RECHECK_DELAY: Duration = Duration::from_secs(10);
 /// Bytes that one round of the target's scrub reads, counted separately for files and segments. At
 /// the default interval this is 30 GiB a day.
@@ -49,8 +51,8 @@ pub(crate) const BACKUP_SCRUB_OBJECTS_MAX: usize = 256;
 pub(crate) const ARCHIVE_REPAIR_SEGMENTS_MAX: usize = 64;
 /// Shortest delay before the leader takes a backup that another node should have started.
 pub(crate) const BACKUP_TAKEOVER_DELAY_MIN: Duration = Duration::from_secs(5);
-/// Longest delay before the leader takes over another node's backup. It allows for a restart of
-/// that node, because the leader would have to send every file again.
+/// Longest delay before the leader takes over another node's backup. It is long enough for that
+/// node to restart. Waiting is cheaper, because the leader would have to send every file again.
 pub(crate) const BACKUP_TAKEOVER_DELAY_MAX: Duration = Duration::from_secs(30 * 60);
 /// A follower reports a problem if its backup folder lags and shows no progress for two archive
 /// intervals plus this time.
@@ -82,7 +84,8 @@ pub const LEASE_POLL_MIN: Duration = Duration::from_millis(100);
 pub const LEASE_POLL_MAX: Duration = Duration::from_secs(10);
 /// Longest pause after a failed renewal or comparison.
 pub(crate) const LEASE_RETRY_DELAY: Duration = Duration::from_secs(1);
-/// How long renewals include the stamps of a refused order. Its client may give up meanwhile.
+/// How long lease renewals make room for an order that was refused because the lease was too small.
+/// The time is limited, because the client may never retry the order.
 pub(crate) const LEASE_DEMAND_LIFETIME: Duration = Duration::from_secs(60);
 /// Samples of the sales within `backup.lease_ahead`: one an hour by default.
 pub(crate) const LEASE_RATE_SAMPLES: u32 = 72;
@@ -105,5 +108,6 @@ pub(crate) const HEARTBEAT_SILENT_WAIT_MAX: Duration = Duration::from_secs(5);
 
 // Metrics
 
-/// Longest time that a lease is reported to last. A year stands for one that does not run out.
+/// Upper bound of the metric for the time that a lease has left. A lease that is not running out
+/// reports this value, one year.
 pub(crate) const LEASE_LEFT_SECONDS_MAX: f64 = 365.0 * 24.0 * 3600.0;

@@ -55,7 +55,7 @@ pub struct State {
     pub ledger_time_ms: u64,
     pub digest: String,
     pub audit_head: String,
-    /// Two sets during a membership change.
+    /// The ids of the voters: one set normally, and two sets during a membership change.
     pub voter_sets: Vec<Vec<u64>>,
     pub members: Vec<Member>,
 }
@@ -275,7 +275,7 @@ mod tests {
         })
     }
 
-    /// Decodes a manifest under the id that fits it.
+    /// Decodes a manifest under an id derived from its hash, so that the hash check passes.
     fn decode(bytes: &[u8]) -> Result<Backup, Failure> {
         Backup::decode(&format!("20261005T031451Z-{}", &hash_of(bytes)[..ID_HASH_DIGITS]), bytes)
     }

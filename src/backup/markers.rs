@@ -42,7 +42,8 @@ impl<'a> Marker<'a> {
         }
     }
 
-    /// A marker that excludes nothing, and only serves to read the target's clock.
+    /// Returns a marker that blocks neither backups nor prunes. It is written only to read the
+    /// target's clock.
     pub(super) fn for_clock(target: &'a Target) -> Self {
         Self { target, key: "clock".to_owned(), content: b"\n".to_vec(), written: Instant::now() }
     }

@@ -115,8 +115,8 @@ pub async fn prune_with(
     Ok(pruned)
 }
 
-/// Returns the id of the newest backup that passes verification, and the segments up to log index
-/// `through` whose records that backup contains.
+/// Returns the id of the newest backup that passes verification. Also returns the segments, up to
+/// log index `through`, that are redundant because that backup contains their records.
 async fn newest_good(
     target: &Target,
     backups: &[Backup],
@@ -221,7 +221,8 @@ async fn sweep(
     };
     for keys in plan(target, owner, now_ms, contained, pruned).await? {
         for batch in keys.chunks(BACKUP_SMALL_REQUESTS_MAX) {
-            // Once the marker has expired, a backup may have started that the plan does not know.
+            // Stop before the marker expires. After that, a new backup could start and rely on
+            // files that this prune is about to remove.
             if marker.age() + BACKUP_REQUEST_TIMEOUT >= BACKUP_PRUNE_LEASE {
                 let message =
                     format!("the prune of {target} stalled for too long to continue safely");
@@ -324,7 +325,8 @@ async fn plan(
     let mut second: Vec<(String, u64)> =
         files.map(|(name, size)| (format!("{FILES}/{name}"), size)).collect();
     pruned.files_removed = second.len();
-    // The archive must still continue the oldest backup, which may be one in progress.
+    // Keep every segment with records after the oldest remaining backup, so that a restore from
+    // that backup can replay them. A backup in progress counts too.
     let oldest = needed.iter().map(|backup| backup.manifest.state.log_index).min();
     let segments = contained.iter().filter(|segment| Some(segment.last_index) <= oldest);
     second.extend(segments.map(|segment| (segment.key(), segment.size_bytes)));

@@ -6,7 +6,7 @@ use stampede_base::exit::{Code, Failure};
 
 use crate::limits::BACKUP_REQUEST_TIMEOUT;
 
-/// Each source of credentials, as the settings that select it.
+/// For each source of credentials, the settings that select that source.
 const CREDENTIALS: [&[Key]; 5] = [
     &[Key::AccessKeyId, Key::SecretAccessKey],
     &[Key::WebIdentityTokenFile, Key::RoleArn],
@@ -128,7 +128,8 @@ mod tests {
     const KEYS: [(&str, &str); 2] =
         [("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "secret")];
 
-    /// No client is built, so nothing can be sent.
+    /// Returns the error that these variables cause, if any. It builds no client, so the tests send
+    /// no request.
     fn problem(variables: &[(&str, &str)]) -> Option<String> {
         let variables =
             variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));

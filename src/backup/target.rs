@@ -135,8 +135,9 @@ impl Target {
             let except = |kind, done: io::Result<()>| {
                 done.or_else(|error| if error.kind() == kind { Ok(()) } else { Err(error) })
             };
-            // Sync the parent even if the folder exists, because its name may not be durable yet.
-            // If this user may not read the parent, another user has set the folder up.
+            // Sync the parent even if the folder exists, because the folder's name may not be
+            // durable yet. Ignore a permission error from the sync: it means that another user has
+            // set the folder up.
             except(ErrorKind::AlreadyExists, DirBuilder::new().mode(0o700).create(path))
                 .and_then(|()| except(ErrorKind::PermissionDenied, sync(&path.join(".."))))
                 .map_err(|error| failed(location, "create", &error))?;

@@ -138,7 +138,8 @@ impl<'a> Fetched<'a> {
         Ok(Verified { verifier, replayed, started_from })
     }
 
-    /// Returns this backup if it is verified, or else the newest verified one in its history.
+    /// Returns the backup from which the replay can start: this backup if it is already verified,
+    /// and otherwise the newest verified backup whose last record is in this backup's audit trail.
     async fn base(&self) -> Result<Option<Backup>, Failure> {
         let mut verified = verified::backups(self.target).await?;
         verified.sort_by_key(|base| base.id == self.backup.id);
@@ -211,7 +212,8 @@ fn copy_in(scratch: &ScratchDir) -> PathBuf {
 /// Checks that `verifier` is at the state of `backup`, and that the invariants hold there.
 fn check(backup: &Backup, mut verifier: Verifier) -> Result<(Verifier, Replayed), Failure> {
     let replayed = verifier.check().map_err(|error| failed(backup, error))?;
-    // With equal digests the records are equal, so the invariants hold for the files too.
+    // The invariants were checked on the replayed ledger. If its digest equals the backup's digest,
+    // both have the same records, so the result holds for the backup's files too.
     check_replayed(backup, &replayed.meta)?;
     replayed.violations.first().map_or(Ok(()), |violation| Err(refused(backup, violation)))?;
     Ok((verifier, replayed))

@@ -16,7 +16,7 @@ use super::catalog::OWNER;
 use super::location::Location;
 use super::target::Target;
 
-/// The file in a data directory that names the folder.
+/// The file in a data directory that records which backup folder the node last used.
 const MEMORY: &str = "BACKUP_FOLDER";
 
 /// Identity of a folder. It has no device number, because a remount may change that.
@@ -123,7 +123,8 @@ impl Volume {
         })
     }
 
-    /// Records the folder, in which the caller has just found its cluster's target.
+    /// Saves the folder's identity in the data directory. The caller must just have checked that
+    /// the folder is this cluster's target.
     pub(super) fn remember(&self) -> Result<(), Failure> {
         let (Location::Folder(folder), Some(data_dir)) = (&self.location, &self.data_dir) else {
             return Ok(());
@@ -178,7 +179,7 @@ pub fn missing_mount(folder: &Path) -> Option<PathBuf> {
     let expected = mount_points(&fstab)
         .into_iter()
         .filter(|point| point.is_absolute() && point.parent().is_some());
-    // Other volumes are not touched, because one of them may hang.
+    // Resolve only the mount points at or above `folder`, because an unrelated mount may hang.
     let mut above = expected.filter(|point| folder.iter().any(|path| path.starts_with(point)));
     above.find(|point| !resolve(point).iter().any(|point| mounted.contains(point)))
 }

@@ -9,8 +9,8 @@ pub(crate) const REFUND_SURVEY_PAUSE: Duration = Duration::from_secs(5);
 
 // Health
 
-/// Committed but unapplied entries with which a node still reports ready: well under a second of
-/// work.
+/// Most entries that a ready node may have committed but not yet applied. Applying this many takes
+/// well under a second.
 pub const READY_APPLY_LAG_ENTRIES_MAX: u64 = 1_000;
 /// Polling interval of the readiness checks, for gRPC health.
 pub const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
@@ -23,7 +23,7 @@ pub const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub const PEER_PROBE_FAILURES_MIN: u32 = 2;
 /// Age at which a measured round trip or sync is forgotten: about fifteen probes.
 pub const TIMING_WINDOW: Duration = Duration::from_secs(15);
-/// Samples needed for a median that one outlier cannot decide.
+/// Fewest samples from which a median is computed, so that one outlier cannot decide the result.
 pub const TIMING_SAMPLES_MIN: usize = 3;
 
 // Disk space
@@ -57,8 +57,8 @@ pub const STATS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 pub const LOG_LINES_KEPT_BYTES: usize = 1 << 20;
 /// Bytes kept of one log line. The node's own lines have a few hundred.
 pub const LOG_LINE_KEPT_BYTES_MAX: usize = 16 * 1024;
-/// Bytes of log lines that wait for standard error to be read, beyond which the oldest are dropped:
-/// thousands of lines, which covers the restart of a log collector.
+/// Size of the queue of log lines that wait to be written to standard error. A full queue drops its
+/// oldest lines. It holds thousands of lines, enough for a log collector to restart.
 pub const LOG_QUEUE_BYTES_MAX: usize = 1 << 20;
 /// How long an exit waits for the last log lines to be written.
 pub const LOG_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
@@ -71,12 +71,13 @@ pub const LOG_FILTER_CHARS_MAX: usize = 256;
 pub const DEBUG_NAMES_MAX: usize = 2_000;
 /// The most recent digests included in a bundle, for comparison with other nodes.
 pub const DEBUG_DIGESTS_MAX: usize = 200;
-/// Interval at which certificates and secrets are compared with their files. A change is loaded
-/// when it is seen twice, so that a file is not read while it is being written.
+/// Interval at which the files of certificates and secrets are polled. A changed file is loaded
+/// only when two polls find the same content, so that a half-written file is not loaded.
 pub const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
 /// Largest file of certificates or keys: about four times a system's whole CA bundle.
 pub const PEM_FILE_BYTES_MAX: u64 = 1024 * 1024;
-/// A new certificate is valid from this long ago, because the machines' clocks differ.
+/// How far a new certificate's start of validity is backdated, so that a machine with a slow clock
+/// accepts the certificate at once.
 pub const CERTIFICATE_BACKDATE: Duration = Duration::from_secs(60 * 60);
 /// Serial keys that one node can hold, and therefore that one ledger can use. A forged code is
 /// checked against each.
@@ -99,9 +100,11 @@ pub(crate) const REBUILD_RETRY_DELAY: Duration = Duration::from_millis(250);
 /// The delay covers an election, and is scaled with the heartbeat. It doubles each time, because
 /// each try may read all the data.
 pub(crate) const STORES_RECHECK_DELAY: Duration = Duration::from_secs(10);
-/// Time without a change after which files that are being put back count as complete.
+/// How long the data directory must stay unchanged before a node assumes that an operator has
+/// finished copying files back.
 pub(crate) const STORES_SETTLE_DELAY: Duration = Duration::from_secs(2);
-/// The longest time from recording a rebuild until the restarted process reads that record.
+/// If a starting process finds a rebuild that was recorded less than this long ago, it assumes that
+/// it was restarted to carry out that rebuild.
 pub(crate) const REBUILD_RESTART_MAX: Duration = Duration::from_secs(60);
 /// Interval between checks that no volume was mounted over the data directory.
 pub(crate) const DATA_DIR_POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -113,7 +116,7 @@ pub(crate) const WAIT_DETAIL_CHARS_MAX: usize = 600;
 pub(crate) const WAITING_PORTS_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Interval at which a node without any series looks for another cluster in its backup target. It
-/// is shorter than an operator takes from mounting a volume to the next command.
+/// is short, so that the node notices a newly mounted volume before the operator's next command.
 pub(crate) const NEW_TARGET_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Pause after a new node has failed to read its backup target. It is short enough that a running
 /// `init` sees the result of the retry.

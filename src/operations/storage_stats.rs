@@ -23,7 +23,7 @@ pub struct StorageSample {
     pub contradictions: Vec<Contradiction>,
     /// Time of the sample in Unix milliseconds; 0 before the first sample.
     pub at_ms: u64,
-    /// Start of the unbroken run of samples that show paid orders without stamps, in Unix
+    /// The time since which every sample has shown paid orders without stamps, in Unix
     /// milliseconds.
     pub paid_not_issued_since_ms: Option<u64>,
 }

@@ -24,8 +24,8 @@ pub struct Comparison {
     pub relation: Relation,
     /// The last log index that all histories share, if any.
     pub common_index: Option<u64>,
-    /// For each series that has stock left, the lowest number above the serials of all directories.
-    /// The map is empty if there is only one history, or if records may be missing.
+    /// For each series that has stock left, the lowest number above every serial that any directory
+    /// has issued. The map is empty if there is only one history, or if records may be missing.
     pub floors: Floors,
     /// One part for each directory, in the order of `directories`.
     parts: Vec<Part>,
@@ -151,7 +151,8 @@ impl Comparison {
             let floor = self.floors.entry(series.code).or_default();
             *floor = later.lowest_floor(series.code, series.next_number()).max(*floor);
         }
-        // A floor at the end of a series would retire the series. Giving no floor does the same.
+        // Drop a floor that lies at the end of its series. It is redundant, because a series
+        // without a floor is retired too.
         self.floors.retain(|code, floor| {
             all_series().all(|series| series.code != *code || *floor < series.end_number())
         });

@@ -110,11 +110,13 @@ pub(super) struct DiscardedWrites {
     latest_sales: BTreeMap<OrderId, usize>,
     /// The positions of the sales whose payment turned out to be wrong.
     corrected_sales: BTreeSet<usize>,
-    /// Each stamping, with its sale's position in `sales`. A sale in the kept history has none.
+    /// Each stamping, with its sale's position in `sales`. The position is `None` if the sale is in
+    /// the kept history.
     stampings: Vec<(LostStamping, Option<usize>)>,
     /// For each pair of a stamp and a document, the position of the latest entry in `stampings`.
     latest_stampings: BTreeMap<(SeriesCode, StampNumber, DocumentDigest), usize>,
-    /// Each seal, with its stamping's position in `stampings`. A kept stamping has no position.
+    /// Each seal, with its stamping's position in `stampings`. The position is `None` if the
+    /// stamping is in the kept history.
     seals: Vec<(SealedFile, Option<usize>)>,
     transfers: Transfers,
 }

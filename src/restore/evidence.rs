@@ -65,7 +65,8 @@ impl Continuation {
     }
 }
 
-/// A discarded transfer to a buyer, or its failure, with the command that records it again.
+/// A discarded record of a transfer to a buyer, or of a transfer's failure. It holds the command
+/// that repeats the record in the new ledger.
 pub(super) struct DiscardedTransfer {
     pub(super) payment: PaymentName,
     pub(super) reference: SettlementReference,
@@ -90,8 +91,8 @@ pub(super) struct Evidence {
     pub(super) last_index: u64,
     /// The old cluster's earliest committed entry that is not kept.
     pub(super) first_committed: Option<LogPosition>,
-    /// One error for each unreadable source. Such a source could contradict a floor, so the first
-    /// error is returned if the operator gives a floor that no lease proves.
+    /// One error for each unreadable source. Such a source could show that a floor is too low. So
+    /// if the operator gives a floor that no lease proves, the restore fails with the first error.
     pub(super) unreadable: Vec<Failure>,
     pub(super) revocations: Vec<ClusterCommand>,
     pub(super) node_keys: DiscardedKeyHistory,
@@ -423,8 +424,8 @@ mod tests {
 
     use super::*;
 
-    /// `RecordLostPayout` would record a settlement by hand, and the payout link's idempotency key
-    /// would then be used again.
+    /// The payout must not be converted to `RecordLostPayout`. That command records a settlement by
+    /// hand, and the payout link's idempotency key would then be used again.
     #[test]
     fn payout_of_an_attempt_is_repeated_unchanged() {
         let payment = PaymentName {

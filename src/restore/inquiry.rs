@@ -152,9 +152,11 @@ impl<'a> Inquiry<'a> {
         self.evidence.note_unreadable(cause);
     }
 
-    /// Reads the lease logs, and the history of every target that they lead to. The logs are read
-    /// again at the end, because the restore record can be appended only to a log that has not
-    /// changed since it was read.
+    /// Reads the logs of serial leases, and the history of each backup target that they name, until
+    /// no new target appears.
+    ///
+    /// The loop's last pass reads only the logs, so the returned chain is fresh. This matters
+    /// because `Chain::take` later fails if a log has changed since it was read.
     pub(super) async fn follow_leases(
         &mut self,
         own_target: Option<&Location>,
@@ -269,8 +271,9 @@ impl<'a> Inquiry<'a> {
         let restores = self.earlier_restores(chain);
         let is_unused = |it: &RestoreRecord| self.unused_restores.contains(&it.cluster_id);
         let mut doubt = chain.proof().err().map(|doubt| doubt.to_string());
-        // The first lease of an unused, unproven restore rests on the operator's floors. The
-        // operator may be repeating the restore to correct those floors.
+        // If an unused restore had no proven ceilings, its first lease was derived from floors that
+        // the operator gave. The operator may now be repeating the restore to correct those floors,
+        // so that lease proves nothing.
         if let Some(unused) =
             restores.iter().find(|restore| is_unused(restore) && !restore.was_proven)
         {
@@ -289,8 +292,8 @@ impl<'a> Inquiry<'a> {
                 format!("no lease log knows the earlier restore {}", unlogged.cluster_id)
             });
         }
-        // An earlier restore's sales are bounded only if every later restore, including this one,
-        // had proven ceilings.
+        // The ceilings cover an earlier restore's sales only if they were proven at every later
+        // restore, including this one.
         let is_bounded = |nth: usize| {
             doubt.is_none() && restores[nth + 1..].iter().all(|later| later.was_proven)
         };

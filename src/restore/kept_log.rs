@@ -1,9 +1,12 @@
 //! Choice of the entries that `recover` keeps from the survivors' logs.
 //!
-//! A node saves its commit position late, so the entries after it, the *tail*, may have been
-//! acknowledged. They may also have been replaced by a later leader, which gave their serial
-//! numbers to other orders. Raft's election rule tells the two apart: a log that is as up to date
-//! as those of a majority of the voters has every committed entry, so none of it was replaced.
+//! A node saves its commit position late. So the entries after that position, the *tail*, may have
+//! been acknowledged. They may also have been replaced by a later leader, which gave their serial
+//! numbers to other orders.
+//!
+//! Raft's election rule tells the two cases apart. If a log is at least as up to date as the logs
+//! of a majority of the voters, it has every committed entry. No committed entry has then replaced
+//! its tail.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,8 +58,8 @@ impl<'a> KeptLog<'a> {
         self.holder.trail(self.state.position().index + 1)
     }
 
-    /// Whether a later leader may have replaced the tail. `other` is the first committed entry that
-    /// is not in this log and does not continue this log.
+    /// Whether a later leader may have replaced the tail. `other` is the position of the first
+    /// committed entry, found elsewhere, that is neither in this log nor a continuation of it.
     pub(super) fn is_in_doubt(&self, other: LogPosition) -> bool {
         let last = self.state.position();
         if other.index > last.index {
@@ -104,8 +107,9 @@ fn supported_end(survivors: &Survivors, holder: &Survivor) -> Result<u64, Failur
         let Some(voters) = &membership else { continue };
         let elects = |node_id: u64| electors.contains(&node_id);
         let holds = |node_id: u64| shared.get(&node_id).is_some_and(|until| index < *until);
-        // Each majority must stand alone. A mix of both kinds of node proves nothing, because an
-        // old copy of a directory may hold an entry that its node replaced later.
+        // Count the two majorities separately. Adding the nodes that hold the entry to those that
+        // could elect `holder` proves nothing, because an old copy of a directory may hold an entry
+        // that its node replaced later.
         if is_majority(voters, elects) || is_majority(voters, holds) {
             end = index + 1;
         }
@@ -113,7 +117,7 @@ fn supported_end(survivors: &Survivors, holder: &Survivor) -> Result<u64, Failur
     Ok(end)
 }
 
-/// Returns, by node id, how many entries of the log of `holder` that node has too.
+/// Returns, for each node id, the number of entries that the node's log shares with `holder`'s log.
 fn shared_by_node(survivors: &Survivors, holder: &Survivor) -> Result<BTreeMap<u64, u64>, Failure> {
     let mut shared = BTreeMap::new();
     for survivor in survivors.all() {
@@ -125,8 +129,9 @@ fn shared_by_node(survivors: &Survivors, holder: &Survivor) -> Result<BTreeMap<u
     Ok(shared)
 }
 
-/// Returns the nodes that could vote for `holder`. A node is left out if its log may have lost
-/// entries that matter, according to the evidence that a starting node checks.
+/// Returns the nodes that could vote for `holder`. A node is left out if it has given up `holder`,
+/// or if its log may have lost entries that would have made it refuse the vote. The signs of such a
+/// loss are those that a node checks at startup.
 fn electors(survivors: &Survivors, holder: &Survivor) -> Result<BTreeSet<u64>, Failure> {
     let term = last_term(holder)?;
     let directories = survivors.directories();
@@ -159,8 +164,8 @@ fn electors(survivors: &Survivors, holder: &Survivor) -> Result<BTreeSet<u64>, F
     Ok(electors)
 }
 
-/// Whether a peer's copy of a member's log mark shows an entry or a start that the member's own
-/// directory lacks.
+/// Whether a member's directory is an old copy. `mark` is a peer's progress record of the member.
+/// The directory is old if that record shows an entry or a start that the directory lacks.
 fn reveals_old_copy(mark: &MemberMark, entries: u64, starts: &[u64]) -> bool {
     let would_be_listed = starts.first().is_some_and(|oldest| mark.start > *oldest);
     mark.entries > entries || (would_be_listed && !starts.contains(&mark.start))

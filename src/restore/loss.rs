@@ -65,10 +65,10 @@ pub struct Loss {
     pub gaps: Vec<SeriesGap>,
     /// Known entries that are not kept, in all histories.
     pub discarded_entries: u64,
-    /// Why the gaps do not end at the ceilings of serial leases.
+    /// Why the ceilings of the serial leases are not proven, and so were not used to end the gaps.
     pub doubt: Option<String>,
     pub terms: RecoveryTerms,
-    /// The ids of the clusters that earlier restores made of this history.
+    /// The ids of the clusters that were made by earlier restores of this history.
     pub earlier_restores: Vec<String>,
     /// The earlier restores whose sales are unknown. Their clusters may have sold any series.
     pub unknown_restores: Vec<String>,
@@ -268,8 +268,9 @@ fn promised_floors(
     Ok(given.clone())
 }
 
-/// Drops each series that another history opened under a key that the kept history has replaced.
-/// Such a series cannot be opened again, so it stays unknown, and its codes verify as `gap`.
+/// Drops the gap of each series that exists only in a discarded history, if the kept history has
+/// replaced the series' serial key. The new ledger cannot open a series under a replaced key. So
+/// the series stays unknown, and its codes verify as `gap`.
 fn drop_series_of_replaced_keys(
     gaps: &mut Vec<SeriesGap>,
     kept_keys: &[KeyCheck],
@@ -294,8 +295,9 @@ fn drop_series_of_replaced_keys(
     Ok(())
 }
 
-/// Returns the terms of the recovery. They inherit the restrictions of every earlier restore, kept
-/// or discarded, because restoring again does not reveal what was unknown then.
+/// Returns the terms of the recovery. They inherit the restrictions, such as `needs_new_key`, of
+/// every earlier restore, kept or discarded. Sales that were unknown to an earlier restore are
+/// still unknown now.
 fn terms(
     kept: &Committed,
     evidence: &Evidence,

@@ -1,8 +1,8 @@
 //! Revocation of removed nodes' keys, which a restore would otherwise make valid again.
 //!
-//! No command refuses such a key. The refusal follows from the recorded keys and the membership. So
-//! the discarded changes of keys and members are replayed on the kept state, and each key that ends
-//! up refused is revoked.
+//! The log has no revocation for such a key, so there is no command to repeat. The ledger derives
+//! the refusal from the recorded keys and the membership. So this module replays the discarded
+//! changes of keys and members on the kept state, and revokes each key that ends up refused.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,8 @@ impl DiscardedKeyHistory {
                 if let Some(ClusterCommand::ChangeAccess { change, .. }) = batch.cluster
                     && let AccessChange::NodeKey(change) = change
                 {
-                    // A change that no node presented is a revocation, which `Evidence` collects.
+                    // A change without `presented_by` is an explicit revocation. Skip it, because
+                    // `Evidence` collects those.
                     let Some(_) = change.presented_by else { return };
                     Step::Presented(change)
                 } else if commands.iter().any(|it| it.reply.outcome == Outcome::RestoreRecorded) {
@@ -46,7 +47,8 @@ impl DiscardedKeyHistory {
         self.0.entry(cluster_id.to_owned()).or_default().insert(index, step);
     }
 
-    /// Returns a revocation of each key that was refused only after the kept state.
+    /// Returns a revocation for each key that a discarded history refuses and the kept state does
+    /// not.
     pub(super) fn revocations(
         &self,
         kept: &NodeKeys,

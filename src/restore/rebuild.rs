@@ -267,8 +267,9 @@ impl<'a> Rebuild<'a> {
         if !Bug::RestoreSkipsSerialRule.is_active() {
             self.append_commands(term, &loss.commands).await?;
         }
-        // Failed transfers and reversals go before `Begin`, because a ledger that holds traffic
-        // refuses them. Lost payouts go after `Begin`, because only a recovery accepts them.
+        // The order matters. Failed transfers and reversals go before `Begin`, because `Begin` may
+        // put traffic on hold, and the ledger then refuses them. Lost payouts go after `Begin`,
+        // because the ledger accepts them only during a recovery.
         for failed in evidence.failures.iter().filter(|_| has_recovery_rules()) {
             self.repeat_if_kept(term, failed).await?;
         }
@@ -302,8 +303,8 @@ impl<'a> Rebuild<'a> {
         Ok(())
     }
 
-    /// Repeats the discarded failure of a transfer that the kept ledger counts as paid, so that its
-    /// buyer is not left without the money.
+    /// Records again that a transfer failed, if the kept ledger still counts the transfer as paid.
+    /// Otherwise the buyer would never get the money.
     async fn repeat_if_kept(&self, term: u64, failed: &DiscardedTransfer) -> Result<(), Failure> {
         let view = self.dir.ledger().view();
         let Some(payment) = view.payment(&failed.payment).map_err(failure)? else { return Ok(()) };

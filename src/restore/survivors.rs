@@ -46,8 +46,8 @@ impl Survivor {
 pub struct Directories {
     /// Sorted so that the first directory has the most committed entries.
     pub all: Vec<Survivor>,
-    /// The `INTEGRITY` file of each directory. If one is unreadable, a recovery can still retire
-    /// the series.
+    /// The `INTEGRITY` file of each directory, or the error from reading it. An error is not fatal
+    /// here, because a recovery that retires the series can do without the file.
     pub integrity: Vec<(PathBuf, Result<Integrity, StorageError>)>,
 }
 
@@ -119,7 +119,8 @@ impl Directories {
         self.integrity.iter().all(|(_, read)| read.as_ref().is_ok_and(is_trusted))
     }
 
-    /// Checks that all logs and `INTEGRITY` files are readable, since any could contradict a floor.
+    /// Checks that all logs and `INTEGRITY` files are readable. An unreadable file could hide
+    /// evidence that a floor is too low.
     pub(super) fn check_readable(&self) -> Result<(), Failure> {
         let (message, next) = if let Some(damaged) =
             self.all.iter().find(|survivor| survivor.node.log_error.is_some())
@@ -447,9 +448,10 @@ impl Survivors {
         if log.tail.is_empty() {
             return Ok(log);
         }
-        // The majority proves nothing if the directories are old copies, which only a target can
-        // reveal. The targets are read with a separate inquiry, because evidence depends on which
-        // entries are kept, and that is not decided yet.
+        // A majority of the directories supports the tail, but that proves nothing if they are old
+        // copies. Only a backup target can reveal this, so read the targets now. Use a throwaway
+        // inquiry, because the real evidence depends on which entries are kept, and that is not
+        // decided yet.
         let mut trial = Inquiry::new(&inquiry.cluster_id, inquiry.options, &());
         trial.unused_restores.clone_from(&inquiry.unused_restores);
         trial.evidence.continuation = Some(Continuation::after(log.state.meta.audit_head));

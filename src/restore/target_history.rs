@@ -33,7 +33,8 @@ pub(super) struct TargetHistory<'a> {
 struct Reading {
     /// The backups that have not been fetched yet, oldest first.
     backups: Vec<Backup>,
-    /// The index after the target's last record that is kept or is in the evidence.
+    /// The log index after the last record of the target that is accounted for, either in the kept
+    /// history or in the evidence.
     end: u64,
     /// The last index of each damaged segment, and a description of the damage.
     damaged: Vec<(u64, String)>,

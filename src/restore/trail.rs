@@ -68,8 +68,8 @@ impl<'a> Trail<'a> {
         Ok(index < self.end && self.hash_at(index)? == hash)
     }
 
-    /// Returns the first of `indexes` at which this trail lacks the record that `their_hash_at`
-    /// identifies. Returns `indexes.end` if this trail has all those records.
+    /// Returns the first of `indexes` at which this trail has no record, or has a record whose hash
+    /// differs from `their_hash_at(index)`. Returns `indexes.end` if all hashes match.
     pub(super) fn first_missing(
         &self,
         indexes: Range<u64>,
@@ -88,7 +88,8 @@ impl<'a> Trail<'a> {
         Ok(shared)
     }
 
-    /// Returns the first index from which `other` lacks this trail's records.
+    /// Returns the log index of this trail's first record that `other` lacks, or `self.end` if
+    /// `other` has them all.
     pub(super) fn first_not_in(&self, other: &Trail<'_>) -> Result<u64, Failure> {
         other.first_missing(0..self.end, |index| self.hash_at(index))
     }
@@ -180,7 +181,8 @@ impl Survivor {
         for (ours, theirs) in self.records(shared..end).zip(other.records(shared..end)) {
             let ours = ours?;
             let theirs = theirs?;
-            // A leader may replace an uncommitted entry, but only with one of another term.
+            // A leader may replace an uncommitted entry, but only with an entry of another term. So
+            // a difference is a fork if the index is committed, or if both terms are equal.
             let is_final =
                 ours.position.index < committed_end || ours.position.term == theirs.position.term;
             if is_final && !is_same_entry(&ours, &theirs) {

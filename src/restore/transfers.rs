@@ -22,7 +22,8 @@ impl Transfers {
             return self.paid(payment, amount, reference);
         }
         match outcome {
-            // The gateway's notification may record an automatic refund before the leader does.
+            // A reversal counts as a transfer too, because the gateway's notification may record an
+            // automatic refund before the leader does.
             Outcome::PaymentReversed(it)
                 if it.reversal.kind == ReversalKind::Refund
                     && (it.reversal.settles_refund || is_automatic) =>

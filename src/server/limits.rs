@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// Interval at which a receiver reports that it is still verifying or installing.
+/// Interval at which the receiver of a snapshot tells the sender that it is still verifying or
+/// installing the snapshot.
 pub const SNAPSHOT_PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Open sockets on the client port, including those that have not shown their protocol yet.

@@ -1,4 +1,5 @@
-//! Address of a lease log: a target's location, and the identity that tells it from a copy.
+//! Address of a lease log: a target's location, plus an identity that distinguishes the original
+//! target from a copy.
 //!
 //! A restore must recognise a copy, because the old cluster reads only the original and would never
 //! see a restore record in the copy. A folder is identified by its inode and birth time, which
@@ -59,7 +60,7 @@ impl Address {
         !self.is_bucket() && self.id.is_none()
     }
 
-    /// Whether both name one target, wherever it is mounted.
+    /// Whether `self` and `other` name the same target, even if it is mounted at different paths.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         match (self.id.zip(other.id), self.born_at_ns.zip(other.born_at_ns)) {
             (Some((a, b)), Some((born_a, born_b))) => a == b && born_a == born_b,

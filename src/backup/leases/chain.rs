@@ -1,6 +1,6 @@
-//! Chain of lease logs. A restore starts at the targets that it knows, and follows each log to the
-//! target in which the lease continued. Reading the chain writes nothing, so plans and rehearsals
-//! can read it too.
+//! Chain of lease logs. When a lease moves to another target, the old target's log names the new
+//! target. A restore starts at the targets that it knows, and follows these links. Reading the
+//! chain writes nothing, so plans and rehearsals can read it too.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -20,9 +20,10 @@ use crate::location::Location;
 pub struct Search {
     /// The cluster whose history is restored.
     pub cluster_id: String,
-    /// The source of the restore, and other targets of that cluster.
+    /// The target that is restored from, and any other targets of the old cluster.
     pub targets: Vec<Location>,
-    /// The newest state of that cluster's leases in any surviving record, kept or discarded.
+    /// The old cluster's leases, according to the newest surviving record. That record may be kept
+    /// or discarded.
     pub known: SerialLeases,
     /// `backup.target` of the new cluster.
     pub own_target: Option<Location>,
@@ -39,7 +40,7 @@ impl Search {
     }
 }
 
-/// The reason why ceilings are not proven.
+/// The reason why the lease logs do not prove that the old cluster sold only below the ceilings.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Doubt {
     #[error("no target has a serial lease of this cluster")]
@@ -68,7 +69,8 @@ pub enum Doubt {
 /// A log of the chain.
 pub(super) struct Link {
     pub(super) log: Log,
-    /// How the target can be written. It is `None` until [`Chain::probe`] has run.
+    /// Whether the target supports conditional writes, or why it cannot be written at all. It is
+    /// `None` until [`Chain::probe`] has run.
     pub(super) writes: Option<Result<Writes, String>>,
 }
 
@@ -89,8 +91,8 @@ impl Chain {
         let known = search.known_address();
         let mut queue: VecDeque<_> =
             search.targets.iter().cloned().chain(known.map(|known| known.location)).collect();
-        // The new cluster's target is read last. Only the complete lineage shows whether that
-        // target belongs to an unrelated cluster.
+        // Read the new cluster's target last. Its owner counts as unrelated if it is not in
+        // `lineage`, and `lineage` is complete only after the other logs have been read.
         let mut own_target = search.own_target.clone();
         let mut chain = Self { search, links: Vec::new(), own: None, notes: Vec::new() };
         let mut visited: Vec<Address> = Vec::new();
@@ -169,7 +171,7 @@ impl Chain {
         if self.search.distrusts_leases { Err(Doubt::Distrusted) } else { Ok(()) }
     }
 
-    /// Follows the logs from `start` to the one in which the holder renews its lease.
+    /// Follows the links from `start` to the last log, in which the lease holder renews its lease.
     fn end_from<'a>(&'a self, start: &'a Link) -> Result<(&'a Link, &'a Record), Doubt> {
         let mut link = start;
         for _ in 0..self.links.len() {
@@ -209,9 +211,10 @@ impl Chain {
         if !record.is_bounded && !self.is_unused(record) {
             return Err(Doubt::Unbounded { target, holder: record.holder.clone() });
         }
-        // A lease record names the ledger's revision before the change that the record announces.
-        // So the ledger may be one revision ahead, but only if it still names this log. If it names
-        // another log or none, an operator has abandoned this one.
+        // A lease record is written before the ledger changes, and stores the ledger's revision
+        // from before that change. So the ledger may be one revision ahead of the record, provided
+        // that the ledger still names this log. Otherwise, a higher revision means that an operator
+        // has abandoned this log.
         let ledger_names_log = self.known_number(&link.log) > 0;
         let newest_revision = record.revision.saturating_add(u64::from(ledger_names_log));
         let is_outdated =
@@ -226,7 +229,8 @@ impl Chain {
         }
     }
 
-    /// Whether the holder of `record` was made by a proven restore, and has issued nothing.
+    /// Whether the cluster that holds `record` was made by a restore with proven ceilings, and has
+    /// issued no stamp.
     fn is_unused(&self, record: &Record) -> bool {
         let is_proven =
             |restore: &RestoreRecord| restore.cluster_id == record.holder && restore.was_proven;
@@ -257,7 +261,8 @@ impl Chain {
         series
     }
 
-    /// Whether the ceilings are proven, and no lost history can have opened an unlisted series.
+    /// Whether the ceilings are proven, and the logs list every series that a lost history may have
+    /// opened.
     pub fn knows_all_series(&self) -> bool {
         self.proof().is_ok() && self.records().all(|record| record.knows_all_series)
     }
@@ -280,7 +285,8 @@ impl Chain {
     }
 }
 
-/// Returns the target that has later records than `log`, if there is one.
+/// Returns the next target of the chain: the target to which the lease moved from `log`, or else
+/// the original target if `log` is a copy.
 pub(super) fn next_target(log: &Log) -> Option<&Address> {
     let record = log.newest.as_ref()?;
     record.continued_in.as_ref().or_else(|| log.is_copy().then_some(&record.target))

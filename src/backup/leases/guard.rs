@@ -120,8 +120,8 @@ impl Task {
         Ok(())
     }
 
-    /// Remembers the serial keys in the backups of the other cluster that owns the target. The keys
-    /// are not needed if that cluster's lease record lists all its series.
+    /// Remembers which serial keys the target's backups use, when another cluster owns the target.
+    /// No keys are needed if that cluster's lease record is bounded and lists all its series.
     async fn note_foreign_keys(&self, log: &Log) -> Result<(), Failure> {
         let mut keys = BTreeSet::new();
         if !log.newest.as_ref().is_some_and(|record| record.is_bounded && record.knows_all_series) {

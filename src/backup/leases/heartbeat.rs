@@ -44,7 +44,8 @@ impl Heartbeat {
         Ok(bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()))
     }
 
-    /// Returns the next heartbeat in `target`, or `None` once that is overdue.
+    /// Waits for the heartbeat in `target` to change, and returns the new heartbeat. Returns `None`
+    /// once the change is overdue.
     pub async fn wait_for_next(
         target: &Target,
         observer: &dyn Observer,
@@ -117,8 +118,9 @@ impl Task {
     async fn send_heartbeat(&self, location: &Location) -> Result<bool, Failure> {
         let log = Log::at(location).await?;
         let identity = self.source.identity();
-        // The lease holder takes precedence over the owner, because a restored cluster may hold the
-        // lease in a target that has its predecessor's backups.
+        // The target counts as this cluster's if this cluster holds its lease. The owner file
+        // decides only if there is no lease record, because a restored cluster may hold the lease
+        // in a target that its predecessor owns.
         let holder = match log.newest {
             Some(record) => Some(record.holder),
             None => catalog::read_owner(&log.target).await?.map(|owner| owner.cluster_id),

@@ -167,8 +167,8 @@ impl<'a> Keeper<'a> {
         }
     }
 
-    /// Returns the stock of `series`, in which its largest refused order counts as reserved, and
-    /// the wanted size of its next lease.
+    /// Returns the stock of `series`, and the number of stamps that its next lease should cover.
+    /// The series' largest refused order is counted as reserved stock.
     fn need(&self, series: &Series) -> (Stock, u64) {
         let refused_stamps = self.demands.get(&series.code).map_or(0, |demand| demand.quantity);
         let stock = Stock::from_series(series).with_order(refused_stamps);

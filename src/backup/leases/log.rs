@@ -30,7 +30,7 @@ pub(super) struct Log {
     pub(super) damage: Option<String>,
 }
 
-/// The way in which a target can be written.
+/// The kind of write that a target supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Writes {
     Conditional,
@@ -126,12 +126,14 @@ impl Log {
         in_time(location, read).await
     }
 
-    /// Whether the newest record was written to another target than this one.
+    /// Whether this target is a copy: its newest record names a different target as the place where
+    /// it was written.
     pub(super) fn is_copy(&self) -> bool {
         self.newest.as_ref().is_some_and(|record| !record.target.is_same(&self.address))
     }
 
-    /// Whether record `number` is intact here, and was written to `target`.
+    /// Whether this log has an intact record `number` that names `target` as the place where it was
+    /// written.
     pub(super) async fn has_record(&self, number: u64, target: &Address) -> Result<bool, Failure> {
         let key = key(number);
         let read = self.target.get_up_to(&key, BACKUP_MANIFEST_BYTES_MAX);
@@ -155,15 +157,16 @@ impl Log {
             Err(failure) if failure.code == Code::TimedOut => return Err(failure),
             Err(_) => {}
         }
-        // Stores without conditional writes fail with many different errors. If a plain write
-        // succeeds, the cause was not an outage.
+        // The error does not show whether the store is down or only lacks conditional writes. Try a
+        // plain write, which succeeds only in the second case.
         in_time(location, self.target.put(PROBE, content())).await?;
         Ok(if create().await == Ok(false) { Writes::Conditional } else { Writes::Plain })
     }
 
-    /// Appends `record`, and returns its number, or `None` if another writer was first. The number
-    /// is also above `known`, the last number that the ledger knows, in case the target has lost
-    /// that record.
+    /// Appends `record`, and returns its number, or `None` if another writer was first.
+    ///
+    /// `known` is the last record number that the ledger knows. The new number is always above
+    /// `known`, so that a number is not used twice if the target has lost records.
     ///
     /// # Errors
     /// The write failed. The record may exist all the same.
@@ -185,7 +188,8 @@ impl Log {
             // Read the object back to see who wrote it. A request that is retried after a lost
             // response reports a conflict with its own first attempt.
             let stored = self.target.get_up_to(&key, BACKUP_MANIFEST_BYTES_MAX).await?;
-            // A volume may have been mounted or unmounted since the log was read.
+            // A volume may have been mounted or unmounted since the log was read. The record may
+            // then be in the wrong folder, so the append does not count.
             let is_in_place = Address::resolve(&self.address.location).await == self.address;
             Ok((is_in_place && stored.is_some_and(|stored| stored == bytes)).then_some(number))
         };

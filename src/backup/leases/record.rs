@@ -30,13 +30,14 @@ pub(super) struct Record {
     pub(super) holder: String,
     /// Whether the holder promises to issue serials only below the ceilings.
     pub(super) is_bounded: bool,
-    /// Whether `series` is complete: no earlier, lost history can have issued another series.
+    /// Whether `series` is complete. If not, an earlier, lost history may have sold a series that
+    /// is not listed.
     pub(super) knows_all_series: bool,
     /// The target that the record was written to.
     pub(super) target: Address,
     /// The target to which the lease has moved, if it has left this one.
     pub(super) continued_in: Option<Address>,
-    /// The revision of the leases in the holder's ledger before this record.
+    /// The lease revision that the holder's ledger had before this record was written.
     pub(super) revision: u64,
     /// An entry that the holder had committed. It is `None` in a record that a restore wrote.
     pub(super) history: Option<HistoryPoint>,

@@ -26,11 +26,11 @@ use crate::catalog::OTHER_CLUSTER_ADVICE;
 
 pub(super) enum Progress {
     Settled,
-    /// A step was taken, or another writer was first.
+    /// The renewal needs another step: this step made progress, or lost a race to another writer.
     Unfinished,
 }
 
-/// The ledger, as a linearizable read found it after the logs were read.
+/// The ledger's state, from a linearizable read that was made after the lease logs were read.
 struct Ledger {
     leases: SerialLeases,
     /// Oldest first.
@@ -127,8 +127,9 @@ impl Keeper<'_> {
                         remove that object";
             return Err(Failure::new(Code::VerificationFailed, damage, next));
         }
-        // If the leased log has lost its records, the target's owner proves nothing: a restored
-        // cluster may hold the lease in a target that has its predecessor's backups.
+        // Refuse a target that belongs to an unrelated cluster. Skip this check if the ledger has a
+        // lease here but the log has lost its records. Only the owner file is then left, and after
+        // a restore that file may name this cluster's predecessor.
         if (log.newest.is_some() || known == 0)
             && let Some(other) = unrelated_owner(log, &BTreeSet::from([self.task.cluster_id()])).await
         {
@@ -169,7 +170,7 @@ impl Keeper<'_> {
         self.commit(ledger, Some((&log.address, number)), ceilings).await
     }
 
-    /// Starts the leases in `new`, and ends them in `old`, which then points to `new`.
+    /// Moves the lease: starts it in `new`, and ends it in `old` with a record that names `new`.
     async fn relocate(
         &self,
         old: Option<&Log>,

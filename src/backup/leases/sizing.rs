@@ -25,7 +25,8 @@ impl Stock {
         }
     }
 
-    /// Counts an order that was refused as if it were placed, if the stock allows it.
+    /// Returns the stock with the `quantity` of a refused order counted as reserved. The stock is
+    /// unchanged if fewer stamps than that are free.
     pub(super) fn with_order(self, quantity: u64) -> Self {
         if quantity <= self.free() {
             Self { reserved: self.reserved + quantity, ..self }
@@ -34,7 +35,8 @@ impl Stock {
         }
     }
 
-    /// The lowest ceiling under which every open order can be paid.
+    /// Returns the lowest ceiling that covers every reserved stamp, so that all unpaid orders can
+    /// still be issued.
     pub(super) fn promised(self) -> u64 {
         (self.next_number + self.reserved).min(self.end_number)
     }
@@ -50,7 +52,8 @@ impl Stock {
         self.promised() + wanted.min(self.free().div_ceil(2))
     }
 
-    /// Whether less than half of a lease of `wanted` stamps is left below `ceiling`.
+    /// Whether the lease that ends at `ceiling` is running out: it has less than half as many
+    /// serials left as a new lease for `wanted` stamps would have.
     pub(super) fn is_short(self, ceiling: u64, wanted: u64) -> bool {
         let Some(room) = ceiling.checked_sub(self.promised()) else { return true };
         let full_lease = self.ceiling(wanted) - self.promised();

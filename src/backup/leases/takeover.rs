@@ -24,9 +24,9 @@ pub struct Successor {
     pub members: Vec<Member>,
     /// Every series of its ledger, oldest first.
     pub series: Vec<SuccessorSeries>,
-    /// The value of the same field in the new cluster's `RecoveryTerms`.
+    /// The value of `knows_all_series` in the new cluster's `RecoveryTerms`.
     pub knows_all_series: bool,
-    /// The revision of the leases in its ledger after `Begin`.
+    /// The lease revision of the new cluster's ledger after `RecoveryCommand::Begin`.
     pub revision: u64,
     /// The value of `backup.lease_stamps_min`, or `None` if serial leases are off.
     pub lease_stamps: Option<u64>,
@@ -52,15 +52,16 @@ pub struct Takeover {
 }
 
 impl Chain {
-    /// Tests how each target can be written, which [`Self::proof`] then takes into account. It
-    /// writes one small object to each, and creates the new cluster's folder.
+    /// Tests whether each target is writable and supports conditional writes. [`Self::proof`] uses
+    /// the results. The test writes one small object to each target, and creates the new cluster's
+    /// folder.
     pub async fn probe(&mut self) {
         if let Some(location) = self.own.as_ref().map(|own| own.location.clone())
             && self.own_link().is_none()
         {
             match Log::create_at(&location, None).await {
-                // Adopt only an empty log. Records that the chain has not read may be any
-                // cluster's.
+                // Add the log to the chain only if it is empty. If it has records, the chain has
+                // not checked them, and they may belong to an unrelated cluster.
                 Ok(log) if log.last_number == 0 => {
                     self.own = Some(log.address.clone());
                     self.links.push(Link { log, writes: None });

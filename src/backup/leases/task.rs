@@ -73,9 +73,9 @@ impl Task {
         Log::create_at(location, Some(self.settings.data_dir.clone())).await
     }
 
-    /// Halts this cluster if a restore has given its lease to another cluster. That restore either
-    /// continued this cluster, or superseded the restore that made it. The check reads no ledger,
-    /// so any node can make it.
+    /// Halts this cluster if a restore has given its lease to another cluster. This happens when an
+    /// operator restores this cluster's history, or repeats the restore that made this cluster. The
+    /// check reads no ledger, so any node can run it.
     pub(super) fn halt_if_restored(&self, log: &Log) -> Result<(), Failure> {
         let cluster_id = self.cluster_id();
         let location = &log.address.location;
@@ -116,8 +116,9 @@ impl Task {
             .await
     }
 
-    /// Compares the ledger with what was read from a target before. Only the leader halts on a
-    /// contradiction, because a follower's ledger may have diverged and be about to be rebuilt.
+    /// Compares the ledger with `known`, the history that was read earlier from a target. Only the
+    /// leader halts on a contradiction, because a follower's ledger may have diverged and be about
+    /// to be rebuilt.
     ///
     /// # Errors
     /// `RefusedForSafety` on a contradiction, and another code if this node cannot tell.

@@ -76,7 +76,8 @@ impl Task {
     /// Withdraws the lease in `former`. Returns true once that target no longer promises that this
     /// cluster obeys its ceilings.
     async fn withdraw(&self, former: &Address) -> Result<bool, Failure> {
-        // This has no timeout, because each attempt at a hung mount would block one more thread.
+        // This call has no timeout on purpose. On a hung mount, each attempt that timed out would
+        // leave one more thread blocked.
         if !Address::resolve(&former.location).await.is_same(former) {
             return Ok(false);
         }

@@ -98,7 +98,8 @@ impl Tasks<'_> {
         Ok(Some((target, last_index)))
     }
 
-    /// Writes as many of `indexes` as fit into one segment, and returns the last.
+    /// Archives as many records of `indexes` as fit into one segment. Returns the last log index
+    /// that was written.
     async fn write_segment(
         &self,
         target: &Target,

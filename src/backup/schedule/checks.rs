@@ -57,7 +57,8 @@ struct Finding {
     gaps: Vec<RangeInclusive<u64>>,
 }
 
-/// The last log index in a follower's backup folder, and since when the folder has lagged there.
+/// The lag of a follower's backup folder: the last log index in the folder, and the time since
+/// which the folder has been stuck at that index. It is `None` if the folder is up to date.
 type Lag = Option<(Option<u64>, Instant)>;
 
 impl Tasks<'_> {
@@ -72,7 +73,8 @@ impl Tasks<'_> {
                 Err(failure) => refused = Some(catalog::with_remedy(&id, failure)),
             }
         }
-        // A writer without the right to delete leaves its marker behind.
+        // A writer without the right to delete leaves its marker behind. So ignore the marker of a
+        // backup that already has its manifest.
         let is_finished =
             |name: &str| backups.iter().any(|backup| catalog::id_of(name) == Some(&backup.id));
         let is_backup_running = pending
@@ -82,7 +84,8 @@ impl Tasks<'_> {
         let damaged = self.damaged.borrow();
         let key_set = self.settings.recipients.key_set();
         let check = |backup: &Backup| check_files(backup, &stored, &damaged);
-        // A backup that a wrong clock has dated ahead must not delay the next.
+        // Ignore a backup that a wrong clock has dated in the future, because it would delay the
+        // next backup.
         let is_past = |at_ms: &u64| {
             Duration::from_millis(at_ms.saturating_sub(now_ms)) <= BACKUP_CLOCK_TOLERANCE
         };
@@ -161,7 +164,8 @@ impl Tasks<'_> {
         let Some(Failure { message, next, code }) = problem else {
             return self.last_survey().is_some();
         };
-        // An unusable target counts as a failed backup, because the leader does not even try one.
+        // Count an unusable target as a failed backup. The leader attempts no backup to such a
+        // target, so the failure would otherwise go uncounted.
         if leads && found.is_err() && *code != Code::Unhealthy {
             self.stats.backup_failures.add(1);
             if is_new {

@@ -67,7 +67,8 @@ pub struct Settings {
     pub problems: Arc<TargetProblems>,
 }
 
-/// The tasks that report problems. An earlier task's problem is shown first, as the likely cause.
+/// The tasks that report problems. If several tasks have a problem, the one that is declared first
+/// is shown first, because its problem probably causes the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Task {
     Check,

@@ -48,8 +48,9 @@ impl Tasks<'_> {
         }
     }
 
-    /// Records the result of reading an object. One that cannot be read, as in an archival storage
-    /// class, counts as damaged, unless the whole target is unavailable.
+    /// Records whether the object `key` is damaged. An unreadable object, such as one in an
+    /// archival storage class, counts as damaged too. If the whole target is unavailable, the
+    /// object's state stays unchanged.
     async fn note(&self, survey: &Survey, key: String, read: Result<(), Failure>) {
         let has_changed = match read {
             Ok(()) => self.damaged.borrow_mut().remove(&key),

@@ -171,7 +171,8 @@ fn check_listeners(config: &Config, problems: &mut Vec<String>) -> Vec<String> {
                 .push(format!("listen.{name} and listen.{other} are the same address, {address}"));
         }
         taken.push((name, address));
-        // Clients and peers connect to the address in cluster.members.
+        // Clients and peers connect to the ports in `cluster.members`, so these two listeners
+        // cannot use port 0, which picks any free port.
         if address.port() == 0 && ["client", "peer"].contains(&name) {
             problems.push(format!(
                 "listen.{name} must use the port given in cluster.members, but uses port 0"

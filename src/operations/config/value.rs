@@ -152,7 +152,8 @@ impl Kind {
     pub(super) fn read_text(&self, typed: &str) -> Result<Value, String> {
         let text = input::unquote(typed);
         let unreadable = || format!("expected {}, found {text:?}", self.describe());
-        // A file's name may really have a space or a quote at its end.
+        // A file's name may really end in a space or a quote, so keep the text as typed if such a
+        // file exists.
         let path = || if text != typed && Path::new(typed).exists() { typed } else { text };
         let value = match self {
             Self::Integer { .. } => {

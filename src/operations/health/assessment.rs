@@ -19,7 +19,8 @@ pub fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure
 
 fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
     repairs::check_history(answers)?;
-    // After `init`, a member stays uninitialised until a leader has reached it.
+    // After `init`, a member stays uninitialised until a leader has reached it. So if the other
+    // nodes report a problem with that member, give that problem as the cause.
     let mut waiting = answers.iter().filter(|status| is_uninitialized(status));
     if let Some((id, cause)) = waiting
         .find_map(|status| Some((status.node_id, diagnosis::cause_at(answers, status.node_id)?)))
@@ -56,7 +57,8 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
         voter_statuses().filter_map(|status| unhealthy_reason(status, answers)).collect();
     // The advice comes from the first reason, so repairs, which need no action, go last.
     reasons.sort_by_key(|(_, next)| next == repairs::WAIT);
-    // If all voters respond, a silent address belongs to a learner or a removed node.
+    // Count silent addresses only up to the number of absent voters. Any further silent address
+    // belongs to a learner or a removed node.
     let absent: Vec<u64> = voters
         .iter()
         .copied()
@@ -185,6 +187,8 @@ pub fn prefix_health_word(health: Result<(), Failure>) -> Result<(), Failure> {
         .map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
 }
 
+/// Checks that the cluster would keep its quorum without `node`.
+///
 /// # Errors
 /// The healthy voters other than `node` are not a majority.
 pub fn check_quorum_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
@@ -239,7 +243,7 @@ fn unhealthy_reason(
         status if status.other_serial_key => {
             ("lacks one of the cluster's serial keys", Cause::SerialKey.next_step().to_owned())
         }
-        // The node exits when its disk is full.
+        // Low disk space counts as unhealthy, because the node exits once its disk is full.
         status if status.disk_low => {
             ("is low on disk space", "free space on its disk, or enlarge it".to_owned())
         }
@@ -259,7 +263,8 @@ fn unhealthy_reason(
     Some((format!("node {id} {why}"), next))
 }
 
-/// Returns a symptom with its cause and the cause's next step, or with `next` if none is known.
+/// Returns a message and a next step. A known `cause` is appended to `symptom`, and supplies the
+/// next step. Otherwise the result is `symptom` and `next`.
 fn explained(symptom: String, next: &str, cause: Option<&Problem>) -> (String, String) {
     match cause {
         Some(cause) => (format!("{symptom}: {}", cause.description), cause.next_step.clone()),

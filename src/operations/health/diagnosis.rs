@@ -47,8 +47,8 @@ pub(crate) fn cause_at(answers: &[GetStatusResponse], node: u64) -> Option<&Prob
     to_it.or_else(from_it).or_else(|| all().find(|problem| problem.cause == TIMING))
 }
 
-/// Returns the best explanation of why there is no leader. A node that is down explains it only if
-/// the others are not a majority.
+/// Returns the best explanation of why there is no leader. If the running voters are a majority,
+/// their problems come first, because they could elect a leader without the nodes that are down.
 pub(crate) fn cause_of_no_leader<'a>(
     answers: &'a [GetStatusResponse],
     voters: &BTreeSet<u64>,

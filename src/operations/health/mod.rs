@@ -123,7 +123,8 @@ pub(crate) fn readiness_with(
     report: &RepairReport,
     lifecycle: &Lifecycle,
 ) -> Vec<Check> {
-    // A node that rebuilds its stores looks like a new learner, but needs no `init` or promotion.
+    // A node that rebuilds its stores looks like a new learner. The checks below tell the two
+    // apart, because a node in repair needs neither `init` nor a promotion.
     let is_in_repair = report.current.is_some();
     // A rolling restart must wait until this node has compared its history with the backup target.
     // If the node became leader before then, it would propose nothing.

@@ -94,7 +94,8 @@ pub(super) fn cause_of_no_leader(
 ) -> Option<(String, String)> {
     let in_repair = in_repair(answers)?;
     let intact = ids_where(answers, |status| status.repair.is_none());
-    // An intact majority can elect a leader whatever the others wait for.
+    // If the intact voters are a majority, they can elect a leader by themselves. The repairs are
+    // then not the cause.
     if voters.intersection(&intact).count() > voters.len() / 2 {
         return None;
     }
@@ -369,7 +370,7 @@ mod tests {
                 ": node 1 is in repair, waiting for nodes 2, 3",
                 "start or reconnect nodes 2, 3",
             ),
-            // In the other rows no node is known to be down, so `recover` would be bad advice.
+            // In the rows below, no node is known to be down, so `recover` would be bad advice.
             (
                 all_wait(cannot_reach(3, waiting(1, &[3]))),
                 3,

@@ -21,7 +21,8 @@ pub fn publish(started_at_ms: u64) {
         ("process_resident_memory_bytes", "Resident memory", process.resident_memory_bytes),
         ("process_virtual_memory_bytes", "Virtual memory", process.virtual_memory_bytes),
         ("process_open_fds", "Open file descriptors", process.open_fds),
-        // The library reports "unlimited" as 0, which would make every alert on the ratio fire.
+        // The library reports "unlimited" as 0. Leave that value out, because it would fire every
+        // alert on the ratio of open descriptors to their limit.
         (
             "process_max_fds",
             "Limit on open file descriptors",

@@ -25,7 +25,7 @@ use tokio::time::sleep;
 use super::{RunningNode, configured_members, fatal, join};
 use crate::config::Config;
 
-/// The members that a stopped node has applied, before and after an offline change.
+/// The members in a stopped node's applied membership, before and after an offline address change.
 pub struct OfflineChange {
     pub before: Vec<MemberNode>,
     pub after: Vec<MemberNode>,
@@ -155,9 +155,10 @@ async fn wait_until_superseded(
 ) {
     let mut logged = None;
     loop {
-        // Look for a member that uses the addresses in its log. Its membership supersedes the
-        // offline change if it is newer, or if the member leads, since the cluster then works
-        // without the change. Any other such member may simply have been left out of the change.
+        // Ask the members that use the addresses in their logs. Such a member's membership
+        // supersedes the offline change in two cases: the membership is newer than the change, or
+        // the member leads, which shows that the cluster works without the change. Otherwise ignore
+        // the member, because the operator may simply have left it out of the change.
         let members = named.survey(identity, &node.ledger().meta()).await.into_iter();
         let superseding =
             members.filter(|member| !member.overrides_addresses).filter_map(|member| {

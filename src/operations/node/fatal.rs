@@ -8,7 +8,8 @@ use stampede_storage::{NoRepair, OpenError, StorageError};
 
 const DISK: &str = "check the disk: it must be mounted, have free space, and let the node's user \
                     read and write; see the kernel log too, and then restart the node";
-/// The advice keeps the directory, because the node cannot know whether it holds the last copy.
+/// The advice for corrupt stores. It tells the operator to keep the data directory, which may hold
+/// the last copy of some writes.
 const CORRUPT: &str = "keep this data directory; if its files cannot be put back, replace the node \
                        while the others have a leader, and otherwise see \
                        docs/operate/disaster-recovery.md";
@@ -75,8 +76,8 @@ pub fn of_start(error: &StartError) -> Failure {
     }
 }
 
-/// Converts a stop of consensus. Consensus gives its reason only as text, so the storage error
-/// `seen`, if there is one, decides the exit code.
+/// Returns the failure with which the node exits after consensus has stopped. Consensus gives its
+/// `reason` only as text, so the storage error `seen`, if there is one, decides the exit code.
 #[must_use]
 pub fn of_consensus(reason: &str, seen: Option<&StorageError>) -> Failure {
     seen.map_or_else(|| Failure::new(Code::ConsensusStopped, reason, UNEXPECTED), of_storage)

@@ -26,7 +26,8 @@ use crate::config::Config;
 const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member, and start the \
                            node with `stampede node --join TOKEN`; for a cluster that `stampede \
                            init` creates, set node.id to this node's id in cluster.members";
-/// The advice keeps the directory, because the node cannot know whether it holds the last copy.
+/// This advice tells the operator to keep the data directory, which may hold the last copy of some
+/// writes.
 const KEEP_DATA: &str = "keep this data directory until `stampede health` reports a healthy \
                          cluster without it; to add this machine as a new node, create a token \
                          with `stampede member add`, and start it on another, new directory with \
@@ -70,7 +71,8 @@ pub(super) async fn resolve_identity(
     }
     match (config.node.id, found, join) {
         (0, Some(found), _) if is_bound => Ok((open(&path, found.node_id, None).await?, at)),
-        // Fail before requesting an id, which would be wasted.
+        // This directory cannot be used to join. Fail now, before the cluster assigns a node id
+        // that would never be used.
         (0, Some(found), Some(_)) if !DataDir::is_joining(&path) => {
             let message = format!(
                 "{} was created for node {} and belongs to no cluster yet",

@@ -83,7 +83,8 @@ struct RunningNode {
     identity: ClusterIdentity,
     peers: GrpcPeers,
     started: std::time::Instant,
-    /// Addresses that were set offline, and that the log did not supersede before this start.
+    /// The offline address change that is in force. It is `None` if there is no such change, or if
+    /// the log had superseded it before this start.
     address_change: Option<AddressChange>,
     /// How long a member may be out of contact with the leader before it counts as unreachable.
     contact_timeout: Duration,
@@ -310,13 +311,14 @@ async fn start(
     let address_change = match checked {
         Some(address_change) => address_change,
         None => {
-            // A rebuild that began while the stores were opened has left an empty ledger.
+            // If opening the stores began a rebuild, the ledger is now empty. The members then come
+            // from the repair's record.
             let known = repairer.members_during_rebuild().unwrap_or_else(|| ledger.meta());
             check_disk(known).await?
         }
     };
-    // A node that joined with a token was checked against the token, and the configured members do
-    // not know it.
+    // Skip this watch for a node that joined with a token (`node.id` is 0). Such a node was checked
+    // against its token, and the configured members do not know it.
     if config.node.id != 0 {
         tokio::spawn(named.watch_for_foreign_disk(identity.clone()));
     }
@@ -382,7 +384,8 @@ async fn serve_until_stop(
         };
         let now = running.node.status();
         seen.note(&before, &now, running.contact_timeout);
-        // An error that occurred while the ports were opening does not show up as a change.
+        // Read the storage error directly too. `storage_errors.changed()` misses an error that
+        // occurred while the ports were opening.
         if now.fatal.is_some() || !is_alive || running.first_storage_error().is_some() {
             return Err(running.fatal(&now));
         }
@@ -412,8 +415,8 @@ impl RunningNode {
                 "some requests did not complete in time: their outcome is unknown to their clients"
             );
         }
-        // Check the status before and after: a graceful shutdown is not a failure, but must not
-        // hide an earlier one.
+        // Read the status both before and after consensus shuts down, so that a graceful shutdown
+        // cannot hide a fatal error.
         let before = self.node.status();
         let is_down = timeout_at(begun + within, self.node.shutdown()).await.is_ok();
         let after = self.node.status();
@@ -439,8 +442,8 @@ impl RunningNode {
             .map_err(|error| fatal::of_storage(&error))
     }
 
-    /// Fails if this node has applied its own removal. If it missed the removal, its peers report
-    /// it.
+    /// Fails if this node has applied its own removal. A node that never received that entry learns
+    /// of its removal from its peers instead.
     fn fail_if_removed(&self, status: &NodeStatus) -> Result<(), Failure> {
         if !status.removed {
             return Ok(());

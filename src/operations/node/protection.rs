@@ -101,7 +101,8 @@ fn log_reload(files: Reloaded, previous: &[String], own: &Certificate, mut findi
     log_findings(&findings);
 }
 
-/// Logs the findings again whenever a CA has expired. It runs for as long as the runtime lives.
+/// Logs the certificates' problems again each time a CA expires. Runs for as long as the runtime
+/// lives.
 async fn watch_authorities(tls: Tls) {
     let mut since = clock::unix_ms() / 1_000;
     loop {
@@ -292,7 +293,8 @@ impl Protection {
     }
 }
 
-/// Whether the node's ledger is too old to check credentials with.
+/// Returns a function that tells whether this node's ledger lags too far to be trusted for checking
+/// credentials.
 fn is_behind(node: ClusterNode) -> impl Fn() -> bool + Send + Sync {
     move || !node.has_caught_up() || node.entries_behind() > READY_APPLY_LAG_ENTRIES_MAX
 }

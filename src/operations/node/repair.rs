@@ -56,7 +56,8 @@ impl Repairer {
         let policy = RepairPolicy {
             automatic: config.repair.automatic && !planted::disables_repair(),
             max_per_day: config.repair.max_per_day,
-            // A node that belongs to no cluster yet has nothing to forget.
+            // A node that belongs to no cluster yet cannot have lost a vote or an entry, so its
+            // restarts are always trusted.
             distrust_restarts: config.repair.distrust_restarts
                 && !data.identity().cluster_id.is_empty(),
         };
@@ -95,7 +96,8 @@ impl Repairer {
         }
     }
 
-    /// The members as this node last applied them, if its ledger is unusable or not yet rebuilt.
+    /// Returns the last applied membership, as saved in the repair's record, while a rebuild is
+    /// unfinished. The ledger cannot supply the membership then. Returns `None` at other times.
     pub(super) fn members_during_rebuild(&self) -> Option<LedgerMeta> {
         let record = self.0.record();
         let was_rebuilt =
@@ -160,16 +162,18 @@ impl Repairer {
     }
 
     /// Returns the rebuild for which this process was restarted, if any. The node then asks for a
-    /// permit without opening its stores first. They might open cleanly, and damage that only a
-    /// running node finds would never be repaired.
+    /// permit without first trying to open its stores. Some damage shows only while a node runs, so
+    /// the stores might open cleanly and never be repaired.
     fn rebuild_just_recorded(&self) -> Option<Repair> {
-        // If the repair is refused, opening the stores reports why.
+        // An error means that the repair is refused. Ignore it here, because opening the stores
+        // reports it.
         let Ok(Some(repair)) = self.0.due() else { return None };
         let age = Duration::from_millis(clock::unix_ms().abs_diff(repair.started_at_ms));
         (repair.must_set_aside && age < limits::REBUILD_RESTART_MAX).then_some(repair)
     }
 
-    /// Keeps a copy of another node's disk from asking for a permit in that node's name.
+    /// Checks that the data directory is not a copy of another node's disk. With such a copy, this
+    /// node would ask for a rebuild permit under the other node's id.
     async fn check_is_own_disk(
         &self,
         config: &Config,
@@ -231,7 +235,8 @@ impl Repairer {
             }
             sleep(limits::REBUILD_RETRY_DELAY).await;
         }
-        // The files may have begun to change during the last pause.
+        // An operator may have begun to copy files back during the last pause, so wait for that to
+        // end.
         self.until_files_settle().await?;
         Ok(WaitEnd::TimedOut)
     }

@@ -39,7 +39,8 @@ pub(super) struct Wait {
     pub(super) resumes_if_whole: bool,
 }
 
-/// The link between the code that opens the stores and the ports that show its wait.
+/// The channel through which the code that opens the stores tells the admin and metrics ports why
+/// the node is waiting.
 pub(super) struct Waiting {
     data_dir: PathBuf,
     labels: NodeLabels,

@@ -1,4 +1,5 @@
-//! Peer watch: probes every member, and reports why one cannot be used or the timing does not fit.
+//! Peer watch: probes every member. It reports why a member cannot be used, and whether the
+//! measured delays are too long for the Raft timeouts.
 //!
 //! The findings go to the log, `status` and the metrics. Nothing acts on them.
 
@@ -22,7 +23,7 @@ use self::timing::{Delays, SyncTimes, Window};
 use super::config::Timing;
 use crate::limits::PEER_PROBE_FAILURES_MIN;
 
-/// `Problem::cause` of delays that do not fit the timing.
+/// The `Problem::cause` that is reported if the measured delays are too long for the Raft timeouts.
 pub const TIMING: &str = "timing";
 
 /// Results of the latest round of probes.
@@ -77,7 +78,8 @@ impl PeerWatch {
     async fn round(&mut self, status: &NodeStatus) -> Findings {
         let me = status.node_id;
         let mut known = std::mem::take(&mut self.peers);
-        // A restored node has members before `init`, but they belong to no cluster until then.
+        // Probe no member before `init`. A restored node already lists members then, but they
+        // belong to no cluster yet.
         for member in
             status.members.iter().filter(|member| status.initialized && member.node_id != me)
         {

@@ -23,7 +23,7 @@ impl Window {
         self.0.retain(|(at, _)| now.duration_since(*at) < TIMING_WINDOW);
     }
 
-    /// Returns the median, which ignores a new connection or a single pause.
+    /// Returns the median, so that one slow sample, as from a new connection, has no effect.
     pub(super) fn median(&self) -> Option<Duration> {
         let mut samples: Vec<Duration> = self.0.iter().map(|(_, sample)| *sample).collect();
         samples.sort_unstable();
@@ -59,12 +59,14 @@ pub(super) struct Delays {
 }
 
 impl Delays {
-    /// Returns the shortest `raft.heartbeat` and `raft.election_timeout_min` that fit.
+    /// Returns the shortest `raft.heartbeat` and `raft.election_timeout_min` that are long enough
+    /// for these delays.
     fn needs(&self) -> (Duration, Duration) {
         (2 * self.round_trip, 2 * (self.round_trip + self.sync))
     }
 
-    /// Returns the share of `timing` that the delays use. Above 1 they do not fit.
+    /// Returns the ratio of the timing that these delays need to `timing`. Above 1, `timing` is too
+    /// short.
     pub(super) fn usage(&self, timing: &Timing) -> f64 {
         let (heartbeat, election) = self.needs();
         heartbeat
@@ -72,7 +74,8 @@ impl Delays {
             .max(election.div_duration_f64(timing.election_timeout_min))
     }
 
-    /// Returns the description and the next step, if the delays do not fit `timing`.
+    /// Returns the problem's description and the next step, if `timing` is too short for these
+    /// delays.
     pub(super) fn misfit(&self, node_id: u64, timing: &Timing) -> Option<(String, String)> {
         if self.usage(timing) <= 1.0 {
             return None;

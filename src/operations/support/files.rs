@@ -48,7 +48,8 @@ fn json_file(name: &str, value: &Value) -> File {
 
 fn text_file(name: &str, text: String) -> File {
     let mut bytes = text.into_bytes();
-    // Keep the end, as for files read from disk.
+    // If the text is too long, drop its beginning. Files that are read from disk are cut the same
+    // way.
     let too_many = bytes.len().saturating_sub(DEBUG_FILE_BYTES_MAX);
     bytes.drain(..too_many);
     (name.to_owned(), bytes)

@@ -28,8 +28,8 @@ pub(super) fn files() -> Vec<(String, Vec<u8>)> {
     FILES.into_iter().filter_map(read).collect()
 }
 
-/// The kernel generates these files on read and reports their size as 0, so reading starts at the
-/// beginning.
+/// Reads a file of `/proc`. The kernel reports the size of such a file as 0, so `read_file_tail`
+/// reads from the file's beginning.
 fn from_kernel(path: &Path) -> std::io::Result<Vec<u8>> {
     read_file_tail(path, DEBUG_FILE_BYTES_MAX)
 }

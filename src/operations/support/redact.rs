@@ -82,7 +82,8 @@ impl Redactor {
     }
 }
 
-/// Returns each line and all lines joined, because a key may be split over several lines.
+/// Returns the texts to redact for a secret file: each line, and also the concatenation of all
+/// lines, because a key may be split over several lines.
 fn secrets_in(file: &Path) -> Vec<String> {
     // A file that has become unreadable is skipped. This is safe, as secrets are never printed.
     let text = input::read_file(file).unwrap_or_default();
@@ -150,7 +151,8 @@ fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, Strin
     }
 }
 
-/// A location keeps its first name, so a member's name wins over a listener's.
+/// Adds `name` as the replacement for an address and for its host. An existing replacement is kept,
+/// so a member's name, which is added first, wins over a listener's name.
 fn add_address(places: &mut BTreeMap<String, String>, address: &str, name: &str) {
     let Some((host, _)) = address.rsplit_once(':') else { return };
     places.entry(address.to_owned()).or_insert_with(|| format!("<{name}>"));
@@ -164,7 +166,7 @@ fn add_path(places: &mut BTreeMap<String, String>, path: &Path, name: &str) {
         std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
     let resolved = path.canonicalize().unwrap_or_else(|_| path.to_owned()).display().to_string();
     for shown in [written, absolute, resolved] {
-        // A path of one short word would be found in other words.
+        // Skip a path without a slash, such as `data`, because it would match unrelated text.
         if shown.contains('/') {
             places.entry(shown).or_insert_with(|| format!("<{name}>"));
         }

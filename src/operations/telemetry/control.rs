@@ -110,8 +110,8 @@ impl LogControl {
         self.end(|_| true);
     }
 
-    /// Restores the configured filter if `is_meant` accepts the current change, so that the expiry
-    /// of a superseded change does not end its successor.
+    /// Restores the configured filter if `is_meant` returns true for the current change. With this
+    /// test, the timer of an earlier change cannot end a later change.
     fn end(&self, is_meant: impl FnOnce(&Changed) -> bool) {
         {
             let mut changed = self.changed();

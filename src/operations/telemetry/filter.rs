@@ -17,7 +17,7 @@ use super::released_targets;
 use crate::config::LogLevel;
 use crate::limits;
 
-/// The beginning of the targets of this program's own lines.
+/// The prefix of the log targets of stampede's own crates.
 const OWN_TARGET: &str = "stampede";
 /// Libraries whose warnings repeat what stampede already logs.
 const NOISY_LIBRARIES: [&str; 1] = ["openraft"];

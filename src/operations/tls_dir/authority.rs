@@ -177,7 +177,8 @@ impl Authority {
     }
 }
 
-/// Returns the DNS names and IP addresses of the certificate in `folder`, for its renewal to keep.
+/// Returns the DNS names and IP addresses of the certificate in `folder`, so that a renewed
+/// certificate can keep them.
 pub fn hosts_of(folder: &Path) -> Result<Vec<String>, Failure> {
     let file = folder.join(CERTIFICATE);
     if !file.exists() {

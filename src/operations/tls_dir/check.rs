@@ -32,7 +32,8 @@ pub fn client(folder: &Path) -> Result<Findings, String> {
     complete(folder, Findings::for_client(pair.as_ref(), &authorities))
 }
 
-/// Adds the findings about the files themselves, and names the folder.
+/// Adds warnings about the files themselves, such as a key that every user can read. If `checked`
+/// is an error, adds the folder's path to its message.
 fn complete(folder: &Path, checked: Result<Findings, String>) -> Result<Findings, String> {
     let mut findings = checked.map_err(|problem| tls_dir::within(folder, &problem))?;
     if folder.join(KEY).metadata().is_ok_and(|stat| stat.permissions().mode() & READ_BY_OTHERS != 0)

@@ -17,7 +17,7 @@ use stampede_transport::security::{
 
 use crate::limits::PEM_FILE_BYTES_MAX;
 
-/// The trusted CAs. There are two while one replaces the other.
+/// The trusted CAs. During a CA rotation, the file holds both the old and the new CA.
 pub const AUTHORITIES: &str = "ca.crt";
 /// The holder's certificate and any intermediate ones, in any order.
 pub const CERTIFICATE: &str = "tls.crt";

@@ -39,7 +39,7 @@ pub fn create(
         return Err(exists(existing, "add --overwrite to renew it under the same root"));
     }
     if !root_folder.join(ROOT).exists() {
-        // A renewal under a new root would be trusted by no reader.
+        // Refuse to create a root for a renewal, because PDF readers trust only the original root.
         if folder.join(CERTIFICATE).exists() {
             let message =
                 format!("{} has no {ROOT} to renew the certificate with", root_folder.display());

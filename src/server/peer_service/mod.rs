@@ -101,7 +101,8 @@ impl Peers {
     ) -> Result<AdmitResponse, Failure> {
         let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.data().identity();
         let JoinIds { token, joiner } = members::validate_admit_request(&request, &cluster_id)?;
-        // Only the leader decides, so that a follower with the wrong key refuses no one.
+        // Only the leader compares the keys. A follower that itself has a wrong key would otherwise
+        // refuse a valid node.
         if self.identity.peer_lacks_a_serial_key(&request.serial_key_checks)
             && self.node.status().leads()
         {
@@ -189,8 +190,8 @@ impl PeerService for Peers {
                 let NodeIdentity { cluster_id, cluster_name, .. } =
                     self.identity.identify(request.metadata())?;
                 let status = self.node.status();
-                // A term above 0 counts too: a vote is granted only after some member has started
-                // the log.
+                // A term above 0 also shows that the cluster exists, because a vote is granted only
+                // after some member has started the log.
                 let made = status.initialized || status.term > 0;
                 let certificates = self.identity.tls().map(Tls::current);
                 let own = certificates.as_ref().map(|certificates| &certificates.own);
@@ -200,8 +201,9 @@ impl PeerService for Peers {
                     made,
                     restored: self.node.restored_members().is_some(),
                     serial_key_checks: self.identity.serial_key_checks.to_vec(),
-                    // Read this before the membership. Otherwise the response could say that the
-                    // overrides have ended, and still carry the membership from before they ended.
+                    // Read `is_overriding` before the membership. In the other order, the response
+                    // could say that the address overrides have ended, but carry a membership with
+                    // the old addresses.
                     overrides_addresses: self.identity.addresses().is_overriding(),
                     membership: self.node.ledger().meta().membership,
                     leads: self.node.hears_a_majority(),

@@ -176,7 +176,8 @@ async fn receive(
 }
 
 fn report(reports: &Reports) {
-    // A full channel already holds a report.
+    // If the channel is full, a report is already waiting to be sent, so this report can be
+    // dropped.
     let _ = reports.try_send(Ok(SnapshotProgress::default()));
 }
 
