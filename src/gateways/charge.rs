@@ -1,12 +1,14 @@
-//! Recording of a Midtrans transaction that is confirmed as paid, with all that has gone back.
+//! Recording of a Midtrans transaction that is confirmed as paid, together with its refunds and
+//! chargebacks.
 //!
 //! A payment is named by its `order_id`, and has its transaction's id as an alias. A second
 //! confirmed transaction with that `order_id` is a separate payment, and is named by its
 //! transaction's id.
 //!
 //! Midtrans' status and the ledger are not read at the same instant. So a status undoes a recorded
-//! reversal only under two conditions. The ledger's payment must be unchanged from before the
-//! status was fetched, and the reversal must be older than the time by which a status may lag.
+//! reversal only under two conditions. The payment in the ledger must not have changed since before
+//! the status was fetched. The reversal must also be so old that even a lagging status would show
+//! it.
 
 use std::time::Duration;
 
@@ -31,8 +33,9 @@ use crate::limits::MIDTRANS_DECISIONS_MAX;
 
 /// The place of a confirmed transaction in the ledger.
 enum Target {
-    /// The transaction is not recorded yet. The first name is the name to record it under. The
-    /// second is for later commands, and uses the transaction's own id if possible.
+    /// The transaction is not recorded yet, and will be recorded under the first name. Later
+    /// commands address the payment by the second name, which is the transaction's own id if
+    /// possible.
     New(PaymentName, PaymentName),
     Recorded(Recorded),
     /// The ledger has a payment with this `order_id`, but cannot tell which transaction paid it.
@@ -41,14 +44,15 @@ enum Target {
 
 enum Decided {
     Done(WebhookResponse),
-    /// Another transaction may have taken the name.
+    /// Another transaction may just have been recorded under the same name, so the decision must be
+    /// made again.
     Raced,
     /// The status contradicts this recorded payment. The status may be the older of the two, so it
     /// must be fetched again.
     Contradicts(Box<Payment>),
 }
 
-/// Returns how much of a payment of `gross` has gone back.
+/// Returns how much has gone back to the buyer, out of the `gross` amount paid.
 fn sum(returned: Option<&Returned>, gross: Rupiah) -> Rupiah {
     returned.map_or(Rupiah::ZERO, |returned| returned.sum(gross))
 }
@@ -112,7 +116,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Err(not_now("the payment changed while it was checked".to_owned()))
     }
 
-    /// Returns the payment that `transaction` names, and the one that the `order_id` names.
+    /// Looks up two payments in one read: first by the id `transaction`, and then by the charge's
+    /// `order_id`.
     pub(super) async fn find_charge(
         &self,
         subject: Subject<'_>,
@@ -163,8 +168,9 @@ impl<N: LedgerNode> WebhookServer<N> {
                 "{why}: check the transaction at Midtrans, and record it under its own id"
             ))
         };
-        // The transaction's id is not signed. An attacker with one signed notification could
-        // replace it by the id of another buyer's transaction.
+        // The transaction's id is not signed, so an attacker with one signed notification could
+        // substitute the id of another buyer's transaction. That id alone therefore never proves
+        // that the order was paid a second time.
         let not_linked = "this order_id has another transaction, and GET Status does not show the \
                           order of this one";
         if confirmed.is_sole_link && confirmed.has_twin {
@@ -185,8 +191,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         if confirmed.is_sole_link {
             return Err(unproven(not_linked));
         }
-        // An alias does not prove a first transaction, because a caller of `RecordPayment` can set
-        // any alias. So ask Midtrans whether it knows one of them.
+        // The recorded payment's aliases do not prove that a different transaction paid it, because
+        // a caller of `RecordPayment` can set any alias. So ask Midtrans whether one of the aliases
+        // is a real transaction.
         let has_money = first.payment.reversed_at_gateway() < first.payment.amount;
         if has_money && !self.is_any_a_transaction(subject.charge, others, deadline).await? {
             return Ok(Target::Uncertain(first));
@@ -198,7 +205,8 @@ impl<N: LedgerNode> WebhookServer<N> {
                 return Err(unproven(why));
             }
         }
-        // Below level 2, a node would record a refund of the second transaction against the first.
+        // Refuse a second transaction below feature level 2, because a node would record its refund
+        // against the first transaction.
         if !self.has_level_two() {
             return Err(unproven("a second transaction of one order_id needs feature level 2"));
         }
@@ -388,8 +396,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(response)
     }
 
-    /// Submits `commands`, followed by the confirmed reversals. If there are no reversals, it
-    /// submits the recorded payment again instead.
+    /// Submits `commands`, followed by the confirmed reversals. If there are no reversals, the
+    /// payment's `RecordPayment` command is repeated in their place.
     async fn repeat(
         &self,
         words: &str,

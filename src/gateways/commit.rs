@@ -51,12 +51,13 @@ fn payment_of(command: &Command) -> Option<&PaymentName> {
 }
 
 impl<N: LedgerNode> WebhookServer<N> {
-    /// Whether the ledger takes callers, fees, aliases and reversals.
+    /// Whether the feature level lets the ledger store callers, fees, aliases and reversals.
     pub(super) fn has_level_one(&self) -> bool {
         self.handler.node().level() >= FeatureLevel::ONE
     }
 
-    /// Whether the ledger takes methods, disputes and failed transfers.
+    /// Whether the feature level lets the ledger store payment methods, disputes and failed
+    /// transfers.
     pub(super) fn has_level_two(&self) -> bool {
         self.handler.node().level() >= FeatureLevel::TWO
     }
@@ -92,7 +93,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         };
         let committed = self.commit(commands, deadline);
         if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
-            // Respond with 2xx before the commit. Dropping the future does not cancel the proposal.
+            // Planted bug: respond with 2xx before the commit. Dropping the future does not cancel
+            // the proposal.
             let unawaited = timeout_at(Instant::now(), committed).await;
             return unawaited.unwrap_or_else(|_| WebhookResponse::new(Outcome::Recorded, None));
         }

@@ -21,9 +21,9 @@ use crate::limits::{SESSION_FEE_IDR_MAX, SESSION_FEE_PERCENT_MAX};
 pub(crate) type Handled = Result<WebhookResponse, WebhookResponse>;
 
 impl<N: LedgerNode> WebhookServer<N> {
-    /// Moves a notification to the order with which its merchant id begins, if that order exists. A
-    /// payment that is already recorded keeps its name and order, so that a repeat is only
-    /// replayed.
+    /// Handles a merchant id that consists of an order id and a suffix. If that order exists, the
+    /// notification is assigned to it. A payment that is already recorded keeps its name and order,
+    /// so that a repeated notification is only replayed.
     pub(super) async fn find_extended_order(
         &self,
         notification: &mut Notification,
@@ -34,7 +34,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         else {
             return Ok(());
         };
-        // A clerk records a Midtrans payment under the merchant's id itself.
+        // Also search under the unchanged merchant id, which is the name that a clerk gives to a
+        // Midtrans payment.
         let by_hand = notification.charge.as_ref().zip(notification.about.payment.as_ref());
         let by_hand = by_hand
             .and_then(|(charge, name)| Some(name.with_id(PaymentId::new(&charge.order_id).ok()?)));
@@ -79,8 +80,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(())
     }
 
-    /// Returns the status that Midtrans vouches for: that of a SNAP notification, or else GET
-    /// Status if it is configured.
+    /// Returns a status that certainly comes from Midtrans. A SNAP notification carries a signed
+    /// status. For any other Midtrans notification, this calls GET Status if it is configured.
     pub(super) async fn current_status(
         &self,
         notification: &Notification,
@@ -93,8 +94,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         let status = self.get_status(charge, deadline).await?;
         let is_sole_link =
             matches!(status, Some(ChargeStatus::Paid(Confirmed { is_sole_link: true, .. })));
-        // Below level 1 the ledger has no aliases, so it could not keep the same transaction from
-        // confirming a second payment.
+        // Only the transaction's id links this status to the charge. Below feature level 1, the
+        // ledger cannot store that id as an alias, so one transaction could confirm two payments.
+        // Treat the charge as not found.
         if is_sole_link && !self.has_level_one() {
             return Ok(Some(ChargeStatus::NotFound));
         }
@@ -155,7 +157,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(None)
     }
 
-    /// Adds to a `RecordPayment` the details that the ledger takes.
+    /// Adds `details` to a `RecordPayment` command, as far as the feature level supports them.
     pub(super) async fn with_details(
         &self,
         command: Command,
@@ -167,7 +169,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         else {
             return Ok(command);
         };
-        // A seller may list a fee without adding it to the price.
+        // A seller may list a fee without charging it. So if the buyer paid exactly the price,
+        // record no fee.
         if details.fee > Rupiah::ZERO && self.price_of(order, deadline).await? == Some(amount) {
             details.fee = Rupiah::ZERO;
         }
@@ -249,8 +252,9 @@ impl<N: LedgerNode> WebhookServer<N> {
             Err(failed) if unconfirmed.outcome != Outcome::Unavailable => return Err(failed),
             found => found.ok().flatten().map(|recorded| recorded.payment),
         };
-        // Without a confirming status, only a plain replay is safe. If the payment has a reversal,
-        // only the status could show whether that reversal was undone.
+        // Midtrans has not confirmed the payment, so accept the notification only as a repeat of a
+        // recorded payment without reversals. After a reversal, "paid" could mean that the reversal
+        // was undone, and only the status can confirm that.
         let Some(payment) = found
             .filter(|payment| payment.reversals.is_empty() && subject.doubt(payment).is_none())
         else {
@@ -261,7 +265,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(self.record(vec![command], deadline).await.naming(payment.name))
     }
 
-    /// Records a Midtrans payment on its signature alone, which cannot prove a second transaction.
+    /// Records a Midtrans payment when the signature is the only evidence. The signature does not
+    /// cover the transaction's id, so an apparent second transaction is only flagged for review.
     async fn record_unconfirmed(
         &self,
         subject: Subject<'_>,

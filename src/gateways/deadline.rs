@@ -20,8 +20,8 @@ impl Deadline {
         Self { at, gateway_left: MIDTRANS_STATUS_TIMEOUT, has_written: AtomicBool::new(false) }
     }
 
-    /// Notes that the ledger has accepted a command. A replay counts: it may repeat this node's own
-    /// attempt, whose response was lost.
+    /// Notes that the ledger has accepted a command. A replay counts as a write too, because this
+    /// node may have made the original write and missed its response.
     pub(super) fn mark_written(&self) {
         self.has_written.store(true, Ordering::Relaxed);
     }

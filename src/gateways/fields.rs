@@ -33,9 +33,10 @@ impl<'a> Field<'a> {
 
 /// Derives the ids under which payments for other systems' orders are recorded.
 ///
-/// The digest is keyed, so an attacker can neither place an order under such an id in advance and
-/// be issued stamps for the payment, nor guess an id from its digest. The key is the ledger's
-/// original serial key, also after a rotation, so a notification always maps to the same payment.
+/// The digest is keyed, for two reasons. An attacker cannot predict a derived id, and place an
+/// order under it to get stamps for the payment. Nor can an attacker guess the original id from its
+/// digest. The key is always the ledger's original serial key, so a notification maps to the same
+/// payment even after a key rotation.
 pub struct ForeignIds {
     orders: [u8; 32],
     payments: [u8; 32],

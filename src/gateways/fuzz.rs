@@ -1,4 +1,4 @@
-//! Fuzz target of both gateways' notifications, as a stranger and as the gateway sends them.
+//! Fuzz target for both gateways' notifications, with and without valid authentication.
 
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use serde_json::{Value, json};
@@ -54,7 +54,8 @@ fn signed(mut body: Value, key: &str) -> Value {
     body
 }
 
-/// Checks that a customer's data and the layout change nothing, and that nothing private is shown.
+/// Checks that adding a customer's data and reformatting the JSON do not change the parsed
+/// notification. Also checks that the result reveals neither the secret nor the customer's data.
 fn check_authentic(body: &Value, read: impl Fn(&[u8]) -> Read) -> Option<Notification> {
     let mut personal = body.clone();
     personal["customer_details"] = json!({"email": CUSTOMER});

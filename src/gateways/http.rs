@@ -276,7 +276,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         deadline: &mut Deadline,
     ) -> Handled {
         let Received { notification, transfer, may_hide_fee, shared_request } = received;
-        // At too low a level, this node would drop a payment's fee and aliases, or a reversal.
+        // Catch up first if this node may have missed a rise of the feature level. At an outdated
+        // level, it would drop a payment's fee and aliases, or a reversal.
         if self.handler.node().may_have_missed(FeatureLevel::TWO) {
             let caught_up =
                 self.handler.read(Consistency::Linearizable, deadline.left(), |_| Ok(()));
@@ -285,7 +286,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         if let Some(transfer) = transfer {
             return self.handle_transfer(transfer, deadline).await;
         }
-        // With the wrong key, this node would derive a different id and record the payment twice.
+        // The order id may be derived from the serial key, so check the key. With the wrong key,
+        // this node would derive a different id than other nodes, and the payment would be recorded
+        // twice.
         if notification.about.order.is_some_and(ForeignIds::may_include) {
             self.handler
                 .check_original_key(key, deadline.at.into_std())

@@ -1,4 +1,4 @@
-//! Midtrans notifications that are ahead of GET Status.
+//! Midtrans notifications that report a change before GET Status shows it.
 //!
 //! The status decides what is recorded, but it may be minutes behind, and Midtrans never resends a
 //! notification that was acknowledged. So the node records what the status shows, and refuses a
@@ -25,7 +25,8 @@ fn ends_paid_transaction(charge: &Charge, shown: &Confirmed) -> bool {
     charge.is_cancelled_or_denied && is_same && shown.returned.is_none()
 }
 
-/// Whether the status is that of another transaction, because the notified one was not found.
+/// Whether the status describes a different transaction, because Midtrans did not find the
+/// transaction in the notification.
 fn lacks_transaction(charge: &Charge, shown: &Confirmed) -> bool {
     let Some(notified) = &charge.transaction else { return false };
     let is_other = shown.transaction.as_ref().is_some_and(|id| id != notified);
@@ -49,7 +50,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(response)
     }
 
-    /// Refuses a classic notification that states more than the status of a paid charge shows.
+    /// Refuses a classic (non-SNAP) notification if it reports a change that the paid charge's
+    /// status does not show yet.
     pub(super) async fn check_lag(
         &self,
         notification: &Notification,
@@ -100,8 +102,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         Err(if are_polled { not_now(why) } else { unknown(why) })
     }
 
-    /// Refuses the cancellation or denial of an unrecorded charge until the status shows it. Until
-    /// then, the status could still confirm a late notification of its payment.
+    /// Asks Midtrans to resend the cancellation or denial of an unrecorded charge, until GET Status
+    /// shows that the charge has ended. An outdated status could still confirm a late notification
+    /// that the charge was paid.
     pub(super) async fn check_end_shown(
         &self,
         charge: &Charge,

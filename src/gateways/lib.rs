@@ -54,8 +54,8 @@ pub struct Notification {
     pub told: ReportedStatus,
     /// Identifies the charge when asking the gateway for its current status.
     pub charge: Option<midtrans::Charge>,
-    /// The order id with which the merchant's id begins, if something was appended to it. If that
-    /// order exists, it replaces the derived one in `about` and `told`.
+    /// The order id at the start of the merchant's id, if a suffix follows it. If that order
+    /// exists, its id replaces the derived order id in `about` and `told`.
     pub extends: Option<OrderId>,
     /// The fee and the further ids of a paid notification, as it states them.
     pub details: PaymentDetails,

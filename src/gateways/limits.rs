@@ -5,13 +5,13 @@ use std::time::Duration;
 /// Time by which Midtrans' status may lag, for a webhook port that is served without a node's
 /// configuration. Midtrans states no bound, and resends a notification for about two hours.
 pub(crate) const MIDTRANS_STATUS_LAG_DEFAULT: Duration = Duration::from_secs(10 * 60);
-/// Tries to decide what one Midtrans notification means. The first may lose a race for the
-/// payment's name, and the second may find that the status contradicts the ledger. The third has
-/// read the status and the ledger again.
+/// Maximum number of tries to decide what a Midtrans notification means. The first try may lose a
+/// race for the payment's name. The second may find that the status contradicts the ledger. The
+/// third uses a fresh read of both.
 pub(crate) const MIDTRANS_DECISIONS_MAX: usize = 3;
-/// The fixed part of the largest fee that is inferred from the capture of a Xendit session, which
-/// lists no fee. The largest fee is this sum plus [`SESSION_FEE_PERCENT_MAX`] of the price, which
-/// covers the fees of bank transfers and cards.
+/// The capture of a Xendit session lists no fee, so the fee is inferred. It may be at most this
+/// many rupiah plus [`SESSION_FEE_PERCENT_MAX`] percent of the price, which covers the fees of bank
+/// transfers and cards.
 pub(crate) const SESSION_FEE_IDR_MAX: u64 = 7_500;
 /// See [`SESSION_FEE_IDR_MAX`]. Cards cost about 3%, plus tax.
 pub(crate) const SESSION_FEE_PERCENT_MAX: u64 = 5;
@@ -32,10 +32,10 @@ pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an idle connection to Midtrans is kept. Reuse saves a TLS handshake, but a firewall may
 /// silently drop a connection that is idle for minutes.
 pub const MIDTRANS_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The default of the largest fee that is believed without Midtrans' confirmation, in rupiah. It is
-/// below the price of a stamp, and above the flat fees of banks and shops.
+/// Default limit, in rupiah, on a fee that is accepted without Midtrans' confirmation. It is below
+/// the price of a stamp, and above the flat fees of banks and shops.
 pub const UNCONFIRMED_FEE_IDR_DEFAULT: u64 = 7_500;
-/// How long before an unpaid order's expiry Midtrans is asked about it, at most.
+/// Midtrans is asked about an unpaid order no earlier than this long before the order expires.
 pub const MIDTRANS_POLL_LEAD_MS: u64 = 60_000;
 /// Time between two searches for orders that are about to expire.
 pub const MIDTRANS_POLL_INTERVAL: Duration = Duration::from_secs(1);

@@ -15,7 +15,7 @@ pub struct WebhookMetrics {
     pub turned_away: Counter,
     /// Idle or slow connections that were closed because the port was full.
     pub made_room: Counter,
-    /// Orders about which Midtrans was asked before their expiry, by what it said.
+    /// Polls of orders that were about to expire, counted by Midtrans' answer.
     pub polled_paid: Counter,
     pub polled_unpaid: Counter,
     /// Polls that got no answer, or whose payment could not be recorded.

@@ -71,7 +71,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         }
     }
 
-    /// Returns the order if there is no need to ask again.
+    /// Polls one order, and records its payment if it is paid. Returns the order's id if the order
+    /// need not be polled again.
     async fn ask(&self, client: &StatusClient, order: OrderId) -> Option<OrderId> {
         let secrets = self.secrets.load_full();
         let deadline = Instant::now() + MIDTRANS_STATUS_TIMEOUT;

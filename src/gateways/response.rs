@@ -17,8 +17,8 @@ use crate::limits;
 
 pub struct WebhookResponse {
     pub outcome: Outcome,
-    /// Human-readable text, unless it is a success. It may quote the notification, so it is
-    /// truncated.
+    /// Human-readable explanation, which a success does not have. It may quote the notification, so
+    /// it is truncated.
     message: Option<String>,
     /// Set only for an authenticated notification.
     about: About,
@@ -134,8 +134,9 @@ impl WebhookResponse {
         Self { about, extra: Some(("failure", details)), ..Self::new(outcome, Some(what)) }
     }
 
-    /// Turns a failure that follows a write into an unknown outcome, since "not done" would be
-    /// false. The gateway resends the notification either way.
+    /// Adjusts a response for a notification that has already written to the ledger. An
+    /// `Unavailable` failure must not claim that nothing was done, so its reason becomes
+    /// `OutcomeUnknown`. The gateway resends the notification either way.
     pub(super) fn after_write(self) -> Self {
         if self.outcome != Outcome::Unavailable {
             return self;
@@ -149,7 +150,7 @@ impl WebhookResponse {
         }
     }
 
-    /// Puts the gateway's words, or a reason, before the message.
+    /// Prefixes the message with `words`, such as the gateway's status or a reason.
     pub(super) fn explained(self, words: &str) -> Self {
         let message =
             self.message.map_or_else(|| words.to_owned(), |message| format!("{words}: {message}"));
@@ -166,7 +167,8 @@ impl WebhookResponse {
             .explained(&format!("{why}, so check it at the gateway"))
     }
 
-    /// Acknowledges a late success of a refund that is recorded as failed.
+    /// Turns a `TransferFailed` refusal into an acknowledgement. The ledger gives that refusal when
+    /// a refund's success is reported after its failure was recorded.
     pub(super) fn ignoring_failed_transfer(self) -> Self {
         let is_late = self
             .extra
@@ -175,7 +177,8 @@ impl WebhookResponse {
         if is_late { Self { outcome: Outcome::Ignored, ..self } } else { self }
     }
 
-    /// Names the payment, which may have another name than the notification suggests.
+    /// Sets the payment's name in the response. The ledger's name may differ from the id in the
+    /// notification.
     pub(super) fn naming(mut self, payment: PaymentName) -> Self {
         self.about.payment = Some(payment);
         self

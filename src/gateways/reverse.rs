@@ -137,8 +137,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(if is_superseded || is_other { ignored() } else { reversed(words) })
     }
 
-    /// Reverses a Midtrans charge on its signature alone. If its payment is not recorded yet, both
-    /// take effect in one log entry, so that a late notification of the payment issues no stamps.
+    /// Reverses a Midtrans charge when the signature is the only evidence. If the payment is not
+    /// recorded yet, the payment and the reversal share one log entry, so that a late notification
+    /// of the payment issues no stamps.
     async fn reverse_unconfirmed(
         &self,
         words: &str,

@@ -23,7 +23,8 @@ impl<'a> Subject<'a> {
         Some(Self { notification, charge, name: about.payment.as_ref()?, order: about.order? })
     }
 
-    /// The ids of `payment` that may be transactions.
+    /// Returns the ids of `payment` that may be transaction ids: its name and aliases, except the
+    /// charge's `order_id`.
     pub(super) fn transactions(self, payment: &Payment) -> Vec<PaymentId> {
         let is_order_id =
             |id: &PaymentId| *id == self.name.payment_id || id.as_str() == self.charge.order_id;
@@ -36,8 +37,9 @@ impl<'a> Subject<'a> {
             .collect()
     }
 
-    /// Returns a reason to doubt that a notification of payment only repeats `payment`. It is used
-    /// when no current status confirms the notification.
+    /// Returns why a "paid" notification may report new money rather than repeat the recorded
+    /// `payment`, if there is a reason. This check is used when no current status confirms the
+    /// notification.
     pub(super) fn doubt(self, payment: &Payment) -> Option<&'static str> {
         let known = self.transactions(payment);
         let notified = self.charge.transaction.as_ref();

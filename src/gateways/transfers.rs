@@ -59,8 +59,8 @@ fn same_refund<'a>(payment: &'a Payment, refund: &ReportedReversal) -> Option<&'
     })
 }
 
-/// Returns a recorded reversal that this won dispute or failed refund should perhaps have undone,
-/// but that has a different reference.
+/// A won dispute or a failed refund undoes the reversal with the same reference. If the ledger has
+/// no such reversal, this returns a reversal with another reference that may be the same money.
 fn reversal_not_undone<'a>(
     payment: &'a Payment,
     transfer: &Transfer,
@@ -170,14 +170,15 @@ impl<N: LedgerNode> WebhookServer<N> {
                 let amount = ReversedAmount::Part(amount);
                 Command::ReversePayment { payment: name, reference, kind, amount }
             }
-            // The failure of a payout must not undo a refund that the gateway's own books show.
+            // This reference belongs to a reversal or an automatic refund, which a failed payout
+            // must not undo. Record nothing, and ask for a review.
             TransferKind::PayoutFailed | TransferKind::PayoutReversed
                 if is_automatic(payment, &reference) =>
             {
                 return Ok(reversed(words));
             }
-            // The payout had reached the buyer's bank, so a clerk may have settled the refund under
-            // the bank's reference.
+            // The ledger does not know this payout, but a clerk may have settled the refund with it
+            // under the bank's reference. So ask for a review.
             TransferKind::PayoutReversed if is_settled && !is_known => {
                 let why = format!("{words}, but the refund is settled with another reference");
                 return Ok(reversed(&why));

@@ -12,10 +12,12 @@ fn as_read(text: &str) -> String {
     text.to_ascii_uppercase().replace('O', "0").replace(['I', 'L'], "1")
 }
 
-/// Takes the input as a code, and then as a series, a number and a typing error.
+/// Uses the input twice: first as a typed code, and then as the series, serial number and typing
+/// error from which to build a code.
 fn check(input: &[u8]) {
     let text = String::from_utf8_lossy(input);
-    // Try every check character, so that one code passes that check and reaches the later checks.
+    // Append every possible check character. One of them is correct, so the input also reaches the
+    // validation that follows.
     let completed = ('0'..='9').chain('A'..='Z').map(|check| format!("{text}{check}"));
     for code in completed.chain([text.to_string()]) {
         if let Ok((series, number)) = verify(&KEY, &code) {

@@ -60,8 +60,8 @@ pub fn midtrans_method(payment_type: &str) -> Option<PaymentMethod> {
     method_of(&[payment_type])
 }
 
-/// Returns the method that a Xendit payment's words name: its type of method, if it has one, and
-/// then its channel. The type comes first, because the channel of a QR code may be a wallet.
+/// Returns the method of a Xendit payment. `words` has the method's type, if there is one, followed
+/// by the channel. The type takes precedence, because the channel of a QR payment may be a wallet.
 pub fn xendit_method(words: &[&str]) -> Option<PaymentMethod> {
     method_of(words)
 }

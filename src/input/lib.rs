@@ -23,7 +23,7 @@ use std::path::Path;
 use std::time::Duration;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
-/// Web pages and chat programs put it into copied text.
+/// An invisible character that web pages and chat programs put into copied text.
 const ZERO_WIDTH_SPACE: char = '\u{200b}';
 
 /// Reads a text file, and removes its byte order mark. Besides UTF-8 it accepts UTF-16 with a byte

@@ -3,23 +3,26 @@
 /// Hexadecimal digits of the digest that ends a rewritten reference. References are compared only
 /// within one payment, so 64 bits rule out a collision.
 pub(crate) const REFERENCE_DIGEST_DIGITS: usize = 16;
-/// Skipped rows of one file that are named one by one. More would hide the result.
+/// Maximum number of skipped rows that are reported individually for one file. A longer list would
+/// bury the result.
 pub(crate) const SKIPPED_ROWS_NAMED_MAX: u64 = 10;
 
 /// Bytes of one saved notification: the largest body with every byte escaped, and its headers.
 pub const REPLAY_NOTIFICATION_BYTES_MAX: usize = 1 << 20;
-/// Bytes in a row of a table, and in all rows up to its header.
+/// Maximum bytes in one row of a table. The header must also be within this many bytes of the
+/// table's start.
 pub const TABLE_ROW_BYTES_MAX: usize = 256 * 1024;
 /// Size of an xlsx workbook, packed or unpacked. A full sheet of 25 columns unpacks to about 1 GiB.
 pub const WORKBOOK_BYTES_MAX: u64 = 4 << 30;
 /// Ratio of a workbook's unpacked size to its size. A zip bomb reaches 1,000.
 pub const WORKBOOK_EXPANSION_MAX: u64 = 200;
-/// Unpacked size of a workbook's shared strings, which are held in memory: a million rows with
-/// eight ids each.
+/// Unpacked size of a workbook's shared strings, which are held in memory. It is enough for a
+/// million rows with eight ids each.
 pub const WORKBOOK_STRINGS_BYTES_MAX: u64 = 512 << 20;
 /// Unpacked size of each other part that is held in memory, such as the styles.
 pub const WORKBOOK_METADATA_BYTES_MAX: u64 = 32 << 20;
 /// Files in a workbook's archive.
 pub const WORKBOOK_PARTS_MAX: usize = 10_000;
-/// Sheets of a workbook, each of which is searched for the header: more than one a day for a year.
+/// Sheets in a workbook. Each sheet is searched for the header. The limit allows a sheet for every
+/// day of a year.
 pub const WORKBOOK_SHEETS_MAX: usize = 400;

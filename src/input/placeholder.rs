@@ -1,4 +1,4 @@
-//! Digests that stand for no document: what a caller's program hashes when its file is missing.
+//! Placeholder digests, which a caller's program computes by mistake when its document is missing.
 //!
 //! A stamp on such a digest is wasted, and every later request with the same fault gets that stamp
 //! again, so that many documents would carry one code.
@@ -7,7 +7,8 @@ use std::sync::LazyLock;
 
 use ring::digest::{SHA256, digest};
 
-/// Empty files as editors save them, and the text that JavaScript and Python make of a wrong value.
+/// Contents that are hashed by mistake: empty files as editors save them, and the strings that
+/// JavaScript and Python produce from a wrong value.
 const CONTENTS: [&str; 11] = [
     "",
     "\n",

@@ -14,7 +14,7 @@ pub struct SavedReceipt {
     /// Counted from 1.
     pub line: usize,
     pub receipt: String,
-    /// Empty if the line names none.
+    /// The account, which is empty if the line has no account.
     pub account: String,
 }
 
@@ -44,7 +44,7 @@ pub fn parse(text: &str) -> Result<Vec<SavedReceipt>, String> {
         if cells[0].starts_with('#') || cells[0] == "sep=" {
             continue;
         }
-        // Files that were joined have several headers.
+        // Accept a header on any line, because concatenated files have several headers.
         if let Some(at) = column(&cells, RECEIPT) {
             width = cells.len().max(2);
             receipt_at = at;

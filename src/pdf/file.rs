@@ -74,7 +74,8 @@ impl<'a> File<'a> {
             Err(rejection) if rejection.kind == RejectionKind::Damaged => rejection,
             result => return result,
         };
-        // Offsets count from the header, but some programs count from the file's first byte.
+        // Offsets should count from the PDF header, but some programs count from the file's first
+        // byte. Try both.
         let origins = [Some((body, 0)), (header > 0).then_some((whole, header))];
         for (bytes, shift) in origins.into_iter().flatten() {
             let Some(source) = Source::repaired(bytes, shift) else { continue };
@@ -99,7 +100,8 @@ impl<'a> File<'a> {
                 Error::Decompress(DecompressError::MemoryLimitExceeded { .. }) => too_compressed(),
                 _ => broken_index(),
             })?;
-        // lopdf sees `Encrypt` only if the newest section is malformed, or repeats the key.
+        // `Encrypt` was hidden from lopdf. If lopdf still saw it, the newest cross-reference
+        // section is malformed or has the key twice, so refuse the file.
         let saw_encryption = document.trailer.has(b"Encrypt") || document.was_encrypted();
         if saw_encryption || document.xref_recovery.is_some() {
             return Err(broken_index());
@@ -137,7 +139,8 @@ impl<'a> File<'a> {
         Ok(cipher)
     }
 
-    /// Refuses a file that some readers would show differently once it has an update.
+    /// Refuses a file if PDF viewers could disagree about its content once the stamp is appended as
+    /// an incremental update, or could show other content than before.
     fn check_one_reading(&self, original: &[u8], padding_bytes: usize) -> Result<(), Rejection> {
         let is_sound = self.source.index == Index::Sound;
         let may_be_searched = !is_sound || self.header > 0;
@@ -145,8 +148,8 @@ impl<'a> File<'a> {
         {
             return Err(if is_sound { data_before_header() } else { broken_index() });
         }
-        // The update of a file with a faulty index has no `Prev` link. Validators need that link to
-        // find what an earlier signature covers.
+        // Refuse a signed file whose index is faulty. Its update would have no `Prev` link, which
+        // validators need in order to find what the earlier signature covers.
         if self.source.index == Index::Faulty
             && self.dictionaries().any(|dictionary| dictionary.has(b"ByteRange"))
         {
@@ -164,8 +167,9 @@ impl<'a> File<'a> {
         {
             return Err(data_after_end());
         }
-        // A reader may ignore objects whose numbers exceed the trailer's `Size`. It does not do so
-        // if the catalogue itself exceeds `Size`, as in the files that `pdfunite` writes.
+        // A reader may ignore an object whose number exceeds the trailer's `Size`, so refuse a file
+        // that uses such an object. The exception is a file whose catalogue also exceeds `Size`, as
+        // `pdfunite` writes it. Readers then ignore no objects.
         let size = self.size();
         let (catalog, _) = self.catalog()?.0;
         let is_ignored = |(number, _): &ObjectId| {
@@ -195,7 +199,8 @@ impl<'a> File<'a> {
             && number == self.document.page_iter().nth(index).map(|(number, _)| number as usize)
     }
 
-    /// The distance from the header to the first token at one of the file's offsets.
+    /// Normalises an offset from the file, so that it points exactly at the next token and counts
+    /// from the PDF header.
     fn exact_offset(&self, offset: usize) -> usize {
         let bytes = &self.source.bytes[..];
         let token = Cursor(&bytes[offset..]).skip_space().0;
@@ -224,7 +229,8 @@ impl<'a> File<'a> {
                 })?;
             budget = budget.saturating_sub(content.len());
             stream.set_plain_content(content);
-            // A later update may have replaced a member.
+            // Keep an object only if the cross-references still place it in this stream. A later
+            // incremental update may have replaced it.
             let is_current = |number| matches!(reference_table.get(number), Some(XrefEntry::Compressed { container, .. }) if *container == id.0);
             let parsed = ObjectStream::new(stream).map_err(|_| unreadable())?;
             members
@@ -259,8 +265,8 @@ impl<'a> File<'a> {
     fn check_objects(&self) -> Result<(), Rejection> {
         for (&number, entry) in &self.document.reference_table.entries {
             let id = match *entry {
-                // macOS lists unused numbers at offset 0, where lopdf reads the file's first object
-                // again. That must not bring back an object that an update has replaced.
+                // macOS lists unused object numbers at offset 0, where lopdf reads the file's first
+                // object again. Check that this has not restored an old version of that object.
                 XrefEntry::Normal { offset: 0, .. } => {
                     let mut first = Cursor(&self.source.bytes);
                     let Some(id) = first.header() else { continue };
@@ -311,18 +317,20 @@ impl<'a> File<'a> {
         }
     }
 
-    /// An array or a dictionary as the file spells it.
+    /// Returns the source text of the array or dictionary `id`.
     fn spelling(&self, id: ObjectId) -> Result<&[u8], Rejection> {
         self.text_from(id).ok_or_else(unreadable)?.object()
     }
 
-    /// An array or a dictionary, for an update to repeat under the same number.
+    /// Returns the text of the array or dictionary `id`, ready to be copied into an update under
+    /// the same object number.
     pub(super) fn text(&self, id: ObjectId) -> Result<Vec<u8>, Rejection> {
         self.text_within(id, id)
     }
 
-    /// An array or a dictionary, for an update to repeat within object `owner`. In an encrypted
-    /// file, the key of a string depends on the object that holds it.
+    /// Returns the text of the array or dictionary `id`, ready to be copied into object `owner` of
+    /// an update. In an encrypted file, each object has its own key, so the strings are encrypted
+    /// for `owner`.
     pub(super) fn text_within(&self, id: ObjectId, owner: ObjectId) -> Result<Vec<u8>, Rejection> {
         let text = self.spelling(id)?;
         let entry = self.document.reference_table.get(id.0);

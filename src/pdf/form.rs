@@ -33,7 +33,8 @@ impl Form {
         let mut fields = Fields { file, seen: BTreeSet::new(), found: Found::default() };
         fields.visit_all(form, "Fields", None, 1)?;
         let found = fields.found;
-        // pyHanko takes any later update for a change to the appearance of a locked field.
+        // Refuse such a form, because the validator pyHanko would report any later update as a
+        // change to the appearance of a locked field.
         if found.has_locked_field && found.has_drawn_field {
             return Err(locked());
         }
@@ -110,8 +111,8 @@ impl<'a> Fields<'a, '_> {
         if depth == PDF_NESTING_MAX {
             return Err(Rejection::too_deep());
         }
-        // Direct fields have no object number, but a list that they share has one. Remember that
-        // number, so that the list is visited only once.
+        // A field that is written inline has no object number by which to detect a second visit. So
+        // remember the object number of its list, and visit each list only once.
         let list = parent.get(key.as_bytes()).ok().and_then(|list| self.file.locate(list).0);
         if list.is_some_and(|id| !self.seen.insert(id)) {
             return Ok(());

@@ -17,7 +17,7 @@ use super::Layout;
 use super::lettering::Line;
 use crate::limits::QR_MODULES_USUAL;
 
-/// The height for a width of 1. The drawing is 100 units wide and 130 high.
+/// The label's height divided by its width. The drawing is 100 units wide and 130 high.
 pub(super) const ASPECT: f64 = 1.3;
 
 const WHITE: &str = "1 1 1";
@@ -36,7 +36,7 @@ const QR_SQUARE: (f32, f32, f32) = (10.5, 112.5, 79.0);
 const QUIET_ZONE: f32 = 4.0;
 /// Western Indonesian Time, in which the label is dated.
 const WIB_OFFSET_SECONDS: u64 = 7 * 60 * 60;
-/// The end of the year 9999, after which a PDF has no dates.
+/// The end of the year 9999, which is the latest date that a PDF can express.
 const UNIX_SECONDS_MAX: u64 = 253_402_300_799;
 
 /// A stamp as its label shows it.
@@ -91,7 +91,8 @@ pub(super) fn specimen() -> Vec<u8> {
     ])
 }
 
-/// The entries of the form XObject, which turns the drawing against the page's rotation.
+/// Returns the dictionary entries of the label's form XObject. Its matrix cancels the page's
+/// rotation, so that the label appears upright.
 pub(super) fn form_entries(turns: u8) -> String {
     let matrix = ["1 0 0 1", "0 1 -1 0", "-1 0 0 -1", "0 -1 1 0"][usize::from(turns % 4)];
     format!(
@@ -116,8 +117,8 @@ pub(super) fn time(unix_ms: u64, offset_seconds: u64) -> [u32; 6] {
     ]
 }
 
-/// Draws the frame and the title, and leaves `colour` as the fill. The perforation is a line of
-/// round dashes without length.
+/// Draws the frame and the title, and leaves `colour` as the current fill colour. The perforation
+/// is a dashed line whose dashes have zero length and round caps, so they appear as dots.
 fn frame(colour: &str, title: &str) -> String {
     format!(
         "/C cs /C CS {WHITE} sc 0 0 100 130 re f {colour} sc .5 .5 99 129 re f {WHITE} sc 4.5 4.5 \

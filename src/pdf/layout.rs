@@ -55,10 +55,9 @@ impl Plan {
     /// The signature's entries that say where to verify and who the issuer is. `spell` writes a
     /// PDF string.
     ///
-    /// The entries use only the bytes that `drawing` leaves of the label's allowance. So both
-    /// layouts have the same size bound, and a request that met `max_bytes` once meets it again. An
-    /// entry that does not fit is left out, because the QR code and the certificate state the same
-    /// facts.
+    /// The entries and `drawing` share the label's byte limit. So both layouts have the same size
+    /// bound, and a request that fits `max_bytes` in one layout fits in the other. An entry that
+    /// does not fit is left out, because the QR code and the certificate state the same facts.
     pub(super) fn issuer_entries(
         &self,
         drawing: &[u8],

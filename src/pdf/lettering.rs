@@ -108,8 +108,8 @@ impl OutlineBuilder for Outline {
         self.push(&[(x, y)], 'l');
     }
 
-    /// Two curves that meet halfway between their control points become one cubic curve through
-    /// that point, which halves the size of round letters.
+    /// Adds a quadratic curve. If it meets the previous curve halfway between their control points,
+    /// the two are merged into one cubic curve. This halves the bytes that round letters need.
     fn quad_to(&mut self, x1: f32, y1: f32, x: f32, y: f32) {
         match self.pending {
             Some((first, joint)) if joint == (first.0.midpoint(x1), first.1.midpoint(y1)) => {

@@ -16,15 +16,18 @@ pub(crate) const LABEL_BYTES_MAX: usize = 4_000;
 pub(crate) const RECT_BYTES_MAX: usize = 48;
 /// Bytes of an update's own dictionaries and cross-references.
 pub(crate) const UPDATE_SYNTAX_BYTES_MAX: usize = 1_100;
-/// Bytes of the page, form and trailer that an update repeats. Usual files need about half.
+/// Allowance, in bytes, for the page, form and trailer that an update copies from the original. A
+/// typical file needs about half of it.
 pub(crate) const COPIED_BYTES_USUAL: usize = 1_000;
 /// Bytes of a signature with its certificates. The signature gets the space that the other parts of
 /// an update leave, and hexadecimal encoding doubles its size.
 pub(crate) const SIGNATURE_BYTES_MAX: usize =
     (UPDATE_BYTES_MAX - LABEL_BYTES_MAX - UPDATE_SYNTAX_BYTES_MAX - COPIED_BYTES_USUAL) / 2;
-/// Bytes that an update may repeat at most: room for a form of 20,000 fields.
+/// Maximum bytes that an update may copy from the original. This is enough for a form with 20,000
+/// fields.
 pub(crate) const COPIED_BYTES_MAX: usize = 256 * 1024;
-/// Objects that an update lists again in place of a faulty table. Each adds up to 20 bytes.
+/// Maximum number of objects that an update lists when it replaces a faulty cross-reference table.
+/// Each object adds up to 20 bytes.
 pub(crate) const RELISTED_OBJECTS_MAX: usize = 10_000;
 /// Bytes of a plan or a rejection as JSON. The copied bytes are encoded in base64, and each
 /// relisted object takes up to 26 bytes.
@@ -35,7 +38,8 @@ pub(crate) const PDF_NESTING_MAX: usize = 100;
 /// Decompressed bytes of one object stream or cross-reference stream. Pictures, fonts and the
 /// contents of pages are never decompressed.
 pub(crate) const PDF_STREAM_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// Decompressed bytes of all object streams: a tagged document of some thousand pages.
+/// Decompressed bytes of all object streams together. This is enough for a tagged document with a
+/// few thousand pages.
 pub(crate) const PDF_STREAMS_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Bytes of padding after the last `%%EOF` that are harmless. Readers look for the index in the
 /// last 1,024 bytes. With more padding they search for the objects instead, so the file must then
@@ -55,12 +59,13 @@ pub(crate) const FIRST_LABEL_WIDTH_MM_MIN: f64 = 25.0;
 pub(crate) const LABEL_SCANNABLE_MM_MIN: f64 = 18.0;
 /// The smallest scale of a label, relative to its size on A4. No real document has a smaller page.
 pub(crate) const LABEL_SCALE_MIN: f64 = 0.1;
-/// Modules along the side of a QR code, beyond which larger modules help a scanner more than error
-/// correction does.
+/// If a QR code is wider than this many modules, a lower level of error correction is tried. At
+/// that density, larger modules help a scanner more than error correction does.
 pub(crate) const QR_MODULES_USUAL: usize = 33;
 /// The label's default width on A4, in millimetres. On other pages it scales with the page.
 pub(crate) const LABEL_WIDTH_MM: f64 = 30.0;
-/// The widest label on a page up to A4, in millimetres, because it hides what is below it.
+/// Maximum width of a label on a page up to A4, in millimetres. The width is limited because the
+/// label hides the content under it.
 pub(crate) const LABEL_WIDTH_MM_MAX: f64 = 60.0;
 /// The label's default distance from the edges, in millimetres. Printers cut off less than this.
 pub(crate) const LABEL_MARGIN_MM: f64 = 15.0;

@@ -100,8 +100,9 @@ impl Placement {
         self.width.is_some_and(|width| width.points(size.0) < scannable)
     }
 
-    /// Places the label on a page of `size` points, clear of `signatures`. A coordinate that the
-    /// caller left open moves left or up until the label is clear.
+    /// Places the label on a page of `size` points, so that it covers none of `signatures`. To find
+    /// a free place, the label moves left unless the caller set `x`, and up unless the caller set
+    /// `y`.
     pub(super) fn place(
         &self,
         layout: Layout,

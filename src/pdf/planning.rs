@@ -93,7 +93,8 @@ fn check_earlier_stamps(
     file: &File<'_>,
     additional: bool,
 ) -> Result<(), Rejection> {
-    // A program that saves the file again may compress a key, which hides it from the byte search.
+    // Also count the keys in the parsed dictionaries. A program that saved the file again may have
+    // compressed them, which hides them from the byte search.
     let count = |key: &str| {
         file.dictionaries().filter(|dictionary| dictionary.has(&key.as_bytes()[1..])).count()
     };

@@ -40,7 +40,8 @@ impl<'a> Source<'a> {
         let mut bytes = file.to_vec();
         let mut index = Index::Misplaced;
         if shift > 0 {
-            // lopdf counts from the first header that it finds.
+            // lopdf counts offsets from the first PDF header that it finds. This file's offsets
+            // count from byte 0, so write a header there.
             const HEADER: &[u8] = b"%PDF-\n";
             bytes.get_mut(..HEADER.len())?.copy_from_slice(HEADER);
             index = Index::Faulty;

@@ -1,4 +1,5 @@
-//! Byte search for the start of a stamp's update, where the file without its label ends.
+//! Byte search for the offset at which the original file ends and a stamp's incremental update
+//! begins.
 //!
 //! The public verification page uses the same search. An update repeats text of the original, which
 //! can mislead the search. So the result is trusted only after the ledger has confirmed the digest

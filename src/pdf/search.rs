@@ -1,8 +1,9 @@
 //! Comparison of a file's cross-references with a search for its objects.
 //!
-//! A reader that cannot follow the cross-references searches the file, and takes the last version
-//! of each object. With the update it can follow them again. Both ways must lead to the same
-//! objects, or the stamped file would show something that the original did not.
+//! A reader that cannot follow the cross-references scans the file, and takes the last version of
+//! each object. Once the stamp's update is appended, that reader can follow the cross-references
+//! again. Both methods must find the same objects, or the stamped file would show something that
+//! the original did not.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +29,8 @@ pub(super) fn agrees(file: &[u8], document: &Document, references: &BTreeMap<u32
         .all(|(_, trailer)| trailer.find("Root").is_ok_and(|root| root.is_none_or(names_catalog)));
     let Some(listed) = listed(file, document) else { return false };
     let mut found = found(file, document);
-    // A cross-reference stream need not list itself.
+    // Ignore a cross-reference stream that is neither listed nor referred to, because such a stream
+    // need not list itself.
     found.retain(|number, (offset, _)| {
         let is_used = listed.contains_key(number) || references.contains_key(number);
         is_used || sections::stream_trailer(&file[*offset..]).is_none()
@@ -58,7 +60,8 @@ fn listed(file: &[u8], document: &Document) -> Option<BTreeMap<u32, Place>> {
             return None;
         };
         let start = offset_in(file, Cursor(file.get(offset as usize..)?).skip_space().0);
-        // Some readers search line by line, and an unreadable object may swallow the next one.
+        // The object must begin a line, because some readers search line by line. It must also be
+        // readable, or a search could take the next object for a part of it.
         let before = file[..start].iter().rfind(|byte| !matches!(**byte, b' ' | b'\t'))?;
         let begins_line = matches!(*before, b'\r' | b'\n');
         (begins_line && document.objects.contains_key(&id)).then_some(start)

@@ -78,7 +78,8 @@ pub(super) fn stream_trailer(text: &[u8]) -> Option<Entries<'_>> {
     has_rows.then_some(entries)
 }
 
-/// Whether a reader that searches for the objects and the trailer can find only the listed ones.
+/// Whether the file has at most `listed` objects, and exactly one `/Root`. A reader that scans such
+/// a file cannot find an old version of an object or of the trailer.
 pub(super) fn has_no_leftovers(file: &[u8], listed: usize) -> bool {
     let follows_number = |at: &usize| {
         file[..*at].iter().rfind(|byte| !is_space(**byte)).is_some_and(u8::is_ascii_digit)
@@ -108,7 +109,8 @@ pub(super) fn trailer(file: &[u8], start: usize) -> Result<Entries<'_>, Rejectio
     newest.ok_or_else(broken_index)
 }
 
-/// The trailer of a table or a stream, unless it miscounts its rows or lists an object twice.
+/// Parses a cross-reference table or stream, and returns its trailer. Returns `None` if the section
+/// is unreadable, miscounts its rows, or lists an object twice.
 pub(super) fn section(mut text: Cursor<'_>) -> Option<Entries<'_>> {
     let mut ranges = Vec::new();
     let read_range = |text: &mut Cursor<'_>| {

@@ -124,7 +124,7 @@ impl Signer {
         &self.subject
     }
 
-    /// The issuer's name for people.
+    /// The issuer's human-readable name.
     pub(super) fn name(&self) -> &str {
         &self.name
     }

@@ -1,9 +1,9 @@
 //! Byte search for the stamps in a file.
 //!
 //! Verification must not depend on how a PDF parser reads a forged file, and the public page has no
-//! parser. So a stamp spells its code and its signed range in one fixed way, at an offset that the
-//! range itself names. The page's script has the same search. An encrypted file has that spelling
-//! in a comment, because its strings cannot be read without a parser.
+//! parser. So a stamp's code and signed byte range are written in a fixed format, at an offset that
+//! follows from that range. The page's script uses the same search. An encrypted file repeats this
+//! format in a PDF comment, because its strings cannot be read without a parser.
 
 use ring::digest::{Context, SHA256};
 
@@ -24,7 +24,8 @@ pub struct FoundStamp {
     pub end: Option<usize>,
 }
 
-/// The stamps of a file in order, up to one more than a file may have.
+/// Returns the file's stamps in order. The search stops after `STAMPS_PER_FILE_MAX` + 1 stamps,
+/// which is enough to show that there are too many.
 pub fn find_stamps(file: &[u8]) -> Vec<FoundStamp> {
     search(file)
         .map(|(code, range)| FoundStamp {
@@ -39,7 +40,8 @@ pub fn is_preview(file: &[u8]) -> bool {
     occurrences(file, PREVIEW_KEY.as_bytes(), b'_').next().is_some()
 }
 
-/// Whether each stamp is in place, and its signature names the digest of the bytes around it.
+/// Whether each stamp is still at its original offset, and its signature contains the digest of the
+/// signed byte range.
 pub(super) fn are_intact(file: &[u8]) -> bool {
     search(file)
         .all(|(_, range)| range.and_then(|range| range.has_own_digest(file)).unwrap_or(false))

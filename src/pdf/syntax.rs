@@ -243,7 +243,7 @@ impl<'a> Entries<'a> {
             let key = cursor.object()?;
             let start = cursor.skip_space().0;
             let mut length = cursor.object()?.len();
-            // A reference has three tokens.
+            // The value may be a reference such as `12 0 R`, so read its remaining tokens too.
             while cursor.skip_space().0.first().is_some_and(|byte| is_regular(*byte)) {
                 cursor.object()?;
                 length = start.len() - cursor.0.len();

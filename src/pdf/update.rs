@@ -114,7 +114,8 @@ struct Unsigned {
     bytes: Vec<u8>,
     /// The place of the signature's string.
     gap: Range<usize>,
-    /// In an encrypted file, the gap that the comment for the byte search names.
+    /// An encrypted file has a PDF comment for the byte search, with its own byte range. This is
+    /// the gap that the comment's range leaves out.
     comment_gap: Option<Range<usize>>,
 }
 
@@ -191,8 +192,9 @@ impl Plan {
              {issuer}{CODE_KEY}{code}"
         ));
         let range = writer.blank_range();
-        // The byte search cannot read an encrypted code. A comment spells it in the usual way, with
-        // a range of its own, and with that range's digest in place of a signature.
+        // The byte search cannot read an encrypted code, so repeat the code in a PDF comment, which
+        // is not encrypted. The comment has its own byte range, and holds that range's digest in
+        // place of a signature.
         let comment = self.format.cipher.is_some().then(|| {
             writer.push(format!("\n%{CODE_KEY}({})", label.code));
             let range = writer.blank_range();

@@ -352,7 +352,8 @@ impl Scope {
         else {
             return;
         };
-        // A chargeback comes weeks after its payment, and Midtrans then changes the row's status.
+        // Midtrans changes the status of the payment's own row after a chargeback. So the row
+        // should show the chargeback, even if that came weeks after the statement's period.
         let changes_status = self.source == Source::Midtrans && last.kind == Kind::Chargeback;
         let was_paid_again = order
             .entries
@@ -391,9 +392,9 @@ impl Scope {
             && order.ledger.iter().any(|it| self.is_second_transaction(order, entry, it));
         let is_name_taken =
             !is_second && order.ledger.iter().any(|it| self.has_same_name(entry, it));
-        // An unpaired payment may be this row under another name. A different charge that was
-        // recorded before this row was paid is certainly not, and neither is a proven other
-        // transaction.
+        // Look for an unpaired payment that may be this row's money under another name. Two kinds
+        // are ruled out: a different charge that was recorded before this row was paid, and a
+        // payment that is proven to be another transaction.
         let is_earlier = |it: &Recorded| self.is_charge_of(order.id, it) && entry.is_after(it);
         let other = unpaired
             .iter()

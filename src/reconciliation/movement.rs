@@ -134,7 +134,8 @@ pub(super) fn read(
 ) -> Result<Option<(Movement, Way)>, String> {
     let kind = table.word(TYPE)?;
     let class = match kind_of(&kind) {
-        // Some exports have no type, or name the method in its place.
+        // Some of Midtrans' exports leave the type empty, or put the payment method there. Such a
+        // row is a payment.
         _ if source == Source::Midtrans
             && (kind.is_empty() || method_in(source, table, &[TYPE]).is_some()) =>
         {

@@ -56,7 +56,8 @@ impl<'a> Returns<'a, '_> {
         self.payment.transfer(row.transfer.as_ref()?)
     }
 
-    /// The rows by which money left, without transfers that the ledger knows to have come back.
+    /// Returns the rows in which money left the seller. Transfers that the ledger has recorded as
+    /// having come back are left out.
     fn debits(&self) -> impl Iterator<Item = &'a Entry> {
         let has_failed = |row: &Entry| {
             self.named(row).is_some_and(|it| matches!(it.kind, Kind::Undone | Kind::Failed))
@@ -155,7 +156,8 @@ impl<'a> Returns<'a, '_> {
         });
         let shown_idr = shown.map(|row| row.amount_idr).fold(0, i64::saturating_add);
         let undone_idr = sum(Kind::Undone).saturating_sub(shown_idr).max(0);
-        // A chargeback is never the payout of a refund.
+        // A clerk's settlement or an open automatic refund can explain a refund in the statement,
+        // but never a chargeback.
         let refunds_idr =
             if is_chargeback { 0 } else { payment.by_hand_idr + sum(Kind::OpenRefund) };
         let known_idr = payment.reversed_idr() + undone_idr + refunds_idr;

@@ -80,8 +80,9 @@ pub(crate) struct Entry {
     pub(super) method: Option<String>,
     /// The payment's id in its notification, if the statement shows it for certain.
     pub(super) notified_as: Option<String>,
-    /// If `notified_as` is `None`, the ids by which the ledger can recognise the payment's
-    /// notification, from feature level 1 on. The payment is recorded under the first id.
+    /// The ids by which the ledger can recognise a later notification of this payment. They are
+    /// used from feature level 1 on, if `notified_as` is `None`. The payment is recorded under the
+    /// first id.
     pub(super) linked_ids: Vec<String>,
     /// A digest of the statement's own id of the payment, which is the same in a repeated row.
     pub(super) key: Option<String>,
@@ -236,7 +237,8 @@ impl Statement {
             .is_ok_and(|currency| ["", "idr", "rp"].contains(&currency.as_str()))
     }
 
-    /// The ids are read only if the row `is_compared`.
+    /// Converts the current row to an `Entry`. An unreadable id is an error only if `is_compared`
+    /// is set.
     fn entry(&self, (movement, way): (Movement, Way), is_compared: bool) -> Result<Entry, String> {
         let table = &self.table;
         let source = self.source;

@@ -114,8 +114,8 @@ impl<N: LedgerNode> Refunder<N> {
         records: &Records,
         progress: &mut Progress,
     ) -> Result<Next, Failure> {
-        // Check this before the look-up. A look-up that starts too early can miss a request,
-        // however late it ends.
+        // Evaluate `is_overdue` before the look-up. A look-up that starts too early can miss a
+        // request, however late it ends.
         let mut is_overdue = progress.is_overdue(self.settings);
         let mut found = self.look_up(records).await?;
         if RefundBug::SendWithoutLookUp.is_active()

@@ -99,7 +99,8 @@ impl<N: LedgerNode> Refunder<N> {
         }
     }
 
-    /// Starts or ends the work, and schedules the refunds of up to two pages.
+    /// Starts or stops `work`, depending on whether this node has to handle the gateway's refunds.
+    /// Then reads up to two pages of refunds due, and schedules them.
     async fn survey(
         &self,
         source: Source,
@@ -252,7 +253,8 @@ impl Work {
             return self.schedule.forget(&name);
         };
         self.schedule.put(name, progress, at);
-        // A refund that keeps failing has its own backoff, and must not hold up the others.
+        // Do not count a refund's repeated failures towards pausing the gateway. That refund has
+        // its own backoff, and must not hold up the other refunds.
         if progress.failures > 1 {
             self.pace.discount(Instant::now());
         } else if self.pace.note(failure.is_some(), Instant::now()) {

@@ -42,7 +42,7 @@ pub(crate) const REFUND_SCAN_INTERVAL: Duration = Duration::from_millis(200);
 pub(crate) const REFUND_SCAN_PAGE: usize = 512;
 /// Pause between two passes that reread the list of refunds due to find the changed refunds.
 pub(crate) const REFUND_RESCAN_PAUSE: Duration = Duration::from_secs(1);
-/// Refunds of one gateway whose next examination the leader remembers, at about 400 bytes each.
+/// Maximum number of refunds in the leader's schedule for one gateway. Each takes about 400 bytes.
 pub(crate) const REFUNDS_SCHEDULED_MAX: usize = 20_000;
 /// Refunds of one gateway that are examined at once: 500 a second if each takes half a second.
 pub(crate) const REFUNDS_IN_FLIGHT_MAX: usize = 256;
@@ -63,8 +63,8 @@ pub(crate) const GATEWAY_ERROR_CODE_CHARS_MAX: usize = 64;
 /// Requests for payout links that one node works on at once. They need their own limit, because the
 /// work continues after the caller has given up.
 pub(crate) const LINK_REQUESTS_IN_FLIGHT_MAX: usize = 64;
-/// Tries to commit the id of a new link, which Xendit states only once. Together the tries last
-/// longer than an election.
+/// Maximum number of tries to commit a new link's id, which Xendit states only once. Together the
+/// tries last longer than an election.
 pub(crate) const LINK_RECORD_TRIES_MAX: u32 = 20;
 /// Pause between two tries to commit the id of a new link.
 pub(crate) const LINK_RECORD_PAUSE: Duration = Duration::from_millis(500);

@@ -62,7 +62,8 @@ impl Records {
         Ok(Some(Self { payment, refund, context, recovered_at, has_unpaid_stamps, rules }))
     }
 
-    /// An attempt can outlive the refund's settlement, because the gateway may still pay it.
+    /// Returns the refund's phase. An open attempt takes precedence over a settlement, because the
+    /// gateway may still pay that attempt.
     pub(crate) fn phase(&self) -> Phase<'_> {
         match self.open_attempt() {
             Some(attempt) if attempt.channel != Channel::Refund => Phase::Link(attempt),
@@ -101,8 +102,8 @@ impl Records {
         match self.phase() {
             Phase::Link(_) => Some(Source::Xendit),
             Phase::Sent(_) | Phase::Accepted => self.source(),
-            // A history that the restore lost may have paid the refund, even if today's policy
-            // would not.
+            // During a recovery, ask the gateway whatever the current policy says. The refund may
+            // have been paid in the history that the restore lost.
             Phase::Due if self.context.is_recovery_open => self.source(),
             Phase::Due if self.waits_for_leader() => self.source(),
             Phase::Due | Phase::Paid => None,
@@ -115,7 +116,8 @@ impl Records {
             return false;
         }
         if self.context.payouts.policy.is_dry_run {
-            // A dry run checks each refund once.
+            // A dry run checks each refund only once. The obstacle `DryRun` shows that this refund
+            // was checked.
             return self.refund.payout.obstacle != Some(Obstacle::DryRun);
         }
         status.obstacle != Some(Obstacle::DailyCapReached)

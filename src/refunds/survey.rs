@@ -73,7 +73,8 @@ impl RefundSurvey {
         now: LedgerTime,
     ) -> Result<Option<Place>, V::Error> {
         let totals = view.totals()?;
-        // The ledger's clock advances only with its log.
+        // Use the later of the two times, because ledger time does not advance while nothing is
+        // written.
         let context = totals.refund_context(now.max(totals.ledger_time));
         let page = view.refunds_due(after, REFUND_SURVEY_PAGE_SIZE)?;
         for refund in &page {

@@ -66,7 +66,8 @@ impl Keys {
     }
 }
 
-/// Loads a value now, and after each change of its files. `read` gets the value in use.
+/// Loads a value now, and again whenever its files change. `read` receives the current value, or
+/// `None` on the first load.
 fn watch<T: Send + Sync + 'static>(
     reloads: Arc<Reloads>,
     paths: Vec<PathBuf>,

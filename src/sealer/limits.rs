@@ -7,9 +7,9 @@ const MIB: u64 = 1024 * 1024;
 
 /// Values of `--max-file-size`, in bytes. The largest keeps a worker's memory near 1 GiB.
 pub const SEALER_FILE_BYTES: RangeInclusive<u64> = 1024..=256 * MIB;
-/// Requests in flight, each counted from its headers to the end of its response. If each of a
-/// request's two writes commits in 50 ms, this limit allows a higher rate than the workers can
-/// plan.
+/// Maximum number of requests in flight, each counted from its headers to the end of its response.
+/// A request makes two writes. If each commits in 50 ms, the workers become the bottleneck before
+/// this limit does.
 pub(crate) const SEALER_REQUESTS_MAX: usize = 256;
 /// Bytes of the documents in flight. This fits ten files of the default maximum size, or 256 files
 /// of 1 MB, which is a typical limit at a portal.
@@ -44,8 +44,8 @@ pub(crate) const WORKER_QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) const WORKER_START_TIMEOUT: Duration = Duration::from_secs(30);
 /// Bytes of a worker's heap for the parsed objects of a document.
 pub(crate) const WORKER_HEAP_BYTES: u64 = 224 * MIB;
-/// Copies of the largest file for which a worker's heap has extra room: the file as received, its
-/// streams, and one working copy.
+/// A worker's heap gets this many times `--max-file-size` on top of `WORKER_HEAP_BYTES`: once each
+/// for the received file, its streams and a working copy.
 pub(crate) const WORKER_HEAP_FILES: u64 = 3;
 /// Bytes of the parser's stack, twice a main thread's, because the parser is recursive.
 pub(crate) const WORKER_STACK_BYTES: usize = 16 * 1024 * 1024;

@@ -28,7 +28,7 @@ use crate::limits::{
 };
 
 pub(super) struct Pool {
-    /// One permit for each worker, whether it runs or is still to be replaced.
+    /// One permit for each worker, including a lost worker that has not been replaced yet.
     turns: Semaphore,
     idle: Mutex<Vec<Worker>>,
     heap_bytes: u64,
@@ -199,7 +199,8 @@ impl Worker {
     }
 }
 
-/// On Linux, this is the running program even after an upgrade has replaced its file.
+/// Returns the path from which to start a worker. On Linux, it leads to the running binary even
+/// after an upgrade has replaced the file.
 fn this_program() -> io::Result<PathBuf> {
     if cfg!(target_os = "linux") { Ok("/proc/self/exe".into()) } else { std::env::current_exe() }
 }

@@ -162,7 +162,8 @@ pub(super) fn check_headers(headers: &HeaderMap, query: &Query) -> Result<(), Pr
     {
         return Err(Problem::compressed());
     }
-    // A page on another site can make a browser send a form or text, but never a declared PDF.
+    // Guard against cross-site request forgery. A page on another site can make a browser send a
+    // form or plain text, but not the content type `application/pdf`.
     if headers.contains_key(ORIGIN) && declared != PDF {
         return unsupported("a browser must send the header Content-Type: application/pdf");
     }

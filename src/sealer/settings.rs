@@ -12,7 +12,7 @@ use stampede_pdf::limits::PUBLIC_URL_CHARS_MAX;
 pub struct Settings {
     pub signing: PairFiles,
     pub https: Option<PairFiles>,
-    /// As [`public_url`] returns it.
+    /// The public URL, as normalised by [`public_url`].
     pub public_url: String,
     pub listen: SocketAddr,
     pub metrics_listen: SocketAddr,

@@ -1,7 +1,8 @@
 //! Steps of a request: admit, authenticate, receive, plan, stamp, sign, record the seal, respond.
 //!
 //! An error has the effect `none` or `retry` only if this request certainly used no stamp. A file
-//! leaves the sealer only once its seal is recorded, so every file that a client has verifies.
+//! leaves the sealer only after its seal is recorded, so every stamped file that a client receives
+//! passes verification.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -118,7 +119,8 @@ async fn serve(
     let document = sealer.budget.receive(admitted, body).await?;
     transfer::check_unwrapped(&document, &request::content_type(&head.headers))?;
     let plan = sealer.pool.plan(&document, &query.layout).await?;
-    // Without this flag, the plan has refused every file that has a stamp.
+    // The file can have earlier stamps only if `additional` is set. Otherwise planning would have
+    // refused it.
     if query.layout.additional {
         check_earlier_stamps(sealer, document.clone()).await?;
     }
@@ -331,7 +333,8 @@ async fn sign(
             plan.seal(&original, &label, &signer)
         })
     };
-    // A stamp that this request has just used has no earlier file.
+    // Only a replayed stamping can have an earlier sealed file. If the ledger recorded that file in
+    // the other layout, return the same bytes again.
     if stamp.is_replayed
         && let Some(other) = other
     {

@@ -77,7 +77,8 @@ impl Budget {
         Ok(Document { bytes: Vec::new(), permits: vec![permit] })
     }
 
-    /// Reads the body. Its first read lets a client that sent `Expect: 100-continue` go on.
+    /// Reads the body. If the client sent `Expect: 100-continue`, the first read tells it to start
+    /// the upload.
     pub(super) async fn receive(
         &self,
         mut document: Document,
@@ -87,7 +88,7 @@ impl Budget {
             if body.size_hint().lower() > self.bytes.available_permits() as u64 {
                 return Err(out_of_memory());
             }
-            // A chunked upload has not declared its length.
+            // A chunked upload declares no length, so its buffer may grow to the maximum file size.
             let capacity_max = body.size_hint().exact().unwrap_or(self.file_size_max.bytes());
             while let Some(frame) = body.frame().await {
                 let broken = |_| {
@@ -141,8 +142,8 @@ fn out_of_memory() -> Problem {
     problems::overloaded("the sealer has no memory for another document")
 }
 
-/// Recognises the usual ways in which a client wraps or garbles a file, to name their remedy.
-/// The parser recognises base64 and forms.
+/// Refuses a body that is empty, gzipped, JSON or URL-encoded form data, and tells the client how
+/// to send the file. The PDF parser detects base64 and multipart forms.
 pub(super) fn check_unwrapped(body: &[u8], content_type: &str) -> Result<(), Problem> {
     let found = match body {
         [] => "is empty",

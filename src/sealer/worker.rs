@@ -22,7 +22,8 @@ pub const COMMAND: &str = "sealer-worker";
 
 /// Keeps documents and keys out of core dumps, and out of reach of the same user's processes.
 pub(super) fn forbid_core_dumps() -> io::Result<()> {
-    // The limit alone does not stop a dump that is piped to a collector.
+    // Also make the process non-dumpable, because `RLIMIT_CORE` does not stop a core dump that is
+    // piped to a collector.
     #[cfg(target_os = "linux")]
     rustix::process::set_dumpable_behavior(rustix::process::DumpableBehavior::NotDumpable)?;
     Resource::CORE.set(0, 0)
@@ -34,8 +35,8 @@ pub(super) fn heap_variable(heap_bytes: u64) -> (&'static str, String) {
     ("MIMALLOC_ARENA_RESERVE", format!("{}KiB", heap_bytes / 1024))
 }
 
-/// Plans documents until standard input ends. It returns then even if the parser is still running,
-/// so that no worker outlives its sealer.
+/// Plans documents until standard input is closed. At that point it returns even if the parser is
+/// still running, so that no worker outlives its sealer.
 ///
 /// # Errors
 /// The limits could not be set, or a pipe is broken.
@@ -75,7 +76,7 @@ pub fn run(heap_bytes: u64) -> io::Result<()> {
     }
 }
 
-/// Returns the start of the frame for these bytes.
+/// Returns the length prefix of the frame that carries `bytes`.
 pub(super) fn length_of(bytes: &[u8]) -> [u8; 4] {
     u32::try_from(bytes.len()).expect("a worker's memory is below 4 GiB").to_be_bytes()
 }

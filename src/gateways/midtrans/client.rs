@@ -5,8 +5,9 @@
 //! is authoritative.
 //!
 //! DANA, BI-SNAP and some banks' virtual accounts need the header `transaction-source: SNAP_API`
-//! (docs.midtrans.com, "API Operations for DANA"). Without it, Midtrans finds nothing, or hides the
-//! `order_id`. Its effect on other charges is not documented, so only a second request has it.
+//! (docs.midtrans.com, "API Operations for DANA"). Without the header, Midtrans finds nothing, or
+//! hides the `order_id`. The header's effect on other charges is not documented, so the client
+//! first asks without it.
 
 use reqwest::{RequestBuilder, StatusCode};
 use stampede_domain::PaymentId;

@@ -62,8 +62,9 @@ const TEST_PREFIX: &str = "payment_notif_test_";
 /// The status codes that Midtrans signs in a notification.
 const STATUS_CODES: [&str; 4] = ["200", "201", "202", "407"];
 
-/// Digits of the largest real amount. An `order_id` may end in a date, whose `202` looks like a
-/// status code. The digits after it exceed this limit, so such an id does not count as ambiguous.
+/// Maximum number of digits in a plausible amount. An `order_id` may end in a date, and the `202`
+/// of the year looks like a status code. Splitting the signed text there gives an amount with more
+/// digits than this, so such an id does not count as ambiguous.
 const AMOUNT_DIGITS_MAX: usize = 12;
 
 /// The signed fields. They are parsed first, to authenticate the body before any of it is trusted.
@@ -104,7 +105,8 @@ fn amount_of(text: &str) -> Option<Rupiah> {
 }
 
 impl Status {
-    /// A card's authorisation is signed like a payment, and can be cancelled or expire.
+    /// Whether the payment method is a card, or is not stated. Cards are special because an
+    /// authorisation is signed like a payment, but can still be cancelled or expire.
     fn may_be_card(&self) -> bool {
         self.payment_type
             .as_ref()
@@ -133,15 +135,16 @@ impl Status {
             .filter(|fee| *fee < gross)
     }
 
-    /// The kind and total of a refund or chargeback. `None` for another status, and for a partial
-    /// one without an amount.
+    /// Returns the kind and total of a refund or chargeback. Returns `None` for any other status,
+    /// and for a partial refund or chargeback that states no amount.
     fn returned(&self, gross: Option<Rupiah>) -> Option<Returned> {
         let part = self.transaction_status.strip_prefix("partial_");
         let kind = [ReversalKind::Refund, ReversalKind::Chargeback]
             .into_iter()
             .find(|kind| kind.name() == part.unwrap_or(&self.transaction_status))?;
         let stated = self.refund_amount.as_ref().and_then(rupiah);
-        // A chargeback after a refund can take the total above what was paid.
+        // A full return normally needs no total. Keep the total if it exceeds the amount paid,
+        // which can happen when a chargeback follows a refund.
         let total = if part.is_some() {
             Some(stated?)
         } else {
@@ -218,7 +221,8 @@ pub fn read(
         }
         Meaning::Other(reported) => reported,
     };
-    // Only a charge that was paid is signed with 200.
+    // Believe a refund or chargeback only if the signed status code is 200. Any other code does not
+    // show that the charge was paid.
     if matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200" {
         charge.returned = status.returned(amount);
     }
@@ -247,7 +251,8 @@ pub(super) fn has_transaction_form(id: &str) -> bool {
     Uuid::try_parse(id).is_ok() || (id.starts_with('A') && id.ends_with("ID"))
 }
 
-/// Whether the signature also fits another status code and amount of the same order.
+/// Whether the signed text can also be split into a different `order_id` suffix, status code and
+/// amount. The signature would then be valid for both readings.
 fn has_another_split(signed: &SignedFields) -> bool {
     let appended = signed.order_id.get(UUID_CHARS..).unwrap_or_default();
     let text = [appended, &signed.status_code, &signed.gross_amount].concat();
@@ -298,7 +303,8 @@ impl Charge {
         matches!(self.origin, ChargeSource::Snap(_))
     }
 
-    /// Returns the transaction's id, unless it repeats the merchant's, which may be personal data.
+    /// Returns the transaction's id, unless it is built from the merchant's id, which may be
+    /// personal data.
     pub(super) fn loggable_transaction(&self) -> Option<&PaymentId> {
         let id = self.transaction.as_ref()?;
         let is_safe = has_transaction_form(id.as_str()) || !id.as_str().contains(&self.order_id);
@@ -317,7 +323,8 @@ impl Charge {
         why.authenticated(about.clone())
     }
 
-    /// The first charge of an order, about which no notification has arrived.
+    /// Returns the charge to poll for `order`. This is the order's first charge, whose `order_id`
+    /// has no suffix.
     pub(super) fn for_order(order: OrderId) -> Self {
         let order_id = order.to_string();
         Self {
@@ -395,7 +402,7 @@ mod tests {
     const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
     /// Made with Python: `hashlib.sha512((ORDER + "200" + "20000.00" + KEY).encode()).hexdigest()`.
     const SIGNATURE: &str = "d5f59bd4486b847c3dbc1b8ef3ca97488b31b13ed6bf42d9aa3369826341642482f828bfcd63db840d20bed64982f4478c5e4638bb99f76f59a46046ea8718e9";
-    /// The same with "201", for a pending payment.
+    /// Made like `SIGNATURE`, but with the status code "201" of a pending payment.
     const SIGNATURE_PENDING: &str = "eb294054010eff0723b57b7faac488921d603377c0a55d183b2d20fd28b1173ca3f6c57475324b29f47418293f1c654a4cd46e66bca5981ba369a4a16b5f9d2e";
 
     fn body(status_code: &str, signature: &str, rest: &str) -> Vec<u8> {
@@ -474,7 +481,7 @@ mod tests {
             ("partial_refund", "200", None, "reversed"),
             ("chargeback", "200", None, "reversed"),
             ("partial_chargeback", "200", None, "reversed"),
-            // A paid status with a code signed for another status, or against the fraud check.
+            // The status says paid, but the signed code or the fraud check contradicts it.
             ("settlement", "201", Some("accept"), "unknown"),
             ("settlement", "202", None, "unknown"),
             ("settlement", "200", Some("deny"), "unknown"),

@@ -192,7 +192,8 @@ impl Returned {
     /// Whether `self`, which comes from a status, includes everything that `notified` states.
     pub(crate) fn covers(&self, notified: &Self, gross: Rupiah) -> bool {
         if notified.is_chargeback() && !self.is_chargeback() {
-            // Only a later refund can have replaced the chargeback as the status.
+            // The status does not say "chargeback". It includes the chargeback only if a later
+            // refund has replaced that word, and its total must then be higher.
             return self.sum(gross) > notified.sum(gross);
         }
         let is_shown = |refund: &Listed| {

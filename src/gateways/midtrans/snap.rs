@@ -162,7 +162,8 @@ impl<'a> Form<'a> {
     }
 }
 
-/// The debit service is shared by GoPay, ShopeePay and DANA.
+/// Reads which wallet paid. GoPay, ShopeePay and DANA all use the debit service, so the service
+/// does not identify the wallet.
 fn wallet(body: &Value) -> Option<PaymentMethod> {
     midtrans_method(text(body, "/additionalInfo/userPaymentDetails/0/payMethod")?)
 }

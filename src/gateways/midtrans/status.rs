@@ -36,7 +36,7 @@ pub struct Confirmed {
     /// Only the notification's unsigned `transaction_id` links the response to the charge. That
     /// transaction must confirm no other payment.
     pub(crate) is_sole_link: bool,
-    /// Another transaction of its `order_id` was paid too.
+    /// Whether another transaction with the same `order_id` was paid too.
     pub(crate) has_twin: bool,
     pub method: Option<PaymentMethod>,
 }
@@ -48,7 +48,7 @@ pub(super) enum AskedBy {
     Transaction(PaymentId),
 }
 
-/// Whether a response is about another attempt than the notification of `charge`.
+/// Whether the response names a different transaction than the notification of `charge` did.
 pub(super) fn is_of_another_attempt(charge: &Charge, body: &[u8]) -> bool {
     let current = read_json::<StatusResponse>(body).ok();
     current
@@ -81,7 +81,8 @@ struct StatusResponse {
 }
 
 impl StatusResponse {
-    /// For some methods (DANA), the response has the transaction's id in place of the merchant's.
+    /// Whether this response is about `charge`. For some methods, such as DANA, the response hides
+    /// the merchant's id, so the transaction's id must match instead.
     fn describes(&self, charge: &Charge, asked: &AskedBy) -> bool {
         let transaction = self.status.transaction();
         let is_same_transaction = transaction.is_some()

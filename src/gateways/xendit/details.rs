@@ -60,7 +60,8 @@ fn fee(fields: &Fields) -> Option<i64> {
     }
 }
 
-/// `payment_method` is a word in an invoice, and an object in the second API.
+/// Returns the payment method. Several fields are tried, because the formats differ:
+/// `payment_method` is a string in an invoice, but an object in version 2 of the API.
 pub(super) fn method(event: Option<&str>, data: &Value) -> Option<PaymentMethod> {
     const FIELDS: [&str; 7] = [
         "/payment_method",
@@ -123,8 +124,9 @@ pub(super) fn payment_details(
         .and_then(|idr| Rupiah::payment(idr).ok())
         .filter(|fee| *fee < amount)
         .unwrap_or_default();
-    // A statement names a virtual account's payment by its `id`, and an invoice's by its
-    // `payment_id`. A refund may name the payment request, unless that has many payments.
+    // Collect the aliases by which statements and refunds name this payment. A statement uses `id`
+    // for a virtual account, and `payment_id` for an invoice. A refund may use the payment
+    // request's id, which is an alias only if no other payment can share the request.
     let account_payment =
         fields.id.as_ref().filter(|_| fields.callback_virtual_account_id.is_some());
     let ids = [

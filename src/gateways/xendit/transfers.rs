@@ -26,10 +26,10 @@ use crate::{ForeignIds, Notification, NotificationIds, Received, ReportedStatus}
 /// The fields by which a refund or a dispute may name its payment, the most specific first.
 const PAYMENT_FIELDS: [&str; 5] =
     ["payment_id", "invoice_id", "charge_id", "qrpy_id", "payment_request_id"];
-/// Fields that no callback of a payment has.
+/// Fields that identify a payout, because a payment's callback never has them.
 const PAYOUT_FIELDS: [&str; 4] =
     ["account_holder_name", "disbursement_description", "disbursement_id", "payout_url"];
-/// The states of a transfer whose money is the seller's again.
+/// The statuses which mean that a transfer's money is back with the seller.
 const FAILED: [&str; 6] =
     ["FAILED", "REVERSED", "CANCELLED", "EXPIRED", "REJECTED", "COMPLIANCE_REJECTED"];
 
@@ -125,7 +125,7 @@ impl<'a> Notice<'a> {
         FAILED.contains(&self.status) || (is_failure_event && self.status == "missing")
     }
 
-    /// Returns `None` unless the payout's money is the seller's again.
+    /// Returns whether the payout failed or was reversed, or `None` if neither happened.
     fn payout_stage(&self) -> Option<TransferKind> {
         if self.status == "REVERSED" {
             return Some(TransferKind::PayoutReversed);

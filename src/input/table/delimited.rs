@@ -94,7 +94,7 @@ impl Delimited {
         }
     }
 
-    /// Replaces `row` by the one after it. Returns false at the end.
+    /// Reads the next row into `row`. Returns false at the end of the file.
     pub(super) fn read(&mut self, row: &mut Row) -> Result<bool, String> {
         row.number += 1;
         self.reader.get_mut().row_bytes = 0;

@@ -17,7 +17,8 @@ impl Column {
         Self { name, headings }
     }
 
-    /// Returns a column of the same name for each of its headings.
+    /// Splits this column into one `Column` for each heading, so that the headings can be tried
+    /// separately. All of them keep this column's name.
     pub fn alternatives(self) -> impl Iterator<Item = Self> {
         self.headings.chunks(1).map(move |headings| Self { headings, ..self })
     }
@@ -48,7 +49,8 @@ fn spelling(heading: &[u8]) -> Vec<u8> {
 
 #[derive(Clone, Copy)]
 pub struct Layout {
-    /// The header has one column of each group. The first group identifies a row.
+    /// Groups of alternative columns. The header must have a column from each group. The columns of
+    /// the first group identify a row.
     pub required: &'static [&'static [Column]],
     pub optional: &'static [Column],
 }
@@ -66,7 +68,8 @@ pub(super) struct Heading {
 pub(super) struct Header(pub(super) Vec<Heading>);
 
 impl Header {
-    /// Returns the index of the column, and of a second one that has the same heading.
+    /// Returns the column's index. If its heading appears twice, also returns the index of the
+    /// duplicate.
     pub(super) fn places(&self, column: Column) -> Option<(usize, Option<usize>)> {
         let find = |is_match: &dyn Fn(&Heading) -> bool| {
             let mut places =

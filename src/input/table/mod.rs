@@ -65,7 +65,7 @@ pub struct Table {
 pub struct Cell<'a> {
     /// Counted from 0.
     pub index: usize,
-    /// As a [`word`]. It is the file's own text, so no error may quote it.
+    /// The heading, normalised by [`word`]. It comes from the file, so no error may quote it.
     pub heading: &'a str,
     pub text: Cow<'a, str>,
 }
@@ -87,7 +87,8 @@ impl Table {
         let mut search = Search::new(layout, mappings)?;
         let unreadable = |error| format!("cannot read it: {error}");
         let file = File::open(file).map_err(unreadable)?;
-        // Excel saves CSV in the system's code page, but the columns that count are ASCII.
+        // Let invalid UTF-8 through. Excel saves CSV in the system's code page, which is harmless
+        // because the columns that are read hold only ASCII.
         let mut text = DecodeReaderBytesBuilder::new()
             .utf8_passthru(true)
             .strip_bom(true)
@@ -132,8 +133,8 @@ impl Table {
         Ok(true)
     }
 
-    /// Moves to the next row that is neither empty nor a header. A further header, as in exports
-    /// that were joined, holds for the rows below it. Returns false at the end.
+    /// Moves to the next row that is neither empty nor a header. Returns false at the end.
+    /// Concatenated exports have several headers, and each header applies to the rows below it.
     #[expect(clippy::should_implement_trait, reason = "the table is a cursor, and keeps the row")]
     pub fn next(&mut self) -> Result<bool, String> {
         while self.read_row()? {
@@ -197,7 +198,8 @@ impl Table {
             Rows::Delimited(file) => Some(file.separator),
             Rows::Sheets(_) => None,
         };
-        // Every row has an amount, so text without a digit is a remark.
+        // Every row has an amount. So a cell without a digit is only a remark, and cannot hold a
+        // whole row.
         let has_digit = |cell: &[u8]| cell.iter().any(u8::is_ascii_digit);
         let has_rows = |cell: &[u8], own| {
             cell.contains(&b'\n') && parts(cell, own) >= width - 1 && has_digit(cell)

@@ -1,4 +1,4 @@
-//! Rows of the sheets of an xlsx workbook that have the header.
+//! Rows of an xlsx workbook, from every sheet that has the expected header.
 //!
 //! The cells are streamed. The workbook's shared strings are held in memory, because any cell may
 //! refer to any of them.
@@ -21,7 +21,8 @@ use super::layout::{Header, Miss, Search};
 use super::row::{CellProperty, Row};
 use crate::limits::{TABLE_ROW_BYTES_MAX, WORKBOOK_SHEETS_MAX};
 
-/// The least number of 16 digits. A spreadsheet keeps 15, and replaces the others by zeros.
+/// The smallest number with 16 digits. A spreadsheet keeps only 15 digits, and replaces the rest by
+/// zeros.
 const INEXACT_MIN: f64 = 1e15;
 const LOST_DIGITS: &str = "is a number of more than 15 digits, so a spreadsheet has rounded it: \
                            use the original file, or import the column as text";
@@ -70,7 +71,8 @@ impl Sheets {
         Ok((Self { open: Some(open), ahead, position, file_bytes, bytes_read }, row, header))
     }
 
-    /// Replaces `row` by the first `width` cells of the next one. Returns false at a sheet's end.
+    /// Reads the first `width` cells of the next row into `row`. Returns false at the end of a
+    /// sheet.
     pub(super) fn read(&mut self, row: &mut Row, width: usize) -> Result<bool, String> {
         let is_read = self
             .open
@@ -181,7 +183,8 @@ impl<'a> Cells<'a> {
         Ok(cells)
     }
 
-    /// Returns the cell that was ahead. Skips cells that have only a format.
+    /// Returns the look-ahead cell, and reads the next cell into `ahead`. Skips cells that have
+    /// only formatting.
     fn advance(&mut self) -> Result<Option<XlsxCellFormulaMetadataRecord<'a>>, XlsxError> {
         loop {
             match self.reader.next_cell_with_formula_metadata()? {
@@ -234,8 +237,8 @@ impl<'a> Cells<'a> {
     }
 }
 
-/// Converts the value of a cell, or the saved result of its formula. An unusable one has a
-/// placeholder, which is `0` for a number and `#` if there is no value.
+/// Converts a cell's value, or the saved result of its formula, to text. An unusable number becomes
+/// `0`, and a formula that failed or was never calculated becomes `#`.
 fn text_of<'a>(value: &'a DataRef<'_>) -> (Cow<'a, str>, Option<CellProperty>) {
     let number = match value {
         DataRef::String(text) | DataRef::DurationIso(text) => return (text.into(), None),

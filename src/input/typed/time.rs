@@ -125,7 +125,8 @@ impl Time {
                 Err(refused.to_owned())
             };
         }
-        // Other orders of day, month and year are ambiguous.
+        // Require the year to come first, because any other order of day, month and year is
+        // ambiguous.
         let date = NaiveDate::parse_and_remainder(&text, "%Y-%m-%d")
             .ok()
             .filter(|_| text.find('-') == Some(4));

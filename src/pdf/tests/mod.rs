@@ -44,7 +44,8 @@ fn seal(original: &[u8], request: &Request) -> Result<Vec<u8>, Rejection> {
     let added = FoundStamp { code: LABEL.code.to_owned(), end: Some(sealed.len()) };
     assert_eq!(find_stamps(&sealed), [find_stamps(original), vec![added]].concat());
     assert!(stamps::are_intact(&sealed));
-    // Only a fuzzed file has text that looks like the start of an object.
+    // Skip this check if the copied text contains ` obj`, which can mislead `original_length`. Only
+    // fuzzed files have such text.
     let mut copied = plan.objects.iter().map(|(_, text)| text).chain([&plan.trailer]);
     if !copied.any(|text| crate::syntax::contains(&text.0, b" obj")) {
         assert_eq!(crate::original_length(&sealed), Some(original.len()));

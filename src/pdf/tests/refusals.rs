@@ -98,7 +98,8 @@ fn files_that_readers_may_read_in_two_ways_are_damaged() {
         .iter()
         .for_each(|(file, cause)| assert_refused(file, &Request::default(), Damaged, cause));
 
-    // Its first object says that it is linearized, but its only section is at the end.
+    // The first object claims that this file is linearized, but the only cross-reference section is
+    // at the end.
     let linearized = |length: usize| {
         let parameters = format!("<</Linearized 1/L {length:04}/N 1/O 3>>");
         Sample::new()
@@ -124,7 +125,8 @@ fn unused_number_at_offset_zero_does_not_bring_back_a_replaced_object() {
         "4 1\n0000000000 00000 n \ntrailer\n<</Size 5",
     );
     let sealed = seal(&with_unused, &Request::default()).unwrap();
-    // The stamp has replaced the catalogue, which is the file's first object.
+    // The row at offset 0 now points at the old catalogue, which the first stamp replaced. So a
+    // second stamp is refused.
     assert_refused(&sealed, &ADDITIONAL, Damaged, "cross-reference");
 }
 

@@ -124,7 +124,8 @@ fn prefix_that_readers_would_not_skip_is_refused() {
         let faulty = [prefix.as_bytes(), &file].concat();
         assert_refused(&faulty, &ADDITIONAL, Damaged, "before its header");
     }
-    // Counted from the first byte, `startxref` leads to a second table.
+    // A reader that counts offsets from the first byte, rather than from the header, finds a
+    // different table at `startxref`.
     let second = "xref\n0 0\ntrailer<</Size 4/Root 1 0 R>>\n";
     let start = startxref(&file);
     let body = [&file[..start], second.as_bytes(), &file[start..]].concat();

@@ -1,8 +1,8 @@
 //! Payout file of a bank or a gateway.
 //!
-//! A reference identifies one transfer. So a row that failed or came back undoes the success that
-//! has its reference, in the same file or in the ledger. A [`Recorder`] decides what each row asks
-//! of the ledger, and in which order.
+//! A reference identifies one transfer. So a row that failed or came back undoes the successful
+//! payout with the same reference, whether that payout is in the file or in the ledger. A
+//! [`Recorder`] decides what to record for each row, and in which order.
 
 mod recorder;
 mod status;
@@ -232,8 +232,9 @@ fn find_counterpart(
     let Some(&opposite) = results.get(&(payout.reference.clone(), !is_failure)) else {
         return Ok(None);
     };
-    // If the times overlap, a return below its success is taken to follow it. A plain failure may
-    // have come first, wherever its row is.
+    // If the times overlap, they do not show which row came first. A `Returned` row is then assumed
+    // to be later if it is below the successful row. A `Failed` row may be earlier, wherever it is
+    // in the file.
     let is_above = at < opposite;
     let is_earlier = payout.is_before(&payouts[opposite], is_above);
     let may_be_earlier = is_earlier.unwrap_or(is_above || payout.status == Status::Failed);
@@ -262,7 +263,8 @@ fn are_unclear(a: &Payout, b: &Payout, is_history: bool) -> bool {
             let may_be_paid_twice = have_both_arrived && paid.amount_idr == other.amount_idr;
             is_same || (!is_history && may_be_paid_twice)
         }
-        // A bank may give the return a reference of its own, or none.
+        // A bank may report a return under a new reference, or without any. So a return that
+        // matches no row may belong to this payout.
         (Status::Paid, status)
             if status == Status::Returned
                 || status == Status::Failed && other.reference.is_empty() =>

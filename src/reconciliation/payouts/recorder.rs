@@ -108,7 +108,7 @@ pub fn is_refusal(failure: &Failure) -> bool {
 pub struct Recorder<L> {
     ledger: L,
     mode: Mode,
-    /// The payouts are those of a history that a restore lost.
+    /// Whether the payouts were made in a history that a restore lost.
     are_lost: bool,
     /// The cluster holds traffic, so it records no failed transfer.
     is_held: bool,
@@ -302,7 +302,8 @@ impl<L: Ledger> Recorder<L> {
         })
     }
 
-    /// Says what [`Self::pay`] would do, and approves that if this is the second clerk.
+    /// Predicts the outcome of [`Self::pay`] without settling anything. If the run is a second
+    /// clerk's approval, this also approves the settlement.
     async fn preview(
         &self,
         payment: &Payment,

@@ -8,14 +8,14 @@ use crate::recorded::{Kind, Recorded, Transfer};
 use crate::returns;
 use crate::statement::key_of;
 
-/// What a row asks of the ledger. A reference is spelled as the ledger has it.
+/// The action that a row needs in the ledger. Each reference is in the ledger's spelling.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Step {
     /// Records a payout, or repeats one.
     Pay(String),
     /// The ledger already has the transfer, as a reversal or as the payout of a link.
     Recorded,
-    /// The ledger knows that this success came back.
+    /// The row reports a success, but the ledger knows that the transfer came back.
     CameBack,
     /// Undoes the settlement or the reversal that has this reference.
     Undo(String),
@@ -98,7 +98,8 @@ impl Payout {
     }
 
     fn new_success(&self, recorded: &Recorded, is_at_gateway: bool) -> Step {
-        // A report may have the id of the link's transfer in place of the link's own.
+        // Match a payout link by its number, because a report may show the id of the link's
+        // transfer instead of the link's id.
         match (self.link, &recorded.link) {
             (Some(own), Some((latest, reference))) if own == *latest && !reference.is_empty() => {
                 let known = recorded.transfers.iter().find(|it| it.reference == *reference);

@@ -78,7 +78,8 @@ fn read_mapped(
     Ok((entries, statement.span))
 }
 
-/// Returns the entries of our order from CSV, in which `@` is its id. A workbook gives the same.
+/// Returns our order's entries from `csv`, in which `@` stands for the order's id. The same rows in
+/// a workbook must give the same entries.
 #[track_caller]
 fn ours(source: Source, csv: &str) -> Vec<Entry> {
     let csv = csv.replace('@', ORDER);

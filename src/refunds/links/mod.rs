@@ -48,7 +48,8 @@ impl<N: LedgerNode> PayoutLinkService for PayoutLinks<N> {
             let shown = name.to_string();
             let full = |_| Failure::new(Reason::Overloaded, "too many payout links are being made");
             let slot = Arc::clone(&refunder.link_requests).try_acquire_owned().map_err(full)?;
-            // Xendit states a link's id only once, so the work outlives a caller that gives up.
+            // Run the work in its own task, so that it continues if the caller gives up. Xendit
+            // states a link's id only once, so its response must not be lost.
             let work = tokio::spawn(async move {
                 let _slot = slot;
                 refunder.request_link(&name, &email, &rights).await

@@ -134,7 +134,8 @@ impl<N: LedgerNode> Refunder<N> {
         if status.payer != Payer::Portal {
             return Err(not_by_link(status.obstacle));
         }
-        // Xendit may not notice a duplicate of a request that it is still working on.
+        // Do not repeat a request before its timeout has passed. Xendit may not detect the
+        // duplicate while it is still processing the first request.
         if let Some(unanswered) = records.open_attempt()
             && records.time_since(unanswered.sent_at) < self.settings.request_timeout
         {

@@ -51,7 +51,8 @@ pub(super) fn rule_out_doubts<'a>(
     Ok(statement)
 }
 
-/// Whether a payment that issued no stamps may have issued them in a history that a restore lost.
+/// Whether this payment, which issued no stamps in this ledger, may have issued stamps in a history
+/// that a restore lost.
 ///
 /// In that history, the order's other payment was refunded in full. So the seller must keep a part
 /// of this payment: either the seller's share of a void, or the price of the used stamps.
@@ -89,7 +90,8 @@ fn may_have_unseen_cause(records: &Records) -> bool {
         // Until the feature level has `StatusLagging`, even a first rejection is stored as
         // `GatewayRejected`.
         Some(Obstacle::GatewayRejected) => records.rules.level < Obstacle::StatusLagging.level(),
-        // A leader of release 0.3.0 gives a request up without waiting for the lag.
+        // A leader of release 0.3.0 gives up a repeated request without waiting for the status lag,
+        // so the gateway may have an earlier request after all.
         Some(Obstacle::NotReceived) => attempt.sends > 1,
         _ => false,
     };
@@ -159,8 +161,9 @@ pub(super) fn is_backing_off(records: &Records, statement: &Statement) -> bool {
 
 /// Returns `WindowClosed` in place of a refusal that came after the payment method's refund window.
 ///
-/// The known window is only the shortest of several that may apply. So it can explain a refusal,
-/// but it never prevents a request.
+/// Several refund windows may apply to a method, and only the shortest is known here. The real
+/// window may be longer, so the known window is used to explain a refusal, but never to prevent a
+/// request.
 pub(super) fn cause_of_refusal(
     records: &Records,
     statement: &Statement,

@@ -32,7 +32,7 @@ pub(crate) enum Action {
     Wait,
     /// The refund waits, and shows this cause.
     Explain(Obstacle),
-    /// The ledger learns what the gateway has done.
+    /// Commits a step that records what the gateway has done.
     Record(RefundStep),
     /// The ledger is asked for a permit, and the request is sent. Only this action moves money.
     Send(Request),

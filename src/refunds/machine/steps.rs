@@ -136,7 +136,8 @@ fn defer(records: &Records, obstacle: Obstacle) -> Option<RefundStep> {
         _ => return None,
     };
     let payout = &records.refund.payout;
-    // The leader never takes a refund back from a portal or a clerk.
+    // Once an obstacle has handed the refund to a portal or a clerk, do not replace it by an
+    // obstacle that the leader retries. That would take the refund back from them.
     let is_handed_over = payout.obstacle.is_some_and(|stored| stored.remedy() != Remedy::Retry);
     if payout.obstacle == Some(obstacle) || (is_handed_over && obstacle.remedy() == Remedy::Retry) {
         return None;

@@ -142,7 +142,8 @@ fn has_id(statement: &Statement, id: &PaymentId) -> bool {
     statement.id == *id || statement.merchant_id.as_deref() == Some(id.as_str())
 }
 
-/// A payment without an alias may be any transaction of its `order_id`.
+/// Whether `transaction` may be the transaction that paid `payment`. A payment without aliases
+/// matches any transaction of its `order_id`.
 fn is_transaction_of(payment: &Payment, transaction: &PaymentId) -> bool {
     payment.aliases.is_empty()
         || payment.aliases.contains(transaction)

@@ -40,9 +40,9 @@ pub(super) fn parse(payment: &Payment, body: &Value) -> Result<Statement, String
         returned = returned.max(gross.unwrap_or_default());
     }
 
-    // Midtrans may show the transaction's id as `order_id`, and the check of the order is then
-    // skipped. But it is never skipped for a payment that is named by the transaction's id, because
-    // nothing else ties that payment to its order.
+    // Midtrans may put the transaction's id in `order_id`. Report no merchant id then, so that the
+    // order is not checked. The exception is a payment that is named by the transaction's id,
+    // because only that check ties such a payment to its order.
     let hides_order = order_id == transaction.as_str() && payment.name.payment_id != transaction;
     Ok(Statement {
         id: transaction,

@@ -22,7 +22,7 @@ struct Refunds {
     from_refund_api: RefundSet,
     /// A wallet charge's list, which shows the same refunds under ids of its own.
     from_wallet: RefundSet,
-    /// The resources that have no list.
+    /// The resources whose product or channel supports no refunds, and so has no list of refunds.
     unlisted: Vec<Resource>,
 }
 
@@ -42,7 +42,8 @@ impl Xendit {
             return Ok(LookUp::NotFound);
         }
 
-        // The status and the refunds of a reusable request may be those of another buyer.
+        // Ignore a reusable payment request, because its status and refunds may belong to another
+        // buyer.
         let is_reusable = charges.iter().any(Charge::is_reusable);
         let request = products::request_among(&ids).filter(|_| !is_reusable);
         charges.retain(Charge::shows_one_payment);
@@ -124,7 +125,8 @@ fn makes_redundant(known: &Charge, resource: &Resource) -> bool {
     match (known.product(), resource.product) {
         // The request of a v3 payment belongs to the v3 API, and only repeats the payment.
         (Product::Payment, Product::PaymentRequest) => true,
-        // A virtual account returns no money, so it is needed only to confirm a payment.
+        // A virtual account has no refunds. Its record could only confirm the payment, and `known`
+        // already does that.
         (_, Product::VirtualAccount) => true,
         (Product::VirtualAccount, _) => known.other_id().as_ref() == Some(&resource.id),
         _ => known.resource == *resource,

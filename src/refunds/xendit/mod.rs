@@ -67,7 +67,8 @@ impl Xendit {
         read
     }
 
-    /// Reads the object whose id is in `path`. An id of the wrong form names no object.
+    /// Reads the object whose id is in `path`. Returns `None` if Xendit does not know the id, or
+    /// rejects it as malformed.
     async fn get_object(&self, path: &str, deadline: Instant) -> Result<Option<Value>, String> {
         match self.get(path, deadline).await? {
             Read::Found(body) => Ok(Some(body)),

@@ -45,7 +45,8 @@ impl Charge {
         if self.product() != Product::PaymentRequest {
             return self.body["type"] == "REUSABLE_PAYMENT_CODE";
         }
-        // A saved card, wallet or account is reused too, but with a new request for each payment.
+        // A saved card, wallet or bank account does not make the request reusable, because each of
+        // its payments has a new request.
         let kind = text(&self.body["payment_method"]["type"]);
         let is_charged_per_request = matches!(kind, Some("CARD" | "EWALLET" | "DIRECT_DEBIT"));
         !is_charged_per_request && !self.has_one_time_method()
@@ -102,7 +103,7 @@ impl Charge {
     pub(super) fn returned(&self, whole: Rupiah, listed: Rupiah) -> Rupiah {
         let stated = rupiah(&self.body["refunded_amount"]).unwrap_or_default();
         let refunded = listed.max(stated);
-        // A charge stays SUCCEEDED while its void is pending.
+        // Check `void_status` too, because `status` stays `SUCCEEDED` while a void is pending.
         let has_void = text(&self.body["void_status"]).is_some_and(|void| void != "FAILED");
         let is_voided = has_void || self.body["status"] == "VOIDED";
         // If a refund has no stated amount, assume that the whole payment went back.

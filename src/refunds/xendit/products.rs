@@ -15,10 +15,11 @@ const PREFIXES: [(&str, Product); 3] =
     [("py-", Product::Payment), ("pr-", Product::PaymentRequest), ("ewc_", Product::WalletCharge)];
 /// The prefixes of payments that are found only through their request or their invoice.
 const INDIRECT_PREFIXES: [&str; 6] = ["qrpy_", "pymt-", "plc_", "ddpy_", "cc_", "ca_"];
-/// A direct debit's request may have the id of its payment.
+/// The prefix of a direct debit's payment id. The payment request may have the same id.
 const DIRECT_DEBIT_PREFIX: &str = "ddpy-";
 
-/// If several products have a payment, the first in this order confirms it.
+/// A payment product of Xendit. If several products have a record of one payment, the variant that
+/// is listed first confirms the payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Product {
     Invoice,

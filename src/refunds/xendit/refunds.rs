@@ -127,7 +127,8 @@ impl Xendit {
     /// Sends one request for a refund.
     pub(crate) async fn refund(&self, route: &Route, request: RefundRequest<'_>) -> Sent<Transfer> {
         let Route::Api { path, field, id } = route.clone() else {
-            // This is not Xendit's answer, so it says nothing about an earlier request.
+            // Use `NotReceived`, because Xendit was not asked. This rejection says nothing about an
+            // earlier request.
             return Sent::Rejected(Obstacle::NotReceived, "no API refunds this payment".to_owned());
         };
         let key = refund_key(request.payment, request.number);
