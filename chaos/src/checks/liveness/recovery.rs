@@ -1,5 +1,5 @@
 //! V14: once a majority is healthy, a write must succeed within `bounds.first_success`, and latency
-//! must return to normal within `bounds.p99_recovery`.
+//! must return to normal within `bounds.p99_back`.
 //!
 //! The first bound also limits later stalls (`write_stalls.rs`) and the response time while every
 //! disk is low (`low_disks.rs`). These bounds are objectives. Two other rules count towards safety:
