@@ -91,8 +91,8 @@ pub fn has_reason(failure: &Failure, reason: &str) -> bool {
     failure.message.ends_with(&format!("({reason})"))
 }
 
-/// Formats an amount as in `Rp1 234 567`. A point or a comma would separate thousands for one
-/// reader and decimals for another.
+/// Formats an amount as in `Rp1 234 567`. It separates thousands with spaces, because some readers
+/// would take a point or a comma for a decimal separator.
 pub fn rupiah(idr: i64) -> String {
     let mut digits = idr.unsigned_abs().to_string();
     for at in (1..digits.len().saturating_sub(2)).rev().step_by(3) {

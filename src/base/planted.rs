@@ -45,7 +45,7 @@ pub enum Bug {
     SkipReadChecksums = 15,
     /// Keeps its leadership while its disk stalls.
     LeadWithStalledDisk = 16,
-    /// Announces the gaps of a restore, but does not make them.
+    /// Reports the gaps of a restore, but does not record them in the new ledger.
     RestoreSkipsSerialRule = 17,
     /// Treats a known payment as new once its record has left the write buffer.
     ForgetUncachedPayments = 18,
@@ -78,7 +78,7 @@ pub enum DiskBug {
     SurveyOnlyMajority = 24,
     /// Grants a minimum vote as the leader without committing an entry first.
     GrantWithoutCommit = 25,
-    /// Ignores what its peers know of its entries and starts.
+    /// Ignores its peers' progress records, even if they show that this node has lost data.
     IgnoreMemberMarks = 26,
     /// Ignores `repair.distrust_restarts`.
     TrustRestarts = 27,
@@ -86,7 +86,7 @@ pub enum DiskBug {
     IgnoreFork = 28,
     /// Checks no index of a ledger or a snapshot.
     SkipIndexCheck = 29,
-    /// Grants a minimum vote that does not cover entries that are known to have been synced.
+    /// Grants a minimum vote that is too low to cover entries known to have been synced.
     IgnoreLostHistory = 30,
     /// Discards a diverged ledger while another node is in repair.
     RepairTogether = 31,
@@ -112,7 +112,8 @@ pub enum RestoreBug {
     VoidUnconfirmedStamps = 34,
     /// Offers and settles refunds while the recovery is open.
     SettleWhileOpen = 35,
-    /// Leaves a payment that arrived ahead of its lost order as a refund.
+    /// Does not apply a payment that arrived before its lost order was put back, so the payment's
+    /// refund stays due.
     RefundEarlyPayment = 36,
     /// Acknowledges the receipt of a stamping, but does not put the stamping back.
     IgnoreReceipts = 37,
@@ -122,10 +123,11 @@ pub enum RestoreBug {
     IgnoreEarlierRestore = 39,
     /// Restores although members of the old cluster answer.
     IgnoreLiveMembers = 40,
-    /// Continues above the last surviving record, not above the ceiling.
+    /// Ignores the serial lease's ceiling when it chooses a floor, and relies only on the surviving
+    /// records.
     RestoreBelowCeiling = 41,
-    /// Keeps issuing serials, and takes the lease back, although its backup target has a restore
-    /// record.
+    /// Ignores a restore record in the backup target. The old cluster keeps issuing serials, and
+    /// reacquires the serial lease from its replacement.
     IgnoreRestoreMark = 42,
     /// Keeps issuing serials although the archive has a longer history than the cluster.
     IgnoreArchiveAhead = 43,
@@ -177,11 +179,11 @@ impl DocumentBug {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum PortalBug {
-    /// Goes on counting an order against its quotas after it has expired.
+    /// Keeps counting an expired order against its quotas.
     ExpiryKeepsQuota = 47,
     /// Admits an order that exceeds its account's quota.
     IgnoreAccountQuota = 48,
-    /// Records an endpoint's cursor past the events that it has read, but not yet delivered.
+    /// Advances an endpoint's recorded cursor past events that are not yet delivered.
     RecordCursorBeforeDelivery = 49,
     /// Delivers the events of all accounts to each endpoint.
     DeliverToEveryPortal = 50,
@@ -215,8 +217,8 @@ impl RepeatBug {
     }
 }
 
-/// A planted bug that no response to a write shows, so that only a later read finds it. The numbers
-/// continue [`RepeatBug`]'s.
+/// A planted bug that only a later read can reveal, because the responses to writes look correct.
+/// The numbers continue [`RepeatBug`]'s.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum ReadBackBug {

@@ -82,7 +82,8 @@ pub(super) fn decide_entry<V: LedgerView>(
                 &mut movements,
             )?;
             if replies.first().is_some_and(|reply| reply.outcome == Outcome::RestoreRecorded) {
-                // The old cluster's tokens must admit no node to the new one.
+                // Drop the old cluster's join tokens, so that no node can join the new cluster with
+                // them.
                 meta.cluster.tokens.clear();
                 std::sync::Arc::make_mut(&mut meta.cluster.access).node_keys.forget_members();
             }

@@ -43,8 +43,9 @@ pub enum ClusterCommand {
         change: AccessChange,
         caller: Option<Caller>,
     },
-    /// Records a request and its caller in the audit trail. Exports need this because they write
-    /// nothing else. Membership changes need it because their entries cannot hold a caller.
+    /// Records a request and its caller in the audit trail. An export needs this command because it
+    /// writes no other log entry. A membership change needs it because a membership entry has no
+    /// field for the caller.
     RecordRequest {
         request: ShortText<{ limits::REQUEST_CHARS_MAX }>,
         caller: Caller,
@@ -143,7 +144,8 @@ pub struct ClusterState {
     pub next_node_id: u64,
     pub tokens: BTreeMap<TokenId, Token>,
     pub level: FeatureLevel,
-    /// Shared, because the state is cloned for every apply and read for every call.
+    /// This is in an `Arc` because the cluster state is cloned for every apply, and every call
+    /// reads the access state.
     pub access: Arc<AccessState>,
 }
 
@@ -276,8 +278,9 @@ impl ClusterState {
         before: Option<&AppliedMembership>,
         after: &Membership,
     ) {
-        // The first membership, from `init`, leaves no cluster record. A ledger whose membership
-        // never changed thus keeps its format 3 encoding.
+        // Leave `next_node_id` at 0 for the first membership, which comes from `init`. No cluster
+        // record is then stored, so a ledger whose membership never changed keeps the encoding of
+        // format 3.
         if before.is_some_and(|before| before.membership.is_some()) {
             self.next_node_id = self.next_node_id(before).max(id_after_highest(after));
         }
@@ -291,8 +294,8 @@ impl ClusterState {
             let stays = is_member(admitted.node_id);
             let was_removed = admitted.was_member && !stays;
             admitted.was_member |= stays;
-            // A voter may have voted. If it asks for its id again it has lost its disk, and must
-            // not get the same id.
+            // Drop the token once its node is removed or becomes a voter. A voter that asks for its
+            // id again has lost its disk and forgotten its votes, so it must not get the same id.
             !was_removed && !is_voter(admitted.node_id)
         });
     }
@@ -430,7 +433,7 @@ mod tests {
         state.on_membership_change(Some(&three), &with_learner);
         let four = AppliedMembership { position: None, membership: Some(with_learner) };
         assert_eq!(state.apply(&admit(1, 1), Some(&four), NOW), admitted(4), "a learner");
-        // This already holds during the joint configuration.
+        // The token becomes invalid as soon as node 4 is a voter, even in a joint configuration.
         let joint = Membership {
             voter_sets: [with_voters(&[1, 2, 3]), with_voters(&[1, 2, 4])].map(|config| config.voter_sets[0].clone()).into(),
             ..with_voters(&[1, 2, 3, 4])

@@ -55,14 +55,14 @@ pub(super) const RESTORING: &str = "RESTORING";
 pub struct DataDir {
     path: PathBuf,
     identity: Arc<IdentityFile>,
-    /// The kernel releases the lock after a crash.
+    /// The locked `LOCK` file. The kernel releases the lock if the process crashes.
     lock: File,
 }
 
 impl Drop for DataDir {
     fn drop(&mut self) {
-        // Closing the file does not release the lock while a freshly forked child still has it
-        // open. A failure is harmless, because the lock ends with the process.
+        // Unlock explicitly, because closing the file would not release the lock while a freshly
+        // forked child has the file open. If unlocking fails, the lock still ends with the process.
         let _ = self.lock.unlock();
     }
 }
@@ -171,8 +171,9 @@ impl DataDir {
         self.incomplete_error(&format!("it has a non-empty {part} but no {NODE} file"))
     }
 
-    /// The advice does not suggest a backup: an older copy lacks votes and entries that the node
-    /// has acknowledged since.
+    /// Builds the error for a directory with missing files. Its advice deliberately does not
+    /// suggest a backup, which would lack the votes and entries that the node has acknowledged
+    /// since.
     fn incomplete_error(&self, cause: &str) -> StorageError {
         let advice = "if files were moved, or their volume is not mounted, put them back";
         corrupt(&self.path.display().to_string(), format_args!("{cause}: {advice}"))
@@ -183,8 +184,9 @@ impl DataDir {
         &self.path
     }
 
-    /// Fails if the path no longer leads to the directory that was locked. The stores must then not
-    /// even be closed, because RocksDB would delete the other directory's files as unknown.
+    /// Fails if another directory has replaced the locked one at this path. After that failure the
+    /// caller must not even close the stores, because RocksDB would delete the files that it does
+    /// not recognise in the new directory.
     pub(super) fn check_in_place(&self) -> Result<(), StorageError> {
         self.identity.dir().checked_path().map(drop)
     }
@@ -285,9 +287,9 @@ impl DataDir {
         Ok((log, ledger))
     }
 
-    /// Opens the log for an offline command. It does not check for lost data. If it drops a bad
-    /// tail that may have been acknowledged, it notes the drop in the log mark for the node's next
-    /// start.
+    /// Opens the log for an offline command, without checking for lost data. Opening may drop a bad
+    /// tail. If that tail may have been acknowledged, this sets `tail_dropped` in the log mark, so
+    /// that the node learns of the drop at its next start.
     pub(super) fn open_log(&self, memory: MemoryBudget) -> Result<RocksLog, OpenError> {
         self.require_log()?;
         let tail = recovery::find_bad_tail(&self.log_path())?;
@@ -312,7 +314,8 @@ impl DataDir {
 
     pub(super) fn require_log(&self) -> Result<(), StorageError> {
         self.require_file("log/CURRENT")?;
-        // RocksDB has a write-ahead log from its first open, and treats a missing one as empty.
+        // RocksDB would silently treat a missing write-ahead log as empty, so check that one
+        // exists. A database has one from the first time that it is opened.
         if !list_dir(&self.log_path())?.iter().any(|name| name.ends_with(".log")) {
             return Err(self.missing_part_error("write-ahead log in log/"));
         }
@@ -330,7 +333,8 @@ impl DataDir {
         Ok(ledger.in_directory(self.identity.clone()))
     }
 
-    /// Checks for a file that RocksDB or the ledger would otherwise silently recreate as empty.
+    /// Fails if the file `part` is missing. Without this check, RocksDB or the ledger would
+    /// silently create an empty store.
     fn require_file(&self, part: &str) -> Result<(), StorageError> {
         if exists(&self.path.join(part))? { Ok(()) } else { Err(self.missing_part_error(part)) }
     }

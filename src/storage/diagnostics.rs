@@ -42,7 +42,7 @@ pub fn read_file_tail(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
     let length = file.metadata()?.len();
     file.seek(SeekFrom::Start(length.saturating_sub(bytes_max)))?;
     let mut end = Vec::new();
-    // The file may grow during the read.
+    // Limit the read too, because the file may grow meanwhile.
     file.take(bytes_max).read_to_end(&mut end)?;
     Ok(end)
 }

@@ -15,18 +15,21 @@ use super::StorageError;
 /// program would drop the record and forget which node ids are used.
 const BASE_FORMAT_VERSION: u32 = 4;
 
-/// The newest version that this program reads. It writes [`format_of`] the level in force.
+/// The newest format version that this program reads. The version that it writes depends on the
+/// feature level in force: see [`format_of`].
 pub const FORMAT_VERSION: u32 = format_of(FeatureLevel::LATEST);
 
 /// The oldest version that this program reads.
 pub const FORMAT_VERSION_READ_MIN: u32 = 3;
 
-/// The format of RocksDB's table files, as the first release writes them. Snapshots are raw tables,
-/// so a newer library's default would lock older nodes out.
+/// The format version of RocksDB's table files, fixed at the version that the first release writes.
+/// A snapshot consists of table files, so older nodes could not read it if a newer RocksDB chose
+/// its own default.
 pub(super) const TABLE_FORMAT_VERSION: i32 = 7;
 
-/// The level from which the ledger's tables may be compressed. Earlier releases have no LZ4, and
-/// refuse the format of this level before they open a table.
+/// The first feature level at which the ledger's table files may be compressed. Earlier releases
+/// cannot read LZ4. They never meet a compressed file, because they refuse this level's format
+/// version first.
 pub(super) const FIRST_COMPRESSED_LEVEL: FeatureLevel = FeatureLevel::THREE;
 
 /// The format of a data directory or a snapshot at `level`.

@@ -19,7 +19,8 @@ const ADDRESSES: &str = "ADDRESSES";
 #[derive(Debug)]
 pub(super) struct IdentityFile {
     dir: OpenedDir,
-    /// The contents on disk. Every peer call reads them, so this is never locked during a write.
+    /// A copy of the file's contents. Every peer call reads it, so this lock is never held while
+    /// the file is written.
     durable: Mutex<NodeIdentity>,
     /// Serialises updates.
     writing: Mutex<()>,

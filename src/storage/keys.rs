@@ -113,8 +113,8 @@ pub enum Table {
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
 
-/// Returns whether single keys are read from the table with this tag. The others are read only by
-/// range, and need neither a hash table nor a Bloom filter.
+/// Returns whether the table with this tag serves point look-ups. The other tables are read only by
+/// range, so they need neither a hash table nor a Bloom filter.
 pub(super) fn has_look_ups(tag: u8) -> bool {
     (tag < Table::Accounts as u8
         || tag == Table::UnappliedPayments as u8
@@ -246,8 +246,9 @@ pub(super) fn account_stamping_value(stamping: &Stamping) -> Vec<u8> {
     .concat()
 }
 
-/// Returns the order id of a stamping, and its key if it has a reference. Without a reference, the
-/// stamping's key is the document in the index entry's key.
+/// Decodes a value of the index of stampings. Returns the order id, and also the stamping's own key
+/// if the stamping has a reference. Any other stamping is keyed by its document, which the caller
+/// finds in the index entry's key.
 pub(super) fn decode_account_stamping_value(
     value: &[u8],
 ) -> Result<(OrderId, Option<DocumentDigest>), StorageError> {
@@ -263,7 +264,8 @@ pub(super) fn decode_account_stamping_value(
 /// The length of the prefix that every key of a drill's ledger has.
 pub const DRILL_PREFIX_BYTES: usize = 9;
 
-/// Moves a key to a drill's ledger, or leaves it in the real one.
+/// Adds the drill's prefix to `key`. If `drill` is `None`, the key belongs to the real ledger and
+/// is returned unchanged.
 #[must_use]
 pub fn in_ledger(drill: Option<DrillId>, key: Vec<u8>) -> Vec<u8> {
     match drill {

@@ -65,11 +65,11 @@ pub enum StorageError {
     /// A read, write or sync failed.
     #[error("failed to {operation}: {cause}")]
     Io { operation: &'static str, cause: String },
-    /// The stored data cannot be what was written.
+    /// The stored data is damaged: it differs from what was written.
     #[error("{what} is corrupt: {cause}")]
     Corrupt { what: String, cause: String },
     /// The data is intact but cannot be used: the log and the ledger are inconsistent, or the
-    /// directory is locked, another node's or in an unsupported format.
+    /// directory is locked, belongs to another node or has an unsupported format.
     #[error("{0}")]
     Unusable(String),
 }
@@ -188,7 +188,8 @@ pub trait LogStore: Clone + Send + Sync + 'static {
         std::future::ready(Ok(()))
     }
 
-    /// Returns the progress records that were saved last. After a crash, they may be older.
+    /// Returns the progress records that were saved last. A crash may lose the latest save, in
+    /// which case this returns older records.
     fn member_marks(&self) -> Vec<MemberMark> {
         Vec::new()
     }
@@ -315,9 +316,9 @@ pub trait LedgerState: LedgerView<Error = StorageError> {
         None
     }
 
-    /// The same state, in which a look-up fails if it could wait for the disk, or `None` if the
-    /// store cannot tell. It is not for range reads. The compatibility promise does not cover this
-    /// method.
+    /// Returns a view of the same state whose look-ups fail instead of waiting for the disk.
+    /// Returns `None` if the store does not support that. Do not use the view for range reads. The
+    /// compatibility promise does not cover this method.
     #[doc(hidden)]
     fn memory_only(&self) -> Option<Self>
     where
@@ -378,7 +379,8 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
         now: LedgerTime,
     ) -> impl Future<Output = Result<bool, StorageError>> + Send;
 
-    /// Like [`Self::has_expired`]: returns the drills that have such an order.
+    /// Returns the drills that have an unpaid order that can expire at the given time. Errors have
+    /// the same effect as in [`Self::has_expired`].
     fn drills_with_expired(
         &self,
         _now: LedgerTime,
@@ -389,8 +391,9 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
     /// The digest after each of the most recently applied entries, oldest first.
     fn recent_digests(&self) -> Vec<(u64, StateDigest)>;
 
-    /// The stored audit record of log index `index`, in `snapshot` or else in the ledger. Returns
-    /// `None` if that entry is not applied there, or the store cannot read single records.
+    /// Returns the stored audit record at log index `index`. It reads `snapshot` if one is given,
+    /// and the live ledger otherwise. Returns `None` if that state does not include the entry, or
+    /// if the store cannot read single records.
     fn audit_record(
         &self,
         _snapshot: Option<&Self::Snapshot>,

@@ -37,10 +37,11 @@ pub(crate) const RECEIPT_BYTES_TYPICAL: usize = 256;
 /// Longest time for which a change to the log mark stays unsynced. A power cut can lose the changes
 /// of this period. Five extra syncs a second cost little.
 pub(crate) const MARK_SYNC_INTERVAL: Duration = Duration::from_millis(200);
-/// Longest time until changed progress records are written to the log mark's file while the log
-/// is idle.
+/// Longest delay before changed progress records are written to the log mark's file. It matters
+/// only while the log is idle.
 pub(crate) const MARK_WRITE_INTERVAL: Duration = Duration::from_millis(40);
-/// Repairs that a data directory remembers, which is more than `repair.max_per_day` can allow.
+/// Number of repairs that a data directory remembers. It exceeds the highest allowed value of
+/// `repair.max_per_day`.
 pub const REPAIRS_LISTED_MAX: usize = 100;
 /// Starts that a data directory remembers. A peer recognises an old copy of the directory because
 /// the copy lacks a start that the peer knows. That fails only if the copy is restarted this many
@@ -48,8 +49,9 @@ pub const REPAIRS_LISTED_MAX: usize = 100;
 pub(crate) const STARTS_LISTED_MAX: usize = 1_000;
 /// The period of `repair.max_per_day`, in milliseconds.
 pub const REPAIR_PERIOD_MS: u64 = 24 * 60 * 60 * 1_000;
-/// Repairs whose damaged log tails are kept. A tail is at most as large as one write-ahead log.
-/// Whole stores are kept only for the latest rebuild, because they are as large as the ledger.
+/// Number of recent repairs for which the damaged log tail is kept. A tail is at most as large as
+/// one write-ahead log. Damaged stores are as large as the ledger, so they are kept only for the
+/// latest rebuild.
 pub(crate) const REPAIRS_KEPT_MAX: usize = 8;
 
 // Log
@@ -57,7 +59,8 @@ pub(crate) const REPAIRS_KEPT_MAX: usize = 8;
 /// Writes queued for the log writer. A full queue blocks, so this is far above what consensus keeps
 /// in flight.
 pub const LOG_QUEUE_WRITES_MAX: usize = 8_192;
-/// Approximate size of one group commit. It keeps the wait of the group's first write short.
+/// Approximate largest size of one group commit. Without a limit, the first write of a large group
+/// would wait too long for its sync.
 pub const LOG_GROUP_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The longest damaged end of the log that counts as one torn write: a full group commit, and a
 /// last append of the same size. Anything longer is corruption.
@@ -71,8 +74,9 @@ pub const LOG_WRITE_BUFFERS: i32 = 3;
 /// The log's largest block cache. It is small because consensus keeps the tail in memory and reads
 /// are rare.
 pub const LOG_BLOCK_CACHE_BYTES: usize = 16 * 1024 * 1024;
-/// One flush and two compactions. The stores share their background threads, and shutdown waits for
-/// a log compaction to end, so a log compaction must never queue behind a ledger compaction.
+/// RocksDB's background jobs for the log: one flush and two compactions. The stores share their
+/// background threads, and shutdown waits for a log compaction to end, so a log compaction must
+/// never queue behind a ledger compaction.
 pub const LOG_BACKGROUND_JOBS: i32 = 3;
 
 // Ledger
@@ -80,24 +84,27 @@ pub const LOG_BACKGROUND_JOBS: i32 = 3;
 /// Jobs queued for the ledger thread. Each caller waits for its result, so there are never more
 /// jobs than callers.
 pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
-/// Commands that consensus applies on its own thread. They take a fraction of a millisecond, so
-/// heartbeats do not wait for them.
+/// Most commands that consensus applies inline, on its own thread. This many take a fraction of a
+/// millisecond, so they do not delay heartbeats.
 pub const INLINE_APPLY_COMMANDS_MAX: usize = 64;
-/// Commands that consensus applies on its own thread if they need the block cache. A larger batch
-/// is faster with a prefetch, and a single cache miss would waste the work on the whole batch.
+/// Most commands in an inline apply that may read the block cache. A larger batch is faster with a
+/// prefetch, and a single cache miss would waste the work on the whole batch.
 pub(crate) const INLINE_CACHED_COMMANDS_MAX: usize = 8;
 /// How long async threads may read a database that was found idle. It is more than twice
 /// [`LEDGER_POLL_INTERVAL`], because two intervals are the longest pause between checks.
 pub(crate) const IDLE_LEASE: Duration = Duration::from_millis(250);
-/// Largest size of each of the ledger's two write buffers, twice the default. It bounds the replay
-/// after a crash, and the memory that an open list keeps.
+/// Largest size of each of the ledger's two write buffers. It is twice the size that the default
+/// memory budget gives them. It limits how much is replayed after a crash, and how much memory an
+/// open list pins.
 pub const LEDGER_WRITE_BUFFER_BYTES: usize = 192 * 1024 * 1024;
-/// Keys that a reader sorts in a write buffer while the writer waits: about a millisecond.
+/// Most keys of a write buffer that a reader sorts in one step. The writer is blocked during a
+/// step, which takes about a millisecond.
 pub const LEDGER_SORT_STEP_KEYS: usize = 2_048;
 /// How often the ledger thread checks for a finished flush and for a failed compaction.
 pub const LEDGER_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The longest time that an apply stays only in memory. It bounds what `stampede recover` misses if
-/// a survivor's log is damaged. Each flush adds several files, however little it writes.
+/// Longest time for which an applied entry stays only in memory. If a surviving node's log is
+/// damaged, `stampede recover` misses at most this period. The interval is not shorter because each
+/// flush adds several files, however little it writes.
 pub const LEDGER_FLUSH_INTERVAL_MAX: Duration = Duration::from_secs(120);
 /// How often a flush checks whether a write stall has ended.
 pub const LEDGER_STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -107,10 +114,11 @@ pub const LEDGER_FLUSH_DELAY_MAX: Duration = Duration::from_secs(1);
 pub const LEDGER_READ_BACK_BYTES: usize = 256 * 1024;
 /// The block cache of a database that is opened for one scan.
 pub const LEDGER_SCAN_CACHE_BYTES: usize = 16 * 1024 * 1024;
-/// Table files above which small ones are merged. Each stays open, and is part of every snapshot.
+/// Small table files are merged once the ledger has more files than this. Many files are costly,
+/// because each stays open and is part of every snapshot.
 pub const LEDGER_UNMERGED_FILES_MAX: usize = 512;
-/// Table files above which small ones are merged when the load is low, that is, after the flush of
-/// a buffer that was not full.
+/// Replaces `LEDGER_UNMERGED_FILES_MAX` when the load is low, that is, after the flush of a buffer
+/// that was not full.
 pub const LEDGER_QUIET_UNMERGED_FILES_MAX: usize = 32;
 /// Number of adjacent small files that are worth merging even if the merged file is still small.
 pub const LEDGER_MERGE_FILES_MIN: usize = 8;
@@ -125,11 +133,13 @@ pub const LEDGER_LEVEL0_FILES_MAX: i32 = 6 * LEDGER_COMPACTION_FILES;
 /// Target size of a compacted table file. It is large because each file stays open and a ledger
 /// never shrinks.
 pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
-/// Age at which RocksDB rewrites a file of the last level just to clear its sequence numbers: in
-/// effect never. It would rewrite every flushed file, and the next backup would copy it again.
+/// Age at which RocksDB rewrites a file of the last level just to clear its sequence numbers. The
+/// value is so high that this never happens. Otherwise RocksDB would rewrite every flushed file,
+/// and the next backup would have to copy the file again.
 pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration =
     Duration::from_secs(30 * 365 * 24 * 60 * 60);
-/// Gives a false-positive rate of about 1 %, each of which costs a block read.
+/// Size of the Bloom filters. It gives about 1 % false positives, and each false positive costs a
+/// block read.
 pub const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// Fewest commands in one apply for which the records are prefetched together.
 pub(crate) const PREFETCH_COMMANDS_MIN: usize = 4;
@@ -142,16 +152,16 @@ pub const EMPTY_RANGES_MAX: usize = 8;
 pub const MISSES_PER_EMPTY_RANGE: usize = 1_024;
 /// Initial capacity for encoding an order or a payment.
 pub const RECORD_BYTES_TYPICAL: usize = 192;
-/// Refunds read per page when a ledger totals its refunds due, as it opens and before it serves.
-/// Each takes under 300 bytes.
+/// Refunds per page when an opening ledger adds up its refunds due. Each refund takes under 300
+/// bytes.
 pub const REFUNDS_COUNT_PAGE_SIZE: usize = 1_000;
 /// Digests kept of the most recently applied entries, at 40 bytes each.
 pub const RECENT_DIGESTS_MAX: usize = 4_096;
 
 // Both stores
 
-/// The default of `node.storage_memory`. It gives the ledger write buffers of 96 MiB, in which most
-/// orders of a rush are paid before they are flushed.
+/// The default of `node.storage_memory`. Each of the ledger's write buffers then has 96 MiB. That
+/// is large enough for most orders of a rush to be paid before they are flushed.
 pub const STORAGE_MEMORY_BYTES: usize = 384 * 1024 * 1024;
 /// Bytes after which RocksDB starts writeback of a file. Otherwise a log sync could wait behind a
 /// whole flushed memtable that is still dirty in the page cache.
@@ -165,8 +175,8 @@ pub const ROCKSDB_INFO_LOG_BYTES: usize = 4 * 1024 * 1024;
 
 // Snapshots
 
-/// Snapshots retained: only the newest, because each pins the files that were compacted since. A
-/// transfer keeps its own snapshot until it ends.
+/// Number of snapshots retained. Only the newest is kept, because a snapshot holds on to files that
+/// compaction has since replaced. A transfer keeps its own snapshot until it ends.
 pub const SNAPSHOTS_KEPT: usize = 1;
 /// Bytes of a snapshot in one message.
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
@@ -181,7 +191,8 @@ pub const SNAPSHOT_RESUME_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// network volume and covers 14 GiB an hour.
 pub const SCRUB_STEP_CHUNKS: usize = 16;
 pub const SCRUB_STEP_INTERVAL: Duration = Duration::from_secs(1);
-/// Delay of the first pass, which leaves the disk to the recovery after a start.
+/// Delay of the scrub's first pass, so that the scrub does not compete for the disk with the node's
+/// recovery after a start.
 pub const SCRUB_START_DELAY: Duration = Duration::from_secs(5 * 60);
 /// Least time between the starts of two passes, so that a small ledger is not read continuously.
 pub const SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -196,8 +207,8 @@ pub const INDEX_SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60
 /// rebuild delays all applies while it scans the ledger, so a read that always fails must not
 /// trigger rebuilds continuously.
 pub(crate) const REBUILD_FALSE_ALARM_PAUSE: Duration = Duration::from_secs(10 * 60);
-/// Attempts to build a snapshot while its files are being deleted. A single deletion rarely spoils
-/// more than one attempt.
+/// Most attempts to build a snapshot, if the builds fail because their files are deleted. A single
+/// deletion rarely spoils more than one attempt.
 pub(crate) const SNAPSHOT_BUILD_ATTEMPTS: u32 = 5;
 /// Files that are open while a snapshot or a closed ledger is verified. This is RocksDB's minimum.
 pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;

@@ -108,7 +108,8 @@ impl<'a> Iterator for Batches<'a> {
         let mut parts: Option<Vec<u8>> = None;
         let mut at = self.end;
         loop {
-            // A block is padded where no header fits.
+            // If the rest of the block is too short for a header, it is padding, so skip to the
+            // next block.
             self.fragment = if block_end(at) - at < HEADER_BYTES { block_end(at) } else { at };
             let header = Header::at(self.file, self.fragment)?;
             let payload = header.verified_payload(self.file)?;
@@ -192,7 +193,8 @@ impl Header {
     }
 
     fn verified_payload(self, file: &[u8]) -> Option<&[u8]> {
-        /// RocksDB stores a checksum rotated, and with this added (`util/crc32c.h`).
+        /// RocksDB rotates a checksum and adds this constant before it stores the checksum
+        /// (`util/crc32c.h`).
         const MASK: u32 = 0xa282_ead8;
         let type_and_payload =
             file.get(self.start + HEADER_BYTES - 1..self.end).filter(|_| self.is_plausible())?;

@@ -115,9 +115,9 @@ const FUZZED_PARTS: [&str; 6] = [
     "_rels/.rels",
 ];
 
-/// Returns the file for a fuzz input. An input that begins with a zero byte holds a workbook's
-/// parts, each after a zero byte, and is packed into an archive. Any other input is the file
-/// itself.
+/// Turns a fuzz input into a file's bytes. If the input starts with a zero byte, the rest is split
+/// at zero bytes, and the pieces are zipped as the parts of a workbook. Any other input is returned
+/// unchanged.
 pub fn fuzzed_file(input: &[u8]) -> Vec<u8> {
     let Some(joined) = input.strip_prefix(&[0]) else { return input.to_vec() };
     pack(
@@ -126,7 +126,9 @@ pub fn fuzzed_file(input: &[u8]) -> Vec<u8> {
     )
 }
 
-/// Returns the other forms of a CSV file that must give the same rows.
+/// Returns the CSV file as Windows programs save it: in UTF-16 and in UTF-8, each with a byte order
+/// mark and CRLF line endings. Both must parse to the same rows as the original. Returns nothing if
+/// the input is not plain text.
 pub fn resaved(csv: &[u8]) -> Vec<Vec<u8>> {
     let is_plain =
         |text: &&str| !text.contains(['\r', '\0', '\u{feff}']) && !text.starts_with("PK");

@@ -10,7 +10,8 @@ pub const US_PER_SECOND: f64 = 1e6;
 /// A label's name and its value.
 pub type Label<'a> = (&'static str, &'a str);
 
-/// The value of a gauge. The `metrics` crate converts neither 64-bit integers nor flags.
+/// A value that can be published as a gauge. This trait exists because the `metrics` crate does not
+/// convert 64-bit integers or booleans to floats.
 pub trait Value {
     fn into_f64(self) -> f64;
 }

@@ -1,9 +1,11 @@
 //! Quantiles of a histogram, for the console and `top`.
 
-/// Estimates a quantile of the observations between two samples, like Prometheus'
-/// `histogram_quantile`: it interpolates linearly within a bucket, and returns the lower bound for
-/// the last bucket. A sample has each bucket's upper bound and cumulative count. Returns `None` if
-/// there were no observations.
+/// Estimates a quantile of the observations that were made between the samples `before` and `now`.
+/// Returns `None` if there were none. A sample lists each bucket's upper bound and cumulative
+/// count.
+///
+/// Like Prometheus' `histogram_quantile`, this interpolates linearly within a bucket. If the
+/// quantile falls into the unbounded last bucket, the result is that bucket's lower bound.
 pub fn quantile(share: f64, before: &[(f64, f64)], now: &[(f64, f64)]) -> Option<f64> {
     // A restarted node counts from 0, so clamp negative differences.
     let observed: Vec<(f64, f64)> = now

@@ -74,8 +74,8 @@ impl Histogram {
         self.record(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX));
     }
 
-    /// Returns each bucket's upper bound (`u64::MAX` for the last) and its own count, not
-    /// cumulative.
+    /// Returns each bucket's upper bound and count. The counts are not cumulative, and the last
+    /// bound is `u64::MAX`.
     pub fn buckets(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
         self.buckets.iter().map(|(bound, count)| (*bound, count.load(Relaxed)))
     }

@@ -146,8 +146,8 @@ impl AccessState {
         Ok(())
     }
 
-    /// Checks that a change that was just applied took effect. Otherwise returns the reason for its
-    /// refusal.
+    /// Checks whether `change` took effect, right after it was applied. If it did not, returns the
+    /// reason why it was refused.
     pub fn check_applied(&self, change: AccessChange) -> Result<(), AccessRefusal> {
         let took_effect = match change {
             AccessChange::NodeKey(_) => true,

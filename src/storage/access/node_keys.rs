@@ -44,9 +44,9 @@ pub struct NodeKeys(pub BTreeMap<PublicKeyHash, NodeKey>);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Removal {
     Refused,
-    /// The listed members still use one of the removed member's keys. All of its keys then stay
-    /// accepted, because nodes that share a certificate also share its renewal, and load the
-    /// renewal at different times.
+    /// The listed members still use one of the removed member's keys, so all of the removed
+    /// member's keys stay accepted. Another of those keys may belong to a renewal of the shared
+    /// certificate, which the listed members have not loaded yet.
     Shared(Vec<u64>),
     /// The keys of these members are not known yet.
     Undecided(Vec<u64>),
@@ -150,7 +150,7 @@ mod tests {
         NodeKeyChange { public_key: [key; 32], expires_at: LedgerTime(100), presented_by }
     }
 
-    /// Applies what each node presents, in a cluster of `ids`.
+    /// Records each `(node id, key)` pair of `presented`, in a cluster whose members are `ids`.
     fn present(keys: &mut NodeKeys, ids: &[u64], presented: &[(u64, u8)]) {
         for (node_id, key) in presented {
             keys.apply(change(Some(*node_id), *key), LedgerTime(1));

@@ -41,7 +41,8 @@ impl Chain {
     /// Starts after the record at `position`, whose hash is `head`.
     #[must_use]
     pub const fn behind(position: LogPosition, head: AuditHash) -> Self {
-        // No real log reaches `u64::MAX`. A record that claims to follow it fails the link check.
+        // Saturating is safe, because no real log reaches index `u64::MAX`. A record that claims to
+        // follow that index fails the link check.
         Self { next_index: Some(position.index.saturating_add(1)), head, term: position.term }
     }
 
@@ -145,7 +146,8 @@ mod tests {
         for record in records {
             let read = chain.follow(record);
             let passed = unread.follow_unread(record);
-            // Corruption inside a record is detected by decoding it, or by the next link.
+            // `follow_unread` must accept every record that `follow` accepts. It may accept more,
+            // because it notices damage inside a record only at the next link.
             assert!(read.is_err() || passed.is_ok(), "{passed:?}");
             read?;
         }

@@ -41,8 +41,8 @@ pub struct Receipt {
     pub stamping: Option<LostStamping>,
     /// A file that a sealer made from the stamping's document.
     pub seal: Option<SealedFile>,
-    /// For the sale and for any stamping: its series, and the key that made its tag. The caller
-    /// must check that this key belongs to the series.
+    /// The series and the serial key of each tag: one pair for the sale, and one for the stamping
+    /// if there is one. The caller must check that each key belongs to its series.
     pub keys: Vec<(SeriesCode, KeyCheck)>,
 }
 
@@ -65,7 +65,8 @@ pub fn encode(
     encode_with_seal(sale, stamping, None)
 }
 
-/// Like [`encode`]. `sealed` is the digest of a file that the ledger has as a seal of the stamping.
+/// Like [`encode`], but the receipt can also prove a seal. `sealed` is the digest of the sealed
+/// file, as the ledger has recorded it for the stamping.
 pub fn encode_with_seal(
     (sale, key): (&LostSale, &SerialKey),
     stamping: Option<(&LostStamping, &SerialKey)>,

@@ -66,8 +66,8 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
         restored,
         ..
     } = record;
-    // Serials that receipts put back lie inside the gaps, so they use none of the capacity outside
-    // the gaps.
+    // Do not count the serials that receipts put back. They lie inside the gaps, so they use none
+    // of the remaining capacity.
     let taken = (u128::from(issued) + u128::from(voided))
         .checked_sub(restored.into())
         .map(|it| it + u128::from(replacements));

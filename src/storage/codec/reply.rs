@@ -366,7 +366,7 @@ mod tests {
                 Outcome::PaymentRecorded(payment_outcome_after(Some(outcome))?)
             }
             Some(Outcome::Refused(_)) => return None,
-            // `tests/storage/golden.rs` round-trips these.
+            // These outcomes are skipped here, because `tests/storage/golden.rs` round-trips them.
             Some(
                 Outcome::PaymentReversed(_)
                 | Outcome::EntryCorrected(_)

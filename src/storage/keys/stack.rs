@@ -42,7 +42,8 @@ impl Key {
         Self::new(Table::Drills, &[&drill.get().to_be_bytes(), key])
     }
 
-    /// Moves the key to a drill's ledger, or leaves it in the real one.
+    /// Adds the drill's prefix to this key. If `drill` is `None`, the key belongs to the real
+    /// ledger and is returned unchanged.
     #[inline]
     pub(crate) fn in_ledger(self, drill: Option<DrillId>) -> Self {
         match drill {

@@ -1,7 +1,7 @@
 //! Write buffer: the ledger's writes since its last flush, in memory.
 //!
-//! Writes are only appended, so a state is just a number of writes, and a reader ignores the later
-//! ones. A hash table serves look-ups. A table's keys are sorted only when a range read or the
+//! Writes are only appended, so a reader sees a fixed state by ignoring everything after the first
+//! N writes. A hash table serves look-ups. A table's keys are sorted only when a range read or the
 //! flush needs them, which makes a write much cheaper than one to a RocksDB memtable.
 //!
 //! One thread writes. No lock is held between calls, so a slow reader cannot delay it.
@@ -72,7 +72,8 @@ fn widen(hash: u32) -> u64 {
     u64::from(hash) << 32 | u64::from(hash)
 }
 
-/// Returns eight bytes of `key`, padded with zeros, as a number that sorts like them.
+/// Returns the eight bytes of `key` at `offset` as a number, padded with zeros if the key is too
+/// short. The numbers sort in the same order as the bytes.
 fn word_at(key: &[u8], offset: usize) -> u64 {
     let rest = key.get(offset..).unwrap_or_default();
     if let Some(word) = rest.first_chunk() {
@@ -104,9 +105,10 @@ impl Writes {
         (self.key(number).to_vec(), self.value(number).map(<[u8]>::to_vec))
     }
 
-    /// Sorts writes by key, and then by age. Their keys must be equal before `offset`. The next
-    /// eight bytes of each key are copied beside the write's number, because comparing the keys
-    /// themselves would miss the CPU cache.
+    /// Sorts writes by key, and then by age. All keys must have the same first `offset` bytes.
+    ///
+    /// Comparing the keys in place would miss the CPU cache. So this copies the next eight bytes of
+    /// each key into `writes`, sorts by those, and recurses to break ties.
     fn sort_from(&self, offset: usize, writes: &mut [(u64, u32)]) {
         if writes.len() <= 2 || writes.iter().all(|(_, number)| self.key(*number).len() <= offset) {
             writes.sort_unstable_by_key(|(_, number)| (self.key(*number), *number));
@@ -152,7 +154,8 @@ impl WriteBuffer {
         }
     }
 
-    /// Empties the buffer and keeps its memory, because the kernel would have to zero new pages.
+    /// Empties the buffer but keeps its memory. Reuse is cheaper than a new allocation, whose pages
+    /// the kernel would have to zero.
     pub(super) fn recycled(mut self) -> Self {
         let Writes { bytes, list, newest, highest, by_table } = self.writes.get_mut();
         bytes.clear();
@@ -172,8 +175,8 @@ impl WriteBuffer {
         self.write(Kind::Put, key, value);
     }
 
-    /// Puts a key that the ledger does not have. If it is deleted before the flush, neither write
-    /// reaches the disk.
+    /// Writes a key that must not exist in the ledger yet. If the key is deleted before the flush,
+    /// neither this write nor the deletion reaches the disk.
     pub(super) fn insert(&self, key: &[u8], value: &[u8]) {
         self.write(Kind::Insert, key, value);
     }
@@ -320,7 +323,8 @@ impl BufferView {
         })
     }
 
-    /// Returns the highest key in `range`, which is within one table, that was written here.
+    /// Returns the highest key in `range` that was written to this buffer. The range must lie
+    /// within one table.
     pub(super) fn last_in(&self, range: Range<&[u8]>) -> Option<Item> {
         self.buffer.with_sorted(range.start[0].into(), |writes, sorted| {
             within(writes, sorted, &range)

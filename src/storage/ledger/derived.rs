@@ -1,7 +1,8 @@
 //! Faults of derived data, and requests to rebuild it.
 //!
-//! Indexes, books and snapshots derive from the ledger's records and its audit trail. So a fault in
-//! them is no loss: the ledger's thread builds them again (`worker/rebuild.rs`), and needs no peer.
+//! Indexes, books and snapshots derive from the ledger's records and its audit trail. A fault in
+//! them therefore loses no data: the ledger's thread builds them again (`worker/rebuild.rs`), and
+//! needs no peer.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -79,7 +80,8 @@ impl DerivedData {
     }
 }
 
-/// Requests to the ledger's thread. Clones share them, and do not keep the ledger open.
+/// Requests to the ledger's thread to scrub or rebuild derived data. All clones share the same
+/// requests, and none keeps the ledger open.
 #[derive(Clone, Default)]
 pub struct RebuildRequests(Arc<Flags>);
 

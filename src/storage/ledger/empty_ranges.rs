@@ -45,7 +45,7 @@ impl EmptyRanges {
         let misses = self.0[table].misses + 1;
         let is_due = misses <= limits::EMPTY_RANGES_MAX
             || misses.is_multiple_of(limits::MISSES_PER_EMPTY_RANGE);
-        // Another key of the same prefetch may have found the range.
+        // Skip the search if an earlier key of the same prefetch has already found this range.
         if is_due && self.contains(key) {
             return Ok(());
         }

@@ -81,7 +81,8 @@ impl Generation {
         create_dir(&dir)?;
         reject_leftover_files(&dir)?;
         let first = Self::open_with(ledger_dir, FIRST, true, memory)?;
-        // Nothing is applied before `CURRENT` exists.
+        // No entry is applied before `CURRENT` exists. So if the generation has a row, `CURRENT`
+        // was lost, and this is not an interrupted creation.
         let first_row = first.iterator(IteratorMode::Start).next().transpose();
         if first_row.map_err(rocks("read the ledger"))?.is_some() {
             return missing(format!("generation {FIRST} contains records"));
@@ -133,8 +134,8 @@ impl Generation {
         let dir = Self::path(ledger_dir, number);
         let mut options = options_with_cache(memory.ledger_cache_bytes());
         options.create_if_missing(create);
-        // The ledger has no blob files. This only makes a library without LZ4 fail now, instead of
-        // when the level rises.
+        // The ledger has no blob files, so this option compresses nothing. It makes a RocksDB build
+        // that lacks LZ4 fail now, instead of later when the feature level turns on compression.
         options.set_blob_compression_type(DBCompressionType::Lz4);
         // Hold back compactions until the feature level is known. Otherwise they could write
         // uncompressed files that are never rewritten.
@@ -240,7 +241,7 @@ impl Drop for Generation {
             // Close RocksDB before deleting its files.
             drop(db);
             if let Err(error) = remove_dir(&dir) {
-                // The next start removes it.
+                // A warning is enough, because the next start removes the directory.
                 tracing::warn!(event = "files_left", dir = %dir.display(), %error, "failed to remove a retired ledger generation");
             }
         });
@@ -378,7 +379,8 @@ pub(super) fn file_options(has_filter: bool, is_compressed: bool) -> &'static Op
     &OPTIONS[usize::from(has_filter)][usize::from(is_compressed)]
 }
 
-/// Indexes are partitioned, so that a cache miss reads one small block of them.
+/// Returns the options for table files. A file's index is partitioned, so that a cache miss reads
+/// only one small block of the index.
 fn table_options(has_filter: bool) -> BlockBasedOptions {
     let mut table = BlockBasedOptions::default();
     table.set_format_version(crate::format::TABLE_FORMAT_VERSION);

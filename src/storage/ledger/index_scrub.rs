@@ -1,6 +1,7 @@
 //! Scrub of the indexes and the books: a slow check of one state, on a thread of its own.
 //!
-//! A look-up cannot tell a lost index entry from one that never existed, so only a scan finds it.
+//! A look-up cannot tell a lost index entry from one that never existed, so only a full scan can
+//! detect the loss.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -31,8 +32,8 @@ impl IndexScrub {
         let flag = Arc::clone(&is_cancelled);
         let thread = spawn("ledger-scrub", move || match scrub(&view, &requests, &flag) {
             Ok(()) => {}
-            // The rebuild will find the same damage. If the records themselves are damaged, the
-            // rebuild stops the node.
+            // Leave corruption to the rebuild, which will meet the same damage. If the records
+            // themselves are damaged, the rebuild stops the node.
             Err(StorageError::Corrupt { .. }) => requests.request_rebuild(),
             Err(_) if flag.load(Ordering::Relaxed) => {}
             Err(error) => {
@@ -50,7 +51,7 @@ impl IndexScrub {
 impl Drop for IndexScrub {
     fn drop(&mut self) {
         self.is_cancelled.store(true, Ordering::Relaxed);
-        // A panic was reported where it happened.
+        // Ignore a panic of the scrub, because its own thread has already reported it.
         let _ = self.thread.take().map(JoinHandle::join);
     }
 }

@@ -234,8 +234,9 @@ impl RocksView {
         self.every_page(&all, |value| Ok(Some(decode_endpoint(value)?).filter(Endpoint::exists)))
     }
 
-    /// Returns the corrections of the payments that existed at `place` and no longer do, oldest
-    /// payment first. It reads every correction of an earlier entry.
+    /// Returns the corrections that were made after `place` and removed a payment recorded before
+    /// `place`. They are sorted by payment, oldest first. To find them, this reads all corrections
+    /// that undo an entry from before `place`.
     pub fn payments_removed_since(&self, place: Place) -> Result<Vec<Correction>, StorageError> {
         let is_later_removal =
             |it: &Correction| it.place > place && matches!(it.undone, Undone::Payment(_));

@@ -246,7 +246,7 @@ impl RocksLedger {
         let jobs = self.shared.jobs.as_ref().expect("the queue is taken only on drop");
         self.shared.writer.unfinished_jobs.fetch_add(1, Ordering::SeqCst);
         // The queue is never full for long, because every caller waits for its result. If the
-        // thread has exited, the failed send drops `reply`, which the receiver reports.
+        // thread has exited, the failed send drops `reply`, and the receiver then returns an error.
         let _ = jobs.send(job(reply));
         result
     }

@@ -73,7 +73,8 @@ impl Stamp {
             StampSource::Order(id) => {
                 if let Some(order) = view::order(records, *id)? {
                     self.want_account(&order.account, &mut want);
-                    // A request without a reference may repeat a stamping that has one.
+                    // Prefetch this key even without a reference if the order has stampings,
+                    // because the request may repeat a stamping that had a reference.
                     if self.reference.is_some() || order.stamped() > 0 {
                         want(self.referenced_stampings_key(&order.account, order.id));
                     }

@@ -42,7 +42,8 @@ pub(super) fn cut_wal_at_first_gap(
             WriteBatch::from_data(&batch).iterate(&mut indexes);
             match indexes.0 {
                 Some((first, _)) if first > next_index => break,
-                // A file that was flushed but not yet deleted has earlier indexes.
+                // Never lower `next_index`: a WAL file that was flushed but not yet deleted repeats
+                // earlier indexes.
                 Some((_, last)) => next_index = next_index.max(last + 1),
                 None => {}
             }

@@ -40,7 +40,7 @@ impl RefundsDue {
         }
     }
 
-    /// Counts a record that was written, if it is due.
+    /// Adds a newly written refund to the totals, if the refund is due.
     pub(super) fn add(&mut self, refund: &Refund) {
         if refund.settled.is_none() {
             let due = &mut self.0[refund.reason as usize];
@@ -49,7 +49,7 @@ impl RefundsDue {
         }
     }
 
-    /// Takes out a record that was replaced or removed.
+    /// Undoes `add` for a refund whose record was replaced or removed.
     pub(super) fn remove(&mut self, refund: &Refund) {
         if refund.settled.is_none() {
             let due = &mut self.0[refund.reason as usize];

@@ -28,7 +28,8 @@ impl LedgerScan {
         Self { view }
     }
 
-    /// Scans the records of a drill, or the real ones, in the same state.
+    /// Returns a scan of the same state that covers the ledger of `drill`, or the real ledger for
+    /// `None`.
     #[must_use]
     pub fn of_ledger(&self, drill: Option<DrillId>) -> Self {
         Self::new(self.view.of_ledger(drill))
@@ -51,8 +52,8 @@ impl LedgerScan {
         self.view.totals()
     }
 
-    /// Recomputes the state digest from the stored bytes. For a drill, returns the part of it that
-    /// the drill's records make up.
+    /// Recomputes the state digest from the stored bytes. For a drill, returns the sum of the
+    /// hashes of that drill's records only.
     ///
     /// # Errors
     /// A record could not be read.
@@ -93,9 +94,9 @@ impl LedgerScan {
         })
     }
 
-    /// Calls `visit` on every record except the totals, until it breaks. The order is key order:
-    /// series, orders, payments, refunds, stampings, policies, corrections, approvals, seals,
-    /// quotas, endpoints.
+    /// Calls `visit` on every record except the totals, until `visit` returns `Break`. The order is
+    /// key order: series, orders, payments, refunds, stampings, policies, corrections, approvals,
+    /// seals, quotas, endpoints.
     ///
     /// # Errors
     /// A record could not be read.

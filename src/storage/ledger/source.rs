@@ -24,14 +24,14 @@ pub(super) trait ReadSource {
         &[]
     }
 
-    /// Looks in the database alone.
+    /// Looks up a key in the database, ignoring the write buffers.
     fn find_flushed<T>(
         &self,
         key: &[u8],
         read: impl FnOnce(&[u8]) -> T,
     ) -> Result<Option<T>, StorageError>;
 
-    /// Returns a cursor over the database alone.
+    /// Returns a cursor over the database, ignoring the write buffers.
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_>;
 
     /// A consistency check calls this before each row, so that the source can slow down or cancel
@@ -147,7 +147,7 @@ impl Layers {
         Ok(found.map_err(rocks("read the ledger"))?.as_deref().map(read))
     }
 
-    /// Returns the value of each key in the database alone.
+    /// Looks up each key in the database, ignoring the write buffers.
     pub(super) fn find_all_flushed(
         &self,
         keys: &[Key],
@@ -256,7 +256,8 @@ impl Cursor<'_> {
         Ok(self.item().map(|(key, value)| read(key, value)))
     }
 
-    /// Reads the last item of a range within one table whose keys are never deleted.
+    /// Reads the last item of the range. The range must lie within one table, and that table's keys
+    /// must never be deleted.
     pub(super) fn read_last<T>(
         mut self,
         read: impl FnOnce(&[u8], &[u8]) -> T,
@@ -357,7 +358,8 @@ mod tests {
     use super::*;
     use crate::MemoryBudget;
 
-    /// The digits of a key in base 3 say what each layer did with it: nothing, a put or a deletion.
+    /// Each key, written in base 3, has one digit for each layer. The digit says whether the layer
+    /// ignores, puts or deletes the key.
     #[test]
     fn newest_layer_decides_in_every_combination() {
         let dir = tempfile::tempdir().unwrap();

@@ -81,7 +81,8 @@ impl Watermarks {
 
     /// Records that no unpaid order expires before `at`.
     fn advance_expired(&self, at: LedgerTime, ledger_time: LedgerTime) {
-        // A new order may still get any expiry after the ledger's time.
+        // Never advance past the ledger time, because a future order may get any expiry after that
+        // time.
         self.expired.fetch_max(at.min(ledger_time).0, Ordering::Relaxed);
     }
 
@@ -101,7 +102,7 @@ impl Watermarks {
 #[derive(Clone)]
 pub struct RocksView {
     published: Arc<PublishedState>,
-    /// The drill whose records it shows in place of the real ones.
+    /// The drill whose ledger this view shows, or `None` for the real ledger.
     drill: Option<DrillId>,
     /// A read of a record fails if it needs the disk.
     is_memory_only: bool,
@@ -112,8 +113,9 @@ impl RocksView {
         Self { published, drill: None, is_memory_only: false }
     }
 
-    /// The same state, showing the records of a drill, or the real ones. The metadata, the audit
-    /// trail and [`Self::refunds_due_by_reason`] stay the same.
+    /// Returns a view of the same state that shows the ledger of `drill`, or the real ledger for
+    /// `None`. The metadata, the audit trail and [`Self::refunds_due_by_reason`] do not depend on
+    /// `drill`.
     #[must_use]
     pub fn of_ledger(&self, drill: Option<DrillId>) -> Self {
         Self { drill, ..self.clone() }
@@ -278,7 +280,7 @@ impl LedgerView for RocksView {
     }
 
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, StorageError> {
-        // With no refunds due, the index contains only tombstones.
+        // Skip the scan if no refunds are due, because it would only step over tombstones.
         if self.totals()?.refunds_due() == 0 {
             return Ok(Vec::new());
         }
@@ -505,9 +507,10 @@ pub(super) fn expiring(
 ) -> Result<Vec<Order>, StorageError> {
     let no_id = OrderId::from_bytes([0; 16]);
     let start = keys::expiry(watermarks.expired(), no_id);
-    // Bound the iterator at `until` rather than stop at the first later order: each paid order
-    // leaves a tombstone at its expiry, and RocksDB would step over all of them to find that order.
-    // An order may expire exactly at its expiry, so `until` is included.
+    // Give the iterator an upper bound, instead of stopping at the first order after `until`. Each
+    // paid order leaves a tombstone in the index, and an unbounded iterator would step over all of
+    // them to find that order. The range includes `until`, because an order can expire at the exact
+    // instant of its expiry.
     let end = until
         .0
         .checked_add(1)
@@ -553,8 +556,8 @@ pub(super) fn holder(
 ) -> Result<Option<OrderId>, StorageError> {
     let first_of_series =
         keys::holder(series, StampNumber::new(0).expect("0 is a valid stamp number"));
-    // Ranges do not overlap, so only the last one that starts at or before the number can contain
-    // it.
+    // The holders' ranges do not overlap. So the only candidate is the last range that starts at or
+    // before the stamp's number.
     let found = source
         .range(first_of_series, keys::successor(&keys::holder(series, number)))
         .read_last(|key, value| {

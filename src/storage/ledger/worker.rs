@@ -63,8 +63,8 @@ pub(super) struct SharedWorker {
 
 impl SharedWorker {
     /// Applies a few orders and payments on the caller's thread, which costs less than waking the
-    /// ledger's thread. Returns `None`, with nothing changed, if that could block or overtake a
-    /// job.
+    /// ledger's thread. Returns `None`, with nothing changed, if the apply could block, or would
+    /// run ahead of a queued job.
     pub(super) fn try_apply(
         &self,
         entries: &[CommittedEntry],
@@ -72,7 +72,8 @@ impl SharedWorker {
         let [entry @ CommittedEntry { body: EntryBody::Commands(batch), .. }] = entries else {
             return None;
         };
-        // These commands read no ranges, and change nothing that must be flushed.
+        // Only these commands are safe to apply inline: they read no ranges, and change nothing
+        // that must be flushed at once.
         let is_sale = |command: &Command| match command.in_ledger().1 {
             Command::PlaceOrder { .. }
             | Command::RecordPayment { .. }
@@ -208,7 +209,8 @@ impl Worker {
                     shared.unfinished_jobs.fetch_sub(1, Ordering::SeqCst);
                 }
                 Err(RecvTimeoutError::Timeout) => {}
-                // If this fails, the next start replays more of the log.
+                // The ledger is closing. A failure of this last flush is ignored, because the next
+                // start replays the missing entries from the log.
                 Err(RecvTimeoutError::Disconnected) => {
                     return drop(worker.unless_failed(Self::flush));
                 }
@@ -292,7 +294,7 @@ impl Worker {
 
     fn apply(&mut self, entries: &[CommittedEntry]) -> Result<Vec<Vec<Reply>>, StorageError> {
         let before = self.published.load_full();
-        // Readers advance the watermarks too.
+        // Start from the published watermarks, because readers may have advanced them.
         let watermarks = before.watermarks();
         let mut digests = Vec::with_capacity(entries.len());
         let mut replies = Vec::with_capacity(entries.len());
@@ -341,7 +343,8 @@ impl Worker {
         tier: Tier,
     ) -> Option<Result<Vec<Reply>, StorageError>> {
         check_contiguous(&self.meta, entry).ok()?;
-        // Publishing reads the totals, whether or not the entry changes them.
+        // The totals must be in memory, because publishing reads them even if the entry does not
+        // change them.
         if !self.store.is_buffered(&keys::TOTALS) {
             return None;
         }
@@ -403,14 +406,16 @@ impl Worker {
         self.finish_flush()
     }
 
-    /// Publishes the same state again, so that the flushed buffer is freed.
+    /// Waits for the flush, and then publishes the unchanged state again. The new publication no
+    /// longer refers to the flushed buffer, so the buffer can be freed.
     fn finish_flush(&mut self) -> Result<(), StorageError> {
         self.store.finish_flush()?;
         self.publish(self.published.load().watermarks())
     }
 
-    /// Flushes, and hard-links the database's files into `dir`, while applies go on. The ledger is
-    /// then on disk up to this point. Purging the Raft log depends on that.
+    /// Starts a flush, after which the database's files are hard-linked into `dir`. Applies
+    /// continue meanwhile. Once the checkpoint exists, all entries applied before this call are on
+    /// disk, which is required before the Raft log purges them.
     fn start_checkpoint(
         &mut self,
         dir: PathBuf,
@@ -444,7 +449,8 @@ impl Worker {
         })?;
         crash_point::reach("snapshot.install.after_verify");
         let before_rename = || crash_point::reach("snapshot.install.before_switch");
-        // After a failure it is unknown which generation the next start will use.
+        // A failure of this step marks the worker as failed, because it is then unknown which
+        // generation the next start will use.
         self.unless_failed(|worker| {
             loaded.store.generation().make_current(&worker.ledger_dir, before_rename)
         })?;

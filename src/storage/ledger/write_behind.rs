@@ -26,7 +26,7 @@ use crate::files::io;
 use crate::keys::Key;
 use crate::{LedgerMeta, RocksView, StorageError, keys, limits};
 
-/// Keys with their values in the database, if they have any.
+/// The database's value for each key that was read, or `None` if the key is absent.
 type Cache = HashMap<Key, Option<Vec<u8>>>;
 
 /// The slowest storage tier that a look-up may read. A look-up that needs a slower tier fails.
@@ -47,7 +47,8 @@ pub(super) struct WriteBehind {
     spare: Option<Arc<WriteBuffer>>,
     buffer_created_at: Instant,
     empty: RefCell<EmptyRanges>,
-    /// What the current apply has read from the database, which does not change meanwhile.
+    /// The values that the current apply has read from the database. They stay valid, because the
+    /// writer's view of the database does not change during an apply.
     cache: RefCell<Cache>,
     /// The orders that the prefetch has decoded, until they are read or written.
     decoded_orders: RefCell<HashMap<(Option<DrillId>, OrderId), Order>>,
@@ -176,8 +177,9 @@ impl WriteBehind {
         self.drop_cache();
     }
 
-    /// Starts to flush the active buffer, whose last entry `meta` describes. `then` gets the result
-    /// on the flushing thread, while the database holds exactly that state.
+    /// Starts to flush the active buffer. `meta` must describe the state after the buffer's last
+    /// entry. The flushing thread calls `then` with the result, before any later flush can change
+    /// the database.
     pub(super) fn start_flush(
         &mut self,
         meta: &LedgerMeta,
@@ -266,7 +268,8 @@ impl WriteBehind {
 }
 
 impl RocksView {
-    /// Returns the size of the write buffers that `views` keep in memory, which they may share.
+    /// Returns the total size of the write buffers that `views` keep in memory. A buffer that
+    /// several views share is counted once.
     pub fn pinned_buffer_bytes<'a>(views: impl IntoIterator<Item = &'a Self>) -> usize {
         let sizes: HashMap<*const WriteBuffer, usize> = views
             .into_iter()
@@ -279,7 +282,8 @@ impl RocksView {
 
 impl Drop for WriteBehind {
     fn drop(&mut self) {
-        // The threads keep the database open. Their results no longer matter.
+        // Wait for the threads, because they keep the database open. Their results no longer
+        // matter.
         let _ = self.flushing.take().map(JoinHandle::join);
         self.generation().cancel_all_background_work(false);
         let _ = self.merging.take().map(JoinHandle::join);

@@ -148,7 +148,8 @@ impl Integrity {
         self.starts.drain(..self.starts.len().saturating_sub(limits::STARTS_LISTED_MAX));
     }
 
-    /// Ends `repair`, unless a later one has taken over. A repair that is not listed yet is added.
+    /// Marks `repair` as finished, unless a later repair has replaced it. If `repair` is not listed
+    /// yet and no other repair is unfinished, it is added first.
     pub fn finish(&mut self, repair: Repair, now_ms: u64) {
         let mut number = repair.number;
         if number == 0 && self.unfinished().is_none() {
@@ -224,7 +225,7 @@ pub fn read(dir: &Path) -> Result<Integrity, StorageError> {
 #[derive(Debug)]
 pub(crate) struct IntegrityFile {
     dir: OpenedDir,
-    /// The contents on disk. Never locked during a write.
+    /// A copy of the file's contents. This lock is never held while the file is written.
     durable: Mutex<Integrity>,
     /// Serialises updates.
     writing: Mutex<()>,

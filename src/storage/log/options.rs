@@ -17,8 +17,9 @@ pub(super) fn options(memory: MemoryBudget) -> Options {
     options.set_max_open_files(limits::ROCKSDB_OPEN_FILES_MAX);
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
     options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
-    // Every flushed table also has the commit position, so all of them overlap. With the entries in
-    // blob files, compaction rewrites only their keys, and a purge frees whole files.
+    // Store the entries in blob files, so that compaction rewrites only their keys and a purge
+    // frees whole files. Compaction cannot be avoided: every flushed table file contains the key of
+    // the commit position, so all table files overlap.
     options.set_enable_blob_files(true);
     options.set_min_blob_size(limits::LOG_BLOB_BYTES_MIN);
     let mut table = BlockBasedOptions::default();

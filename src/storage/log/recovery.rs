@@ -46,7 +46,8 @@ impl BadTail {
         }
     }
 
-    /// Fails unless the tail is most likely a write whose sync never finished.
+    /// Succeeds only if the tail is cut short or all zeros. Such a tail is most likely a write
+    /// whose sync never finished.
     pub(crate) fn check_is_unfinished(&self) -> Result<(), OpenError> {
         self.check_is_last_write()?;
         if self.kind != Tail::DamagedLast {
@@ -88,7 +89,8 @@ pub(crate) fn warn_of_drop(tail: &BadTail) {
     tracing::warn!(event = "log_tail_dropped", %file, offset, bytes, "dropping an unfinished write at the end of the log");
 }
 
-/// Reads every WAL file in `dir`. Damage in a closed one is an error.
+/// Reads every WAL file in `dir`, and returns the bad tail of the newest file, if it has one.
+/// Damage in an older file is an error.
 pub(crate) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError> {
     let mut files = wal::files(dir)?;
     let Some(newest) = files.pop() else { return Ok(None) };
@@ -96,14 +98,15 @@ pub(crate) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, StorageError>
     for closed in files {
         match Batches::new(&wal::read(&closed)?).into_tail() {
             (_, Tail::Empty | Tail::Short) => {}
-            // A start that dropped this tail may have crashed before it deleted the file.
+            // Accept zeros here if the newest file is empty. An earlier start may have dropped this
+            // tail, and then crashed before it deleted the old file.
             (_, Tail::Zeros) if bytes.is_empty() => {}
             (offset, _) => return Err(damage_before_last_write(&closed, offset)),
         }
     }
     let (offset, tail) = Batches::new(&bytes).into_tail();
-    // A short tail is known to be a single write, because its fragments can be followed. Any other
-    // tail counts as several writes if it is too long for one.
+    // A `Tail::Short` is known to be a single write, because its fragments can be followed. Any
+    // other tail that is too long for a single write counts as damage to earlier writes.
     let is_too_long = tail != Tail::Short && bytes.len() - offset > limits::LOG_TORN_BYTES_MAX;
     let kind = if is_too_long { Tail::DamagedEarlier } else { tail };
     Ok((tail != Tail::Empty).then(|| BadTail {

@@ -28,7 +28,7 @@ pub struct LogRepair {
     pub kept: LogState,
     /// `None` if the log needs no repair.
     pub damaged: Option<DamagedWrite>,
-    /// The synced data that is lost with the damaged write, if any is known to be.
+    /// A description of the synced data that the cut would lose, or `None` if no loss is known.
     pub lost: Option<String>,
     mark: LogMark,
     path: PathBuf,
@@ -77,7 +77,8 @@ impl LogRepair {
         Ok(Self { identity, kept, damaged, lost, mark, path: path.to_owned(), _lock: lock })
     }
 
-    /// Whether the node will wait for its peers after a cut, which makes starting it safe.
+    /// Whether it is safe to start the node after a cut. It is safe from feature level 2, because
+    /// the node then waits for its peers to repair it.
     pub fn rejoins_safely(&self) -> bool {
         level_of(self.identity.format_version) >= FeatureLevel::TWO
     }

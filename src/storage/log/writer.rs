@@ -40,7 +40,7 @@ pub(super) struct Writer {
     sweeper: Sweeper,
     /// The index that the next record must have.
     next: u64,
-    /// The newest commit position, and the one in the database.
+    /// The newest commit position. `stored_committed` is the position that the database holds.
     committed: Option<LogPosition>,
     stored_committed: Option<LogPosition>,
     failed: Option<StorageError>,
@@ -115,7 +115,8 @@ impl Writer {
         self.advance_mark(group)
     }
 
-    /// Lowers the mark before a truncation, which would otherwise look like a loss after a crash.
+    /// Lowers the log mark before a truncation. Otherwise a crash could leave the log shorter than
+    /// its mark, which would look like lost data.
     fn lower_mark(&self, from_index: u64) -> Result<(), StorageError> {
         if self.mark.with(|mark| mark.synced).is_some_and(|synced| synced.index >= from_index) {
             let kept = position_before(&self.db, from_index)?;

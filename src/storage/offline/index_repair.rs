@@ -59,7 +59,7 @@ impl IndexRepair {
 
     /// Rebuilds the faulty indexes, and removes all snapshots if one is faulty. Removing only the
     /// faulty snapshot could leave an older one as the newest. That is unsafe, because the log may
-    /// be purged beyond it.
+    /// already be purged beyond the older snapshot.
     pub fn rebuild(&self) -> Result<(), StorageError> {
         let snapshots = Snapshots::open(&self.snapshots_dir, &self.ledger_dir)?;
         if !self.faults.is_empty() {

@@ -9,7 +9,8 @@ use crate::identity_file::NODE;
 use crate::log::integrity::INTEGRITY;
 use crate::log::mark::MARK;
 
-/// The files and folders that a node needs to start, each with the depth to which it is listed.
+/// The files and folders that a node needs in order to start. The number says how many levels of a
+/// folder are listed.
 const PARTS: [(&str, usize); 5] = [(NODE, 0), (INTEGRITY, 0), (MARK, 0), ("log", 1), ("ledger", 2)];
 
 /// Two listings differ if a file was added, removed, written or given other permissions.

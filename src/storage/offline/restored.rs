@@ -93,7 +93,8 @@ impl RestoredDir {
         index_faults_of_checkpoint(files)
     }
 
-    /// Replaces the empty ledger with the checked one in `files`, a folder in [`Self::scratch`].
+    /// Replaces the empty ledger with the already verified ledger in `files`, which is a folder in
+    /// [`Self::scratch`].
     pub fn start_from(self, files: &Path) -> Result<Self, StorageError> {
         // Local variables are dropped in reverse order. Bind the fields in reverse, so that an
         // error drops them in the same order as the struct would.

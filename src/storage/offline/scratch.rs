@@ -64,7 +64,8 @@ fn is_tmpfs(dir: &Path) -> bool {
 
 fn remove_abandoned(parent: &Path, user: u32) {
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
-        // The metadata of an entry does not follow a symbolic link.
+        // `DirEntry::metadata` does not follow symbolic links, so a link to a folder is never
+        // removed.
         if entry.file_name().to_string_lossy().starts_with(PREFIX)
             && entry.metadata().is_ok_and(|found| found.is_dir() && found.uid() == user)
             && entry.path().join(MARKER).exists()

@@ -54,7 +54,8 @@ impl SelfRepair {
         self.integrity.get()
     }
 
-    /// The commit position in the log's mark, which outlives a corrupt store.
+    /// Returns the commit position in the log mark, which is readable even if the stores are
+    /// corrupt.
     pub fn committed(&self) -> Result<Option<LogPosition>, StorageError> {
         Ok(mark::read(self.data.path())?.and_then(|mark| mark.committed))
     }
@@ -94,7 +95,8 @@ impl SelfRepair {
         };
         match self.check(&record) {
             Ok(()) => Ok(Some(repair.clone())),
-            // The node takes no part in Raft anyway, and must run to report the fork.
+            // Let a forked node start without a repair. It takes no part in Raft, and must run to
+            // report the fork.
             Err(NoRepair::Forked) => Ok(None),
             Err(obstacle) => Err(OpenError::NotRepaired { error, obstacle }),
         }
@@ -134,7 +136,8 @@ impl SelfRepair {
     }
 
     /// Opens the stores of a starting node, or returns the rebuild that they need. Stores that are
-    /// recorded as corrupt are first read in full, and the record is withdrawn if they are whole.
+    /// recorded as corrupt are first read in full, and their rebuild is withdrawn if they prove to
+    /// be intact.
     ///
     /// # Errors
     /// A file cannot be read or written, or the node may not repair itself.
@@ -184,7 +187,8 @@ impl SelfRepair {
     fn verify_stores(&self) -> Result<LogState, StorageError> {
         self.data.require_log()?;
         let log_path = self.data.log_path();
-        // This checks the closed files. A bad tail is dealt with when the log opens.
+        // This call fails if an older WAL file is damaged. A bad tail in the newest file is ignored
+        // here, and handled when the log opens.
         recovery::find_bad_tail(&log_path)?;
         let log = recovery::verify_without_tail(&log_path, |it| decode_entry(&it.bytes).map(drop))?;
         // An empty log does not count as intact. An interrupted rebuild may have created it, and
@@ -221,7 +225,7 @@ impl SelfRepair {
             return self.data.open_log_and_ledger(memory);
         }
         self.data.require_log()?;
-        // The log comes last, because opening it moves the mark and may record a repair.
+        // Open the log last, because opening it updates the log mark and may record a repair.
         let ledger = self.data.open_ledger(memory)?;
         let log = self.open_log(memory)?;
         match check_no_gap(&log.read_state()?, &ledger.meta()) {
@@ -254,7 +258,8 @@ impl SelfRepair {
                 } else {
                     "the log had a bad tail"
                 };
-                // Nothing is known to be lost, so a node that may not repair itself goes on.
+                // No data is known to be lost, so the node starts even if its policy forbids this
+                // repair.
                 let _declined = self.begin(RepairCause::TornWrite, detail.to_owned())?;
             }
             None => {}
@@ -274,7 +279,7 @@ impl SelfRepair {
             return Ok(wal::truncate(&tail.file, tail.offset)?);
         }
         if self.data.is_unacknowledged(tail)? {
-            // No copy is kept, because a full disk is the likely cause.
+            // Keep no copy of the tail. A full disk is its likely cause, so a copy might not fit.
             recovery::warn_of_drop(tail);
             return Ok(wal::truncate(&tail.file, tail.offset)?);
         }

@@ -37,7 +37,7 @@ impl Committed {
     }
 }
 
-/// The evidence of a loss that the node would find in its log at its next start.
+/// The condition of a log, as the node would find it at its next start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum LogCondition {
     Whole,
@@ -56,7 +56,7 @@ pub enum LogCondition {
 /// The findings in a log and its mark.
 #[derive(Default)]
 struct ReadLog {
-    /// The entries after the ledger's last.
+    /// The log entries that the ledger has not applied.
     entries: Vec<CommittedEntry>,
     committed_index: Option<u64>,
     error: Option<StorageError>,
@@ -73,10 +73,11 @@ pub struct StoppedNode {
     pub log_error: Option<StorageError>,
     log_condition: LogCondition,
     member_marks: Vec<MemberMark>,
-    /// The audit records of the entries after the ledger's last, committed or not.
+    /// The audit records of the log entries that the ledger has not applied, whether or not they
+    /// are committed.
     unapplied: Vec<Vec<u8>>,
-    /// The orders that the unapplied entries changed. The next two maps give the order of each
-    /// payment that those entries recorded, and of each stamp that they used.
+    /// The orders that the unapplied entries changed. The next two fields map the payments and the
+    /// used stamps of those entries to their order ids.
     unapplied_orders: BTreeMap<OrderId, Order>,
     unapplied_payments: BTreeMap<PaymentName, OrderId>,
     unapplied_stamps: BTreeMap<(SeriesCode, StampNumber), OrderId>,
@@ -170,7 +171,8 @@ impl StoppedNode {
         self.first_unapplied_index() + self.unapplied.len() as u64 - 1
     }
 
-    /// Returns the state after `later`, audit records that continue the committed entries.
+    /// Returns the state that results from applying the audit records `later`. They must directly
+    /// follow this node's committed entries.
     pub fn committed_after(&self, later: &[Vec<u8>]) -> Result<Committed, StorageError> {
         let view = self.ledger.view();
         let mut meta = self.ledger.meta();

@@ -13,7 +13,8 @@ const INPUT_TIMEOUT: Duration = Duration::from_secs(20);
 const INPUT_BYTES_MAX: usize = 16 * 1024;
 /// The longest word that libFuzzer accepts in a dictionary.
 const WORD_BYTES_MAX: usize = 64;
-/// Numbers at the limits of their types and JSON escapes, which mutations rarely produce.
+/// Dictionary words that random mutations rarely produce: JSON escapes, and numbers at the limits
+/// of their types.
 const RARE_WORDS: [&str; 8] = [
     "4294967295",
     "9223372036854775807",
@@ -65,7 +66,8 @@ fn watch_for_hangs() {
     }
 }
 
-/// Returns a dictionary of the words in the seeds that are text.
+/// Builds a libFuzzer dictionary from `RARE_WORDS` and the words in the seeds. Seeds that are not
+/// UTF-8 are skipped.
 fn dictionary(seeds: &[Vec<u8>]) -> String {
     let texts = seeds.iter().filter_map(|seed| str::from_utf8(seed).ok());
     let words = texts

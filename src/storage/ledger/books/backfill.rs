@@ -20,7 +20,7 @@ use crate::ledger::source::{Layers, ReadSource as _};
 use crate::ledger::view::{PublishedState, RocksView, Watermarks};
 use crate::{LedgerMeta, StorageError, keys};
 
-/// Builds the books if they are incomplete. That blocks for a scan of the whole audit trail.
+/// Builds the books if they are incomplete. A build blocks while it scans the whole audit trail.
 pub(in crate::ledger) fn complete(
     generation: &Arc<Generation>,
     meta: &LedgerMeta,

@@ -1,12 +1,12 @@
-//! Merging of small table files. RocksDB never compacts a file of the last level that nothing
-//! overlaps, so without this the number of files would grow with every flush.
+//! Merging of small table files. RocksDB compacts a file in the last level only if another file
+//! overlaps it. Without merging, the number of files would grow with every flush.
 
 use rocksdb::{BottommostLevelCompaction, CompactOptions, DB, LiveFile};
 
 use crate::limits;
 
-/// Merges one run of small neighbours, if there are more than `files_max` files. Blocks. As with
-/// any compaction, a failure changes nothing and is reported to the next flush.
+/// Merges one run of small adjacent files, if the database has more than `files_max` files. Blocks.
+/// As with any compaction, a failure changes nothing and is reported to the next flush.
 pub(in crate::ledger) fn merge_small_files(db: &DB, files_max: usize) {
     let Some(mut files) = db.live_files().ok().filter(|files| files.len() > files_max) else {
         return;
@@ -21,9 +21,10 @@ pub(in crate::ledger) fn merge_small_files(db: &DB, files_max: usize) {
     }
 }
 
-/// Returns the longest run of small adjacent files of one table that fits into one file. A run
-/// qualifies only if it has many files, or if the merged file would no longer be small. Otherwise
-/// the same data would be rewritten for each new file.
+/// Returns the longest run of small adjacent files that can be merged: they must belong to one
+/// table, and together fit into one file. A run qualifies only if it has many files, or if the
+/// merged file would no longer be small. Otherwise the same data would be rewritten for each new
+/// file.
 fn longest_run(files: &[LiveFile]) -> Option<&[LiveFile]> {
     let is_small = |file: &LiveFile| (file.size as u64) < limits::LEDGER_TABLE_BYTES / 4;
     let table = |file: &LiveFile| file.start_key.as_ref().and_then(|key| key.first().copied());

@@ -65,7 +65,8 @@ fn write_file(
     tables: RangeInclusive<u8>,
     compresses: impl Fn(&[u8]) -> bool,
 ) -> Result<bool, StorageError> {
-    // After a crash this name may be a second link to a live file, which must not be overwritten.
+    // Remove any old file instead of overwriting it. After a crash, this path may be a hard link to
+    // a file that the database uses.
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
             return Err(io("write the ledger")(error));

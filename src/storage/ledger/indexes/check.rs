@@ -1,7 +1,7 @@
 //! Consistency check of all indexes, which the state digest does not cover.
 //!
 //! For each index it compares two sums of hashes, as the digest builds them: one over the stored
-//! entries, and one over the entries that the records call for. Order does not matter to a sum, so
+//! entries, and one over the entries derived from the records. Order does not matter to a sum, so
 //! the check needs no sorting and no memory for entries. It trusts the records: verify their digest
 //! first.
 

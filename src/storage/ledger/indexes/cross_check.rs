@@ -1,7 +1,8 @@
 //! Checks of index rows against the records. An apply runs them before it publishes its result.
 //!
-//! A check runs only after a repeated request, a refusal or a surplus payment. It may fail only on
-//! a row that a rebuild would correct, because any other failure would stop every node.
+//! A check runs only after a repeated request, a refusal or a surplus payment. A check must fail
+//! only if a rebuild would correct the row. Any other failure would persist after the rebuild, and
+//! would stop every node.
 
 use stampede_base::planted::{self, DiskBug};
 use stampede_domain::{
@@ -75,9 +76,9 @@ pub(super) fn replaced_stamping(
     require(row.is_some(), "index of stampings by account")
 }
 
-/// Checks an account for which the index shows no unused stamps. Only its newest orders are read,
-/// because the oldest stamps are used first. The check also fails if the account has a page of
-/// orders but has lost its row.
+/// Confirms that an account has no unused stamps, after the index has shown none. It reads only the
+/// account's newest orders, because the oldest stamps are used first. The check also fails if the
+/// account has a page of orders but has lost its row.
 pub(in crate::ledger) fn empty_balance(
     records: &Records<'_, impl ReadSource>,
     account: &AccountId,

@@ -1,5 +1,5 @@
-//! Derivation of every index from the records, for a check or a rebuild. It must agree with what
-//! `entry_writer` and `IndexWriter` leave after each entry.
+//! Derivation of every index from the records, for a check or a rebuild. The result must equal the
+//! indexes that `entry_writer` and `IndexWriter` maintain incrementally.
 
 use stampede_domain::{DrillId, Order};
 
@@ -33,8 +33,8 @@ impl Index {
         Self { is_for_drills, tag: key[tag_at] }
     }
 
-    /// Whether earlier releases do not maintain this index, so that a starting node may have to
-    /// build it (`rebuild`).
+    /// Whether a starting node may have to build this index (`rebuild`). That applies to the
+    /// indexes that earlier releases do not maintain.
     pub(super) const fn is_built_at_start(self) -> bool {
         self.tag >= Table::Accounts as u8
     }

@@ -63,7 +63,8 @@ pub(super) struct GroupCheck {
 }
 
 impl GroupCheck {
-    /// Takes the next row, and passes on the plain entry that it stands for, if any.
+    /// Checks the next row. If the row represents a plain entry, calls `plain` with that entry's
+    /// key and value.
     pub(super) fn take(
         &mut self,
         table: Table,

@@ -41,12 +41,13 @@ use crate::{StorageError, keys};
 pub(super) struct IndexWriter {
     /// The stampings that the entry wrote. The flag is true for a new stamping.
     stampings: Vec<(Option<DrillId>, Stamping, bool)>,
-    /// The orders whose stamps were used, so that their stampings need not decode them again.
+    /// The orders whose stamps the entry used. They are kept so that indexing their stampings need
+    /// not decode the orders again.
     stamped: HashMap<(Option<DrillId>, OrderId), Order>,
     accounts: AccountWriter,
-    /// The stampings that were changed, as they were before.
+    /// The previous versions of the stampings that the entry changed.
     replaced: Vec<(Option<DrillId>, Stamping)>,
-    /// The orders for which a new payment was recorded that issued no stamps.
+    /// The order of each new payment that issued no stamps.
     unapplied: Vec<(Option<DrillId>, OrderId)>,
 }
 
@@ -122,8 +123,8 @@ pub(super) fn read_for_sale(
     records.read(Key::account_row(&order.account), |_| Ok(())).map(drop)
 }
 
-/// After a restore, a stamping may have serials outside its order's range. Each is a range of its
-/// own in the index of holders.
+/// Returns a key in the index of holders for each of the stamping's serials that lies outside its
+/// order's range. Such serials exist only after a restore. Each is indexed as a range of one stamp.
 fn holder_keys(order: &Order, stamping: &Stamping) -> impl Iterator<Item = Vec<u8>> {
     let outside = stamping.serials().filter(|(series, number)| !order.holds(*series, *number));
     outside.map(|(series, number)| keys::holder(series, number))
@@ -140,7 +141,8 @@ fn add_payment(buffer: &WriteBuffer, drill: Option<DrillId>, payment: &Payment) 
     }
 }
 
-/// An applied payment needs no entry, because its order names it.
+/// Returns the payment's key in the index of unapplied payments. Returns `None` for an applied
+/// payment, which is found through its order instead.
 fn unapplied_key(drill: Option<DrillId>, payment: &Payment) -> Option<Vec<u8>> {
     let is_applied = matches!(payment.outcome, PaymentOutcome::Applied(_));
     (!is_applied).then(|| {

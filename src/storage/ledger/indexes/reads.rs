@@ -58,7 +58,8 @@ impl RocksView {
         payments.truncate(limit);
         let is_whole = order.is_some_and(|order| order.is_issued() && order.revoked.is_none());
         let with_refund = |payment: Payment| {
-            // Only a void or an undone reversal gives an applied payment a refund.
+            // Skip the look-up if there can be no refund. An applied payment has a refund only
+            // after a void or an undone reversal.
             if is_whole && payment.outcome.serials().is_some() && payment.failures.is_empty() {
                 return Ok((payment, None));
             }

@@ -59,7 +59,7 @@ pub(super) fn is_complete(db: &DB, meta: &LedgerMeta) -> Result<bool, StorageErr
     Ok(is_marker_current && db.find(keys::RELEASED_INDEXED_THROUGH, |_| ())?.is_none())
 }
 
-/// Builds the indexes if they are incomplete. That blocks for a scan of all records.
+/// Builds the indexes if they are incomplete. A build blocks while it scans all records.
 pub(in crate::ledger) fn complete(
     generation: &Generation,
     meta: &LedgerMeta,

@@ -71,8 +71,8 @@ impl RocksView {
         let from = query.from;
         let index = AccountIndex::new(&self.records(), account);
         let mut orders = index.newest_orders(from.map(|from| from.order))?;
-        // After a restore, even an order that counts no used stamps may have a stamping, which a
-        // recovery receipt added.
+        // After a restore, an order with no used stamps cannot be skipped, because a recovery
+        // receipt may have added a stamping to it.
         let is_restored = self.totals()?.recovery.has_begun();
         let mut page = StampPage::default();
         let mut examined = 0;
@@ -144,8 +144,8 @@ impl RocksView {
         Ok(page)
     }
 
-    /// Adds the stamping's serials that no earlier page had. The first one that does not fit
-    /// becomes the start of the next page.
+    /// Adds the stamping's serials to `page`, skipping those that earlier pages listed. If the page
+    /// fills up, `page.next` points to the first serial that was left out.
     fn add_serials(
         &self,
         page: &mut StampPage,

@@ -33,7 +33,8 @@ pub struct LedgerSummary {
     pub key_checks: Vec<KeyCheck>,
 }
 
-/// Name, inode, size and modification time. A name alone may recur in another generation.
+/// A table file's name, inode, size and modification time. The name alone is not enough, because
+/// another generation may use it for a different file.
 type TableIdentity = (String, u64, u64, i64, i64);
 
 /// Hashes of the tables in the previous checkpoint. Tables are immutable, so a repeated backup
@@ -95,8 +96,9 @@ pub struct PinnedLedger {
 }
 
 impl RocksLedger {
-    /// Returns a blocking function that pins the current state. Dropping the function does nothing,
-    /// and running it cannot be cancelled, so no checkpoint is ever left without an owner.
+    /// Returns a blocking function that takes a checkpoint of the ledger. Unlike a future, the
+    /// function cannot be cancelled halfway, so every checkpoint gets an owner that deletes it. If
+    /// the function is never called, nothing is created.
     pub fn pinner(
         &self,
         hashes: Arc<TableHashes>,
@@ -215,8 +217,8 @@ impl OfflineLedger {
     }
 }
 
-/// Makes the closed copy in `checkpoint` the ledger of `ledger_dir`, which must be missing or
-/// empty, and on the same volume. Blocks.
+/// Moves the closed database in `checkpoint` into `ledger_dir`, where it becomes the ledger.
+/// `ledger_dir` must be missing or empty, and on the same volume. Blocks.
 pub(crate) fn adopt_checkpoint(checkpoint: &Path, ledger_dir: &Path) -> Result<(), StorageError> {
     generation::adopt(checkpoint, ledger_dir)
 }

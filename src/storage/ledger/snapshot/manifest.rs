@@ -57,8 +57,8 @@ fn decode(bytes: &[u8]) -> Result<SnapshotManifest, StorageError> {
         return Err(corrupt(WHAT, "it fails its checksum"));
     }
     let manifest = SnapshotManifest::decode(bytes).map_err(|error| corrupt(WHAT, error))?;
-    // RocksDB's own `MANIFEST-` file is listed after all tables, so a list that has it has lost no
-    // table to truncation.
+    // Detect a truncated file list. RocksDB's own `MANIFEST-` file is listed after all tables, so
+    // if it is present, no table was cut off.
     let is_whole = manifest.files.iter().any(|file| file.name.starts_with("MANIFEST-"));
     if !is_whole || manifest.format_version < FORMAT_VERSION_READ_MIN {
         return Err(corrupt(WHAT, "it is incomplete"));

@@ -71,7 +71,8 @@ pub struct RocksSnapshot {
 }
 
 struct Shared {
-    /// Changes when a received snapshot gets its final name, or a lost one gives up its name.
+    /// The snapshot's directory. It changes when a received snapshot is renamed into place, or when
+    /// the replacement of a lost snapshot takes over the path.
     dir: Mutex<PathBuf>,
     manifest: SnapshotManifest,
     meta: LedgerMeta,
@@ -139,7 +140,7 @@ impl RocksSnapshot {
         Ok(Self { shared: Arc::new(shared) })
     }
 
-    /// Loads the snapshot `name` in `dir`. Of its files, it checks only the sizes.
+    /// Loads the snapshot `name` in `dir`. It checks the sizes of the files, but not their hashes.
     fn load(dir: &Path, name: &str, ledger: &LiveLedger) -> Result<Self, StorageError> {
         let what = format!("snapshot {name}");
         let path = dir.join(name);
@@ -199,8 +200,9 @@ impl RocksSnapshot {
         files.binary_search_by(|file| file.name.as_str().cmp(name)).ok().map(|at| &files[at])
     }
 
-    /// Returns the manifest's entry if `path` is a hard link to this snapshot's table `name`. A
-    /// name may recur in another generation, but an inode cannot while this snapshot links to it.
+    /// Returns the manifest's entry if `path` is a hard link to this snapshot's table `name`. It
+    /// compares inodes, because another generation may reuse the name. The inode cannot be reused
+    /// while this snapshot links to it.
     fn linked_table(&self, name: &str, path: &Path) -> Option<SnapshotFile> {
         let table = self.file(name).filter(|file| is_table(file))?;
         let ours = fs::metadata(self.dir().join(name)).ok()?;
@@ -230,7 +232,6 @@ impl RocksSnapshot {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // Each critical section leaves the value consistent.
     mutex.lock()
 }
 
@@ -354,7 +355,8 @@ impl Snapshots {
         }
     }
 
-    /// Creates the folder again if it was deleted, but never a missing data directory.
+    /// Recreates the snapshots folder if it was deleted. It never recreates a missing data
+    /// directory.
     pub(super) fn ensure_dir(&self) -> Result<(), StorageError> {
         match DirBuilder::new().mode(0o700).create(&self.dir) {
             Ok(()) => sync_dir(&self.dir.join("..")),
@@ -415,8 +417,8 @@ impl Snapshots {
         manifest::write(building, &manifest)?;
         crash_point::reach("snapshot.build.before_rename");
         if self.newest().is_some_and(|newest| sort_key(newest.meta()) > sort_key(&meta)) {
-            // A newer snapshot exists, so this one keeps its temporary name. A retired snapshot may
-            // still occupy the final name.
+            // A newer snapshot exists, so this snapshot keeps its temporary name. Renaming it could
+            // collide with a retired snapshot that still has the final name.
             return RocksSnapshot::new(building.to_owned(), manifest, true, &self.ledger);
         }
         if let Some(lost) = self.find(&name_of(&meta)) {
@@ -460,14 +462,16 @@ impl Snapshots {
     fn retain_newest(&self, more: impl IntoIterator<Item = RocksSnapshot>) {
         let mut kept = lock(&self.kept);
         kept.extend(more);
-        // A slow build may finish after a newer snapshot was installed.
-        // The sort is stable, so the replacement of a lost snapshot follows it.
+        // Sort by position, because a slow build may finish after a newer snapshot was installed.
+        // The sort is stable, so a replacement counts as newer than the lost snapshot at the same
+        // position.
         kept.sort_by_key(|snapshot| sort_key(snapshot.meta()));
         let surplus = kept.len().saturating_sub(limits::SNAPSHOTS_KEPT);
         let old: Vec<_> = kept.drain(..surplus).collect();
         // Release the lock, so that a reader of the newest snapshot never waits for a removal.
         drop(kept);
-        // Each is removed when its last handle is dropped: here, or when its last transfer ends.
+        // A retired snapshot is deleted when its last handle is dropped. That happens here, unless
+        // a transfer still uses the snapshot.
         old.iter().for_each(RocksSnapshot::retire);
     }
 }

@@ -34,8 +34,8 @@ impl RocksLedger {
             .map_err(io("receive a snapshot"))?
     }
 
-    /// Verifies the records of a received snapshot. If it is corrupt, the next attempt reuses
-    /// nothing of it. A faulty index passes, because the install rebuilds it.
+    /// Verifies the records of a received snapshot. If the snapshot is corrupt, the next transfer
+    /// reuses none of its files. A faulty index is not an error, because the install rebuilds it.
     ///
     /// # Errors
     /// The snapshot differs from its manifest, or cannot be read.
@@ -75,7 +75,8 @@ impl Snapshots {
 
     fn create_incoming(&self, manifest: SnapshotManifest) -> Result<RocksSnapshot, StorageError> {
         validate_manifest(&manifest)?;
-        // It starts out retired: the last handle deletes the directory unless an install adopts it.
+        // The snapshot starts out retired, so dropping its last handle deletes the directory,
+        // unless an install has adopted the snapshot.
         let snapshot =
             RocksSnapshot::new(self.temporary_path(INCOMING), manifest, true, &self.ledger)?;
         self.ensure_dir()?;
@@ -180,7 +181,8 @@ impl Transfer {
             self.open = Some(incoming);
             return Ok(());
         }
-        // A chunk that spans into the next file makes this one too long, which fails the check.
+        // This check also rejects a chunk that spans two files, because the first file is then too
+        // long.
         verify_and_sync(&incoming, &expected)?;
         if let Some(received) = self.received.as_ref().filter(|_| is_table(&expected)) {
             received.keep(&expected, &self.snapshot.dir())?;

@@ -18,7 +18,8 @@ use crate::files::{create_dir, io, list_dir};
 use crate::proto::SnapshotFile;
 use crate::{StorageError, limits};
 
-/// Release 0.1.0 removes a directory with this prefix at start-up, and refuses an unknown one.
+/// The cache's directory. Its name starts with `incoming-` so that a rollback works: release 0.1.0
+/// removes such directories at start-up, but refuses a directory with an unknown name.
 pub(super) const RECEIVED_TABLES: &str = "incoming-tables";
 
 pub(super) struct ReceivedTables {
@@ -56,8 +57,9 @@ impl ReceivedTables {
         Ok(())
     }
 
-    /// Links the tables of `incoming` that are in the cache or in this node's `own` snapshot into
-    /// its directory, and returns the other files.
+    /// Hard-links each table that this node already has into the directory of `incoming`. It looks
+    /// in the cache and in the node's `own` snapshot. Returns the files that must still be
+    /// transferred.
     pub(super) fn link_into(
         &self,
         incoming: &RocksSnapshot,

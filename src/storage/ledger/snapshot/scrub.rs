@@ -15,7 +15,8 @@ use crate::{RocksLedger, StorageError, limits};
 /// The position of a scrub. It keeps neither the ledger open nor an old snapshot on disk.
 pub struct Scrubber {
     snapshots: Arc<Snapshots>,
-    /// The files that this pass has yet to open. The list is fixed, so a pass ends under any load.
+    /// The files that this pass has yet to open. The list is fixed when the pass starts, so the
+    /// pass ends even if new files keep appearing.
     pending: std::vec::IntoIter<String>,
     reader: Option<VerifyingReader>,
     next_pass: Instant,
@@ -45,7 +46,8 @@ impl Scrubber {
     ///
     /// # Errors
     /// A file of the live ledger is corrupt, or a file cannot be read. The next step continues with
-    /// the next file. Other damage is no error, because the ledger replaces the snapshot.
+    /// the next file. Damage that affects only the snapshot is not an error, because the ledger
+    /// replaces the snapshot.
     pub fn step(&mut self, chunks_max: usize, now: Instant) -> Result<(), StorageError> {
         self.snapshots.received.clear_if_abandoned(now);
         let Some(snapshot) = self.snapshots.newest() else { return Ok(()) };

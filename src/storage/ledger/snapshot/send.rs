@@ -15,8 +15,9 @@ use crate::proto::SnapshotFile;
 use crate::{StorageError, limits};
 
 impl RocksSnapshot {
-    /// Streams all files, and verifies the records before the last chunk: a wrong digest stops a
-    /// receiver of release 0.1.0. A blocking thread reads ahead, so this needs a tokio runtime.
+    /// Streams all files. The records are verified before the last chunk is sent, because a
+    /// receiver that runs release 0.1.0 would stop on a wrong digest. A blocking thread reads
+    /// ahead, so this needs a tokio runtime.
     #[must_use]
     pub fn chunks(&self) -> ReceiverStream<Result<Bytes, StorageError>> {
         self.stream(self.manifest().files.clone(), Self::verify_records)

@@ -1,7 +1,7 @@
 //! Verification of a snapshot: the hash of each file, the state digest, and the indexes.
 //!
-//! A bad file that the live ledger shares, or a wrong record, is corruption of the ledger. Any
-//! other fault costs only the snapshot (`loss`).
+//! The ledger itself counts as corrupt if a record is wrong, or if it shares a damaged file with
+//! the snapshot. After any other fault, only the snapshot is discarded (`loss`).
 
 use std::fs::{File, Metadata};
 use std::io::{ErrorKind, Read as _};
@@ -49,8 +49,8 @@ impl RocksSnapshot {
         Ok(())
     }
 
-    /// Finds a record or an index entry that was corrupted before the build, which passes every
-    /// file's hash.
+    /// Verifies the records and the indexes. This finds damage from before the snapshot was built,
+    /// which the hashes of the files cannot reveal.
     pub(super) fn verify_records(&self) -> Result<(), StorageError> {
         let faults = self.examine_records()?;
         let Some(fault) = faults.first() else { return Ok(()) };
@@ -85,7 +85,8 @@ impl RocksSnapshot {
                 .map_err(io("start a thread"))?;
             let digest = self.verify_digest();
             let faults = indexes.join();
-            // The check of the indexes trusts the records, so it counts only if they are intact.
+            // Report a wrong digest first, because the check of the indexes assumes that the
+            // records are intact.
             digest?;
             faults.unwrap_or_else(|panic| resume_unwind(panic))
         })

@@ -2,7 +2,8 @@
 //!
 //! A rebuild first verifies the records against their digest. It then corrects a copy of the
 //! ledger, and switches generations as an install does. Applies wait meanwhile, and readers keep
-//! the old state. Nothing is tried forever: a fault that a rebuild does not remove is corruption.
+//! the old state. A fault that remains after a rebuild is treated as corruption, so rebuilds do not
+//! repeat forever.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -111,7 +112,8 @@ pub(super) fn load_or_rebuild(
     Faults::find(&old)?.replace(&old, ledger_dir, snapshots)
 }
 
-/// Turns the error of a row that is still faulty after a rebuild into an error that stops the node.
+/// Converts an error about a faulty row into a fatal error. Use it if a rebuild has failed to
+/// correct the row.
 fn beyond_repair(error: StorageError) -> StorageError {
     if is_faulty_row(&error) {
         corrupt("the ledger", format_args!("a rebuild does not help: {error}"))
@@ -139,7 +141,8 @@ impl Worker {
         Ok(replies)
     }
 
-    /// Runs `job`. If it meets a faulty row, it is undone, and runs once more after a rebuild.
+    /// Runs `job`. If the job meets a faulty row, this rolls the job back, rebuilds the derived
+    /// data, and runs the job once more.
     pub(super) fn run_or_rebuild<T>(
         &mut self,
         job: impl Fn(&mut Self) -> Result<T, StorageError>,
@@ -191,8 +194,9 @@ impl Worker {
         Ok(())
     }
 
-    /// Requests a rebuild if the index of refunds due has lost or gained entries, because the
-    /// running totals were counted from it.
+    /// Requests a rebuild if `self.refunds_due` and the ledger's totals disagree on the number of
+    /// refunds due. `self.refunds_due` was counted from an index, so that index must have lost or
+    /// gained entries.
     pub(super) fn check_refunds_due(&self) {
         let counted: u64 = self.refunds_due.by_reason().map(|(_, due)| due.refunds).sum();
         if counted != self.published.load().totals.refunds_due() {
@@ -209,8 +213,9 @@ impl Worker {
         Ok(())
     }
 
-    /// Builds a snapshot in the background if the newest one is lost. Consensus need not know: it
-    /// asks for the newest snapshot before each transfer, and the new one ends no earlier.
+    /// Builds a snapshot in the background if the newest one is lost. Consensus need not be
+    /// notified, because it asks for the newest snapshot before each transfer. The replacement
+    /// covers at least the entries that the lost snapshot covered.
     pub(super) fn replace_lost_snapshot(&mut self) -> Result<(), StorageError> {
         self.collect_replacement()?;
         let is_busy = self.upkeep.replacing.is_some() || self.store.is_flushing();

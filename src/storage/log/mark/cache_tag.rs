@@ -1,8 +1,8 @@
 //! Tag that shows whether the log mark's file may have lost unsynced writes from the page cache.
 //!
-//! A file whose tag is valid has every write that was made to it, synced or not. The tag is a hash
-//! of the boot, the mount and the file's identity, so it does not survive a reboot, a new mount or
-//! a copy. It lies in the file's padding, which earlier releases ignore and then replace.
+//! If the tag is valid, the file has lost no write, not even an unsynced one. The tag is a hash of
+//! the boot, the mount and the file's identity, so it does not survive a reboot, a new mount or a
+//! copy. It lies in the file's padding, which earlier releases ignore and then replace.
 
 use std::fs::{self, File};
 use std::io;
@@ -44,10 +44,12 @@ pub(super) fn revoke(file: &File, failure: io::Error) -> io::Error {
     }
 }
 
-/// Reports a write-back that failed after the writer had exited.
+/// Fails if the kernel could not write the file's cached pages to disk. That may have happened
+/// after the writing process exited.
 fn check_write_back(file: &File) -> io::Result<()> {
     file.sync_data()?;
-    // The file system remembers the failure even if the file has left the cache.
+    // Sync the file system too, because it remembers a failed write-back even after the file has
+    // left the cache.
     #[cfg(target_os = "linux")]
     rustix::fs::syncfs(file)?;
     Ok(())

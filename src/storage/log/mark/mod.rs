@@ -41,8 +41,8 @@ pub(crate) fn replace(dir: &Path, mark: &LogMark) -> Result<(), StorageError> {
     replace_file(dir, MARK, &bytes, || ())
 }
 
-/// Whether the mark in `dir` proves that the node has acknowledged nothing beyond `log`. A bad tail
-/// that follows `log` is then no loss.
+/// Whether the mark in `dir` proves that the node has acknowledged nothing beyond `log`. If so, a
+/// bad tail after `log` can be dropped without losing acknowledged data.
 pub(crate) fn is_exact_for(dir: &Path, log: &LogState) -> Result<bool, StorageError> {
     if !read(dir)?.is_some_and(|mark| mark.ends_with(log)) {
         return Ok(false);
@@ -63,9 +63,10 @@ impl LogPosition {
 }
 
 impl LogMark {
-    /// Whether the mark has exactly the last entry and the term of `log`. The mark is updated after
-    /// each write to the log, before the next write starts. So if a bad tail follows `log`, a mark
-    /// that is behind `log` must have lost updates.
+    /// Whether the log mark has exactly the last entry and the term of `log`.
+    ///
+    /// A mark that is merely behind `log` proves nothing about a bad tail. The mark was updated to
+    /// match `log` before the tail's write started, so such a mark must have lost updates.
     pub fn ends_with(&self, log: &LogState) -> bool {
         self.synced == log.last && self.term == log.vote.map_or(0, |vote| vote.term)
     }
@@ -92,8 +93,8 @@ impl LogMark {
 
     /// Returns the mark that an intact log in the state `log` would have.
     pub(crate) fn moved_to(self, log: &LogState) -> Self {
-        // If the log has lost data, drop the mark's commit position. The log may now have an older
-        // entry at that index, which a leader had since replaced.
+        // If the log has lost data, drop the mark's commit position. The entry that is now at that
+        // index may not be the committed one, but an older entry that a leader had replaced.
         let committed = self.committed.filter(|_| self.missing_from(log).is_none());
         let committed = [committed, log.committed].into_iter().flatten().max_by_key(|at| at.index);
         let term = log.vote.map_or(0, |vote| vote.term);
@@ -249,7 +250,7 @@ mod tests {
                 fs::copy(dir.join(MARK), dir.join("copy")).unwrap();
                 fs::rename(dir.join("copy"), dir.join(MARK)).unwrap();
             },
-            // Offline commands and release 0.3.0 write this form.
+            // Rewrite the file without a tag, as offline commands and release 0.3.0 do.
             |dir| replace(dir, &read(dir).unwrap().unwrap()).unwrap(),
             |dir| drop(cache_tag::revoke(&open(dir).unwrap(), std::io::Error::other("failed"))),
         ];

@@ -117,7 +117,8 @@ impl DiskReplay {
 
 impl Drop for DiskReplay {
     fn drop(&mut self) {
-        // The thread keeps the ledger open, and the folder may be removed next.
+        // Wait for the replay's thread, because it keeps the ledger open and the caller may remove
+        // the folder next.
         drop(self.in_flight.take().map(JoinHandle::join));
     }
 }

@@ -1,10 +1,10 @@
 //! Verification of a history in bounded memory: its audit records are replayed into a ledger on
 //! disk, and the invariants are checked on the result. Every call blocks.
 //!
-//! A replay can resume, because its audit head is the hash of records that the rules produced. A
-//! history that has the same hash at that index therefore replays correctly up to it, however the
-//! earlier run ended. No verification result is reused: each run checks the invariants on the whole
-//! ledger.
+//! A run can resume an earlier run's replay, however that run ended. The replay's audit head is a
+//! hash of the records that the replay itself produced. If the history has the same hash at the
+//! same index, it has the same records up to there, so they need not be replayed again. No
+//! verification result is reused: each run checks the invariants on the whole ledger.
 
 mod disk_replay;
 pub(super) mod failure;
@@ -70,11 +70,12 @@ enum Store {
 }
 
 pub struct Verifier {
-    // The store closes before its folder is unlocked or removed.
+    // This field comes first, so that the store closes before its folder is unlocked or removed.
     store: Store,
     state_dir: Option<StateDir>,
     _scratch: Option<ScratchDir>,
-    /// Audit heads from the state folder that the history must contain, and has not reached yet.
+    /// The audit heads from the state folder that have yet to be checked. The history must contain
+    /// each of them.
     expected: Vec<Head>,
     resumed_after: Option<u64>,
     chain: Chain,
@@ -154,7 +155,7 @@ impl Verifier {
         self.resumed_after
     }
 
-    /// The highest index that the first record may have.
+    /// The caller must start feeding records at this log index or earlier.
     #[must_use]
     pub fn first_needed(&self) -> u64 {
         if self.resumed_after.is_none() {
@@ -242,7 +243,8 @@ impl Verifier {
         }
     }
 
-    /// Ends a run that passed all of its checks. Later histories must contain its head.
+    /// Ends a run that passed all of its checks. If there is a state folder, the run's audit head
+    /// is saved there, and later runs accept only a history that contains this head.
     ///
     /// # Errors
     /// As [`Self::check`].

@@ -1,5 +1,5 @@
-//! Sorted streams of a ledger on disk, for the invariants. Those that are not in key order come
-//! from an external sort, so that a check needs no random reads.
+//! Sorted streams of the records of a ledger on disk, for checking the invariants. A stream that is
+//! not in key order comes from an external sort, so that a check needs no random reads.
 
 use std::path::Path;
 

@@ -60,7 +60,8 @@ impl Entry {
     }
 }
 
-/// Passes the rows, pages and links of one ledger to `store`, given its entries in key order.
+/// Combines one ledger's plain entries into rows, pages and links, and passes those to `store`. The
+/// entries must be sorted by key.
 pub(in crate::ledger::indexes) fn form(
     sorted: impl Iterator<Item = Result<(AccountId, Entry), StorageError>>,
     mut store: impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>,

@@ -30,7 +30,7 @@ impl<'a, S: ReadSource> AccountIndex<'a, S> {
         Ok(link.filter(|link| link.entry.issued == issued))
     }
 
-    /// Reads a link that the queue must have.
+    /// Reads the link of the order that was issued at `issued`. A missing link is an error.
     pub(super) fn link(&self, issued: Place) -> Result<Link, StorageError> {
         self.find_link(issued)?.ok_or_else(|| broken("an order with unused stamps is missing"))
     }

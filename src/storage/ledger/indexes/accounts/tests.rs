@@ -59,7 +59,7 @@ impl Fixture {
         AccountWriter { events }.finish(&self.layers, self.buffer()).unwrap();
     }
 
-    /// Places three orders, and pays two of any age.
+    /// Places three orders, and pays two that are chosen at random from all unpaid orders.
     fn sell(&mut self, log_index: u64) {
         let mut events = Vec::new();
         for offset in 0..3 {

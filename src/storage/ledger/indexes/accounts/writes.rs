@@ -97,7 +97,8 @@ impl AccountWriter {
 }
 
 impl Row {
-    /// Appends to the list. `store` gets the key and the value of a page that moves out.
+    /// Appends an order to the list. If orders move from the row to a new page, `store` is called
+    /// with the page's key and value.
     pub(super) fn push_placed(
         &mut self,
         account: &AccountId,
@@ -115,7 +116,8 @@ impl Row {
         Ok(())
     }
 
-    /// Appends to the queue. `store` gets the key and the value of each link that moves out.
+    /// Appends an order to the queue. If entries move from the row to new links, `store` is called
+    /// with each link's key and value.
     pub(super) fn push_unused(
         &mut self,
         account: &AccountId,
@@ -126,8 +128,8 @@ impl Row {
             return Err(broken("it has an order that is newer than the ledger"));
         }
         self.unused.push(new);
-        // A short queue stays in the row. Once the queue has links, every entry except the newest
-        // moves out at once, because a longer row would not reduce the number of keys written.
+        // A short queue stays in the row. Once the queue has links, the row keeps only the newest
+        // entry. Moving entries in batches would save no writes, because each link has its own key.
         if self.linked.is_none() && self.unused.len() <= limits::ACCOUNT_ROW_ORDERS_MAX {
             return Ok(());
         }
