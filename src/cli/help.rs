@@ -347,7 +347,8 @@ mod tests {
         }
     }
 
-    /// Advice has placeholders and omits arguments, so the parser itself would refuse it.
+    /// The test compares words with the command definitions instead of parsing the advice. Advice
+    /// has placeholders and omits arguments, so the parser would refuse it.
     #[test]
     fn advice_names_only_commands_and_flags_that_go_together() {
         let mut advice = Vec::new();

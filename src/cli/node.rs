@@ -32,8 +32,9 @@ pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
         telemetry::write(format!("{failure}\n").as_bytes());
     }
     telemetry::flush();
-    // Returning would print the failure directly, which blocks if standard error is not read. An
-    // ordinary exit would destroy RocksDB's static objects under a running flush, which crashes.
+    // Exit at once, for two reasons. Returning would print the failure directly, which blocks if
+    // standard error is not read. And an ordinary exit would crash, by destroying RocksDB's static
+    // objects during a flush.
     signal_hook::low_level::exit(ended.map_or_else(|failure| failure.code.number().into(), |()| 0))
 }
 

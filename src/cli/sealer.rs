@@ -220,7 +220,8 @@ pub(super) fn run(global: &Global, args: &SealerArgs) -> Result<(), Failure> {
         telemetry::write(format!("{failure}\n").as_bytes());
     }
     telemetry::flush();
-    // Returning would print the failure directly, which blocks if standard error is not read.
+    // Exit at once. Returning would print the failure directly, which blocks if standard error is
+    // not read.
     signal_hook::low_level::exit(ended.map_or_else(|failure| failure.code.number().into(), |()| 0))
 }
 

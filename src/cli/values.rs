@@ -13,7 +13,8 @@ use stampede_input::typed::time::{Time, Zone};
 use super::output::note;
 use crate::limits::{REFRESH_INTERVAL_MAX, REFRESH_INTERVAL_MIN};
 
-/// Parses a duration, and warns of a number that may have been meant as thousands.
+/// Parses a duration. Warns if a number is read as a fraction, although its point may be a
+/// thousands separator.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     let duration = typed::duration(text)?;
     if let Some((number, whole)) = typed::ambiguous_number(text) {
@@ -23,7 +24,8 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses a limit in bytes. `MB` and `KB` are read as decimal units, and fractions of a byte are
-/// dropped. So the result never exceeds the limit, even if the user meant binary units.
+/// dropped. The result is therefore never larger than intended, even if the user meant binary
+/// units.
 pub(crate) fn size(text: &str) -> Result<u64, String> {
     const WANTED: &str = "must be a size above 0, such as 1MB, 1.5MB, 900KB or 1000000";
     let text = input::unquote(text).to_ascii_lowercase();

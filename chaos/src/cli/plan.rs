@@ -20,7 +20,8 @@ pub(crate) fn run(name: &str, seed: u64, node_binary: Option<&Path>) -> anyhow::
     match find_node_binary(node_binary, &std::env::current_exe()?) {
         Ok(node) => problems.extend(node_settings::problems(&scenario, &node)?),
         Err(error) if node_binary.is_some() => return Err(error),
-        // A machine that drills only external clusters needs no node program.
+        // Without `[cluster.config]` there is nothing to check, so a missing node program gets no
+        // warning. A machine that drills only external clusters may not have the program.
         Err(_) if scenario.cluster.config.is_empty() => {}
         Err(error) => say_aside!("warning: [cluster.config] is not checked: {error:#}"),
     }

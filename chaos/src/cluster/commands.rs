@@ -176,7 +176,7 @@ impl Commands {
         if self.swap_paused(false)
             && let Some((_, resume)) = &self.pause
         {
-            // The exit has ended the pause too.
+            // Ending the process also ends its pause, so `resume` must not run at the clean-up.
             self.runner.mark_undone(resume)?;
         }
         tokio::spawn(wait_for_exit(state.clone(), begun));

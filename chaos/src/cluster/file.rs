@@ -267,8 +267,8 @@ impl ClusterFile {
             "the scenario is for {wanted} nodes, but this cluster file has {nodes}"
         );
         let share = scenario.traffic.shares.through_webhook;
-        // A file without a serial key is for a live drill, which skips webhooks if it cannot send
-        // them.
+        // Check the webhook settings only if the file has a serial key. A file without one is for a
+        // live drill, which skips webhooks if it cannot send them.
         if share > Share::default() && self.serial_key.is_some() {
             ensure!(
                 self.gateways.is_some(),
@@ -397,7 +397,8 @@ fn with_absolute_credentials(text: String, folder: &Path) -> anyhow::Result<Stri
     Ok(text)
 }
 
-/// With an API key, the folder needs only `ca.crt`.
+/// Reads the TLS files in `folder`. Only `ca.crt` is required, because a caller with an API key
+/// needs no client certificate.
 fn read_tls(folder: &Path) -> anyhow::Result<Arc<ClientConfig>> {
     let file = folder.join("ca.crt");
     let authorities =

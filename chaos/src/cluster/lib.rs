@@ -400,7 +400,7 @@ impl Cluster {
     pub async fn stop(&self, deadline: Duration) -> Vec<String> {
         let mut problems = self.stop_sealers(deadline).await;
         let stops = self.running().map(|node| async move {
-            // A node that has just exited by itself is reported as an unexpected exit.
+            // Skip a node that has just exited by itself. `unexpected_exits` reports it.
             node.stop().ok().filter(|is_running| *is_running)?;
             match node.wait_down(deadline).await {
                 Some(exit) if exit.is_success() => None,

@@ -70,9 +70,9 @@ pub(crate) const SIDECAR_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The product's default for `node.shutdown_timeout`.
 pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
-/// The longest shutdown timeout that a node gets on a busy machine. A node may wait three quarters
-/// of its timeout for a silent peer. It must still exit within `STOP_DEADLINE`, which is no longer
-/// extended once the machine has become quiet.
+/// The longest shutdown timeout that a node gets on a busy machine. A stopping node may wait three
+/// quarters of this time for a silent peer. That wait must fit into `STOP_DEADLINE` even if the
+/// machine becomes quiet, when the deadline is no longer stretched.
 pub(crate) const SHUTDOWN_TIMEOUT_MAX: Duration = Duration::from_secs(24);
 /// Time for `stampede check invariants`, which replays millions of orders after a bulk load.
 pub(crate) const SELF_CHECK_DEADLINE: Duration = Duration::from_secs(1_200);

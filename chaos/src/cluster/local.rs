@@ -118,12 +118,13 @@ impl LocalProcess {
         let shutdown_timeout = slowdown::scaled(limits::SHUTDOWN_TIMEOUT);
         command
             .envs(environment.iter().copied())
-            // The node stops when the tool dies, even before the watchdog knows its process id.
+            // With `--exit-with-stdin`, the node stops when the tool dies, even if the watchdog
+            // does not know its process id yet.
             .args(["node", "--exit-with-stdin", "--config"])
             .arg(self.config_for_program()?)
             .args(shutdown_arguments(&self.files.config, shutdown_timeout))
             .args(arguments)
-            // Any files that it leaves in its working directory end up in the run folder.
+            // Any stray files that the node writes then end up in the run folder.
             .current_dir(&self.files.directory)
             .stdin(Stdio::piped())
             .stdout(append_to(&self.files.directory.join("stdout.log"))?)
@@ -142,8 +143,8 @@ impl LocalProcess {
             group.take_in(pid)?;
         }
         state.record_start(pid)?;
-        // The ports of a node in its own namespace need no hold, because no other program can take
-        // them.
+        // After the node exits, the tool holds its ports until the next start. That is not needed
+        // in the node's own namespace, where no other program can take them.
         let config = self.resources.namespace.is_none().then(|| self.files.config.clone());
         let ports = self.ports.clone();
         let exit_state = state.clone();

@@ -368,7 +368,7 @@ impl Node {
         self.local()?;
         match self.state.pid().map(descriptors::lift) {
             Some(Err(error)) if self.is_running() => Err(error),
-            // The limit ended with the process.
+            // An error is ignored if the node has exited, because the limit ended with the process.
             _ => Ok(()),
         }
     }

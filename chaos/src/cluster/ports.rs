@@ -125,7 +125,8 @@ mod tests {
         let claim = claim(1).unwrap();
         let hold = Hold::default();
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, claim.ports[0].client));
-        // A probe's socket may live on in a process that another test is starting.
+        // Retry, because the port may still be in use: a process that another test is starting can
+        // have a copy of the socket with which `claim` probed the port.
         let start = std::time::Instant::now();
         while hold.0.lock().is_empty() {
             assert!(start.elapsed().as_secs() < 30, "it cannot be held");
@@ -154,7 +155,8 @@ mod tests {
         let claim = claim_block(OWN_BLOCKS[1], 1).unwrap();
         assert!(claim_block(OWN_BLOCKS[1], 1).is_none(), "it is claimed");
         drop(claim);
-        // A process that another test is starting has a copy of each socket until its `exec`.
+        // Retry for a while, because a process that another test is starting has a copy of each
+        // socket until its `exec`.
         let dropped = std::time::Instant::now();
         while claim_block(OWN_BLOCKS[1], 1).is_none() {
             assert!(dropped.elapsed().as_secs() < 30, "it stays claimed");

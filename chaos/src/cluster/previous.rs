@@ -10,7 +10,8 @@ use toml::{Table, Value};
 use super::local::LocalProcess;
 use super::{Binaries, node_version};
 
-/// The start of each release's version text, at the index of its feature level.
+/// The prefix of each earlier release's version text. The array index is the release's feature
+/// level.
 const RELEASES: [&str; 3] = ["version 0.1.", "version 0.2.", "version 0.3."];
 
 #[derive(Debug, Clone, Copy)]

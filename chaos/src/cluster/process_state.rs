@@ -220,7 +220,7 @@ impl ProcessState {
         Some(settled.is_ok_and(|process| matches!(*process, Process::Up { .. })))
     }
 
-    /// A node counts as healthy from its first response.
+    /// Polls the process until it first responds, and then records it as ready.
     async fn wait_for_first_response(self, pid: u32) {
         while self.process() == (Process::Up { pid, ready: false }) {
             if fetch_status(self.admin()).await.is_some() {

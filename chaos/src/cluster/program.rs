@@ -62,7 +62,8 @@ impl Binaries {
     pub(crate) fn previous_command(&self, level: u32) -> Command {
         let mut command = self.command_for(self.previous.as_ref().unwrap_or(&self.node));
         command.envs(self.previous.is_none().then(|| ("STAMPEDE_LEVEL_CAP", level.to_string())));
-        // A node of release 0.1.0 does not start with a variable that it does not know.
+        // Remove these variables, because a node of release 0.1.0 does not know them and would
+        // refuse to start.
         for client_variable in [
             "STAMPEDE_CONTEXT",
             "STAMPEDE_CONTEXTS_FILE",

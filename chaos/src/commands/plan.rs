@@ -151,7 +151,7 @@ fn write_plan(
              {within_s} s, {apart_ms} ms apart from other faults",
             when.state, when.required
         )?;
-        // Every round is the same except for its fault numbers.
+        // Print only the first round, because the others differ only in their fault numbers.
         if let Some(round) = when.rounds.first() {
             write_faults(text, scenario, round, "+")?;
         }

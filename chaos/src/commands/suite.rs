@@ -235,7 +235,7 @@ mod tests {
     /// A generous allowance for each run to start nodes, resolve unknowns, drain, scan and check.
     const RUN_OVERHEAD: Duration = Duration::from_secs(7);
 
-    /// Two cores run one drill at a time.
+    /// The lengths of the runs add up, because a machine with two cores runs one drill at a time.
     #[test]
     fn full_suite_takes_about_two_hours_on_two_cores() {
         let scenarios =

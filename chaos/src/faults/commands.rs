@@ -66,8 +66,8 @@ impl Injection<'_> {
             .links()
             .context("the cluster file has no commands.impair and commands.restore")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
-        // A slow or lossy fault impairs only the links of its single target, which are the links
-        // that `SlowLeader` selects.
+        // Every impairment affects only the links of its single target. `SlowLeader` selects
+        // exactly those links, so it is passed here whatever the fault's kind.
         let directions = partitions::directions(
             FaultKind::SlowLeader,
             self.fault.choice,

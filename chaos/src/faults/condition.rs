@@ -3,9 +3,9 @@
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::State;
 
-/// After the condition has fired, a measure with an `again_below` must drop below that value before
-/// the condition is true again, so a measure that hovers around its threshold fires once. Without
-/// `again_below`, the condition is true as long as its state lasts.
+/// A fault condition, with hysteresis. If a measure has `again_below`, it must drop below that
+/// value before the condition can fire again. A measure that hovers around its threshold therefore
+/// fires only once. Without `again_below`, the condition is true as long as its state lasts.
 #[derive(Debug)]
 pub(crate) struct Condition<'a> {
     state: &'a State,

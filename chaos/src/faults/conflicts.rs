@@ -43,7 +43,8 @@ pub fn find(scenario: &Scenario, seed: u64) -> Vec<String> {
 }
 
 fn fixed_overlap(scenario: &Scenario, seed: u64) -> Option<String> {
-    // The scenario states no time for a random fault, so a delay of such a fault is not a conflict.
+    // Leave out the random faults. The scenario states no time for them, so their delay is not a
+    // conflict.
     let mut fixed = scenario.clone();
     fixed.faults.random.clear();
     let faults = plan(&fixed, seed).faults;

@@ -33,7 +33,8 @@ impl Injection<'_> {
         for target in targets {
             let node = self.cluster.node(target.node);
             let Some(before) = node.status_patiently().await else { continue };
-            // A ledger may have no file with orders before its first snapshot.
+            // Trigger a snapshot if the node has none. Until then, its ledger may have no file with
+            // orders to corrupt.
             if self.fault.kind == FaultKind::FlipLedgerFollower && before.snapshot_index == 0 {
                 let _fault_may_miss = node.trigger_snapshot().await;
             }
@@ -119,8 +120,8 @@ impl Injection<'_> {
         }
         let repair = Deadline::after(limits::REPAIRED_WITHIN);
         let reaction = Deadline::after(limits::CORRUPTION_EXIT_TIMEOUT);
-        // A node gives no status while its stores are closed. So only a status can show that the
-        // node runs on without a repair.
+        // Keep polling a node that gives no status, because it may have closed its stores for a
+        // repair. Only a status can show that the node keeps running without a repair.
         while !repair.has_passed() {
             if let Some(exit) = node.wait_down(limits::REPAIR_POLL_INTERVAL).await {
                 return Ok(Reaction::Exit(exit));

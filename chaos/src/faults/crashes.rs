@@ -63,7 +63,7 @@ impl Injection<'_> {
             }
             self.record_stage(FaultStage::Injected, *target)?;
             if point.is_of_snapshots() {
-                // The process may abort before it responds.
+                // The error is ignored, because the process may abort before it responds.
                 let _aborted = node.trigger_snapshot().await;
             }
             if wait_for_abort(node, point, limits::CRASH_POINT_TIMEOUT).await? {

@@ -18,7 +18,7 @@ use crate::limits;
 
 impl Injection<'_> {
     /// Takes effect when `member give-up` has removed a member that the cluster waited for. Only
-    /// that node is recorded as hit; the history has the exits of the others.
+    /// the lost node is recorded as hit; the history has the exits of the others.
     pub(crate) async fn give_up_member(
         &self,
         targets: &[Target],
@@ -33,7 +33,8 @@ impl Injection<'_> {
         let member = status.node_id;
         let rest: Vec<Target> =
             targets.iter().copied().filter(|target| target.node != absent.node).collect();
-        // The nodes with intact logs are one short of a majority.
+        // Tear so many logs that the nodes with intact logs are one short of a majority. Of five
+        // nodes, one is lost, two are torn and two stay intact.
         let torn = &rest[targets.len() / 2..];
 
         self.kill_together(targets).await?;

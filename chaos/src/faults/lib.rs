@@ -264,7 +264,7 @@ impl Injection<'_> {
             } else {
                 node.kill().await?
             };
-            // A node that has just exited by itself does not count.
+            // A node that has just exited by itself does not count as hit by the fault.
             if was_running {
                 self.record_stage(FaultStage::Injected, *target)?;
                 hit.push(*target);

@@ -12,8 +12,9 @@ pub const SLOW_DISK_WORKS_FOR: Duration = Duration::from_millis(5);
 /// Time for a node to take one step of a certificate rotation. It reloads within about a second,
 /// but an overlapping fault may pause it.
 pub const ROTATION_STEP_DEADLINE: Duration = Duration::from_secs(20);
-/// A node serves a connection of a removed CA for at most this long: two seconds of grace, counted
-/// in whole seconds, and some slack.
+/// After a CA is removed, a node serves open connections with that CA's certificates for at most
+/// this long. The node's grace period is two seconds, counted in whole seconds, and the rest is
+/// slack.
 pub const DISTRUSTED_WITHIN: Duration = Duration::from_millis(3_500);
 /// Pause before each probe of a rotation, which costs the node a handshake.
 pub const ROTATION_PROBE_INTERVAL: Duration = Duration::from_millis(100);
@@ -25,8 +26,8 @@ pub(crate) const REPAIRED_WITHIN: Duration = Duration::from_secs(60);
 pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Time for followers to write what a paused leader has sent. It is below an election timeout.
 pub(crate) const APPENDS_DRAIN_WITHIN: Duration = Duration::from_millis(50);
-/// A lost tail or an old copy of a disk lacks the writes of this period. The node acknowledges many
-/// writes in that time.
+/// Time for which a node keeps writing before a fault sets it back to an earlier log or disk. The
+/// node acknowledges many writes in that time, and the fault destroys them.
 pub const BACKUP_AGE: Duration = Duration::from_millis(500);
 /// A strobing clock alternates between wrong and right at this interval.
 pub const STROBE_INTERVAL: Duration = Duration::from_millis(200);
@@ -44,7 +45,7 @@ pub const LOW_DISK_REACTION_TIMEOUT: Duration = Duration::from_secs(5);
 pub const DISK_FAILURE_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which a fault waits for the state that it needs, such as a leader.
 pub const TARGET_WAIT_MAX: Duration = Duration::from_secs(5);
-/// Time for a node to react after it was made to read all its data, if it found corruption.
+/// Time for a node to react to corruption, counted from when the tool made it read all its data.
 pub const CORRUPTION_EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time for a leader to begin a requested leadership transfer. It first waits for a follower to
 /// catch up.

@@ -49,7 +49,7 @@ impl Injection<'_> {
                 }
                 Err(problem) => problems.push(format!("fault {}: {problem}", self.fault.number)),
             }
-            // Files from the refused start belong to no member.
+            // Wipe the disk again, to remove any files that the refused start has created.
             node.lose_disk()?;
             self.replace_member(node, old).await?;
             self.wait_healed(*target).await?;
@@ -71,8 +71,8 @@ impl Injection<'_> {
         Ok(refused)
     }
 
-    /// A node with its old id in its configuration waits, and refuses calls to that id. A node
-    /// without an id exits at once.
+    /// Waits until the wiped node refuses to take part. If its configuration has the old id, the
+    /// node keeps running and refuses calls to that id. Without an id, it exits at once.
     async fn wait_for_refusal(&self, node: &Node, old: u64) -> anyhow::Result<Result<(), String>> {
         let id = node.id();
         let end = Deadline::after(limits::REFUSAL_TIMEOUT);

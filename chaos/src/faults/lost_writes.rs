@@ -75,13 +75,14 @@ impl Injection<'_> {
     }
 
     /// Takes effect when the damaged node has lost acknowledged entries that the lagging nodes
-    /// lack. Only that node is recorded as hit; the history has the exits of the others.
+    /// lack. Only the damaged node is recorded as hit; the history has the exits of the others.
     pub(crate) async fn lose_writes_in_outage(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let (target, lagging, holders) = outage_roles(targets, self.fault.choice)?;
         let node = self.cluster.node(target.node);
-        // While the leader is paused, the followers' logs become equal. The damaged node is later
-        // set back to this same point. None of the nodes that restart first then knows of the lost
-        // entries, and none is refused a vote merely because its log is shorter.
+        // Pause the leader and the other `holders`, so that the logs of the target and the lagging
+        // nodes become equal. The target is later set back to this point. When these nodes restart,
+        // none knows of the lost entries, and none is refused a vote merely because its log is
+        // shorter.
         let paused = || holders.iter().map(|holder| self.cluster.node(holder.node));
         try_join_all(paused().map(Node::pause)).await?;
         sleep(limits::APPENDS_DRAIN_WITHIN).await;
@@ -143,8 +144,8 @@ impl Injection<'_> {
         copy.map(Earlier::Disk)
     }
 
-    /// Waits until the node has applied entries that no node has now. Returns the index of the
-    /// first such entry, or `None` if the log does not advance.
+    /// Waits until the node has applied an entry beyond the current end of every running node's
+    /// log. Returns the index of the first such entry, or `None` if the log does not advance.
     async fn wait_for_later_entries(&self, node: &Node) -> Option<u64> {
         let mut first = 0;
         for running in self.cluster.nodes().iter().filter(|node| node.is_running()) {
@@ -159,8 +160,8 @@ impl Injection<'_> {
         Some(first)
     }
 
-    /// Sets a node that is down back to `earlier`. Returns `None`, and changes nothing, if the
-    /// log's tail is to be lost but the node has started a newer write-ahead log file since.
+    /// Reverts a stopped node to the state `earlier`. Returns `None`, and changes nothing, if
+    /// `earlier` points into a write-ahead log file that is no longer the newest.
     async fn set_back(
         &self,
         target: Target,

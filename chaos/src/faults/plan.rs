@@ -36,8 +36,8 @@ pub struct PlannedFault {
     /// Time from the start of the fault phase, or from when its condition became true. It fires
     /// later if the previous fault is not yet healed.
     pub at_ms: u64,
-    /// Time from its effect until it is undone. For a pause or a partition, it counts from the
-    /// firing.
+    /// Duration of the fault, from when it takes effect until it is undone. For a pause or a
+    /// partition, the duration counts from when the fault fires.
     pub lasts_ms: u64,
     pub parameters: Parameters,
     /// Selects among the possible targets, files or moments, modulo their number.

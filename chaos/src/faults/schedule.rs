@@ -100,8 +100,8 @@ impl<'a> Schedule<'a> {
         self.undone = Some(at);
     }
 
-    /// The required rounds that did not fire, and the first round of any condition that never
-    /// became true.
+    /// Returns the faults of the required rounds that did not fire. If a condition never fired, its
+    /// first round is included even if no round is required.
     pub(crate) fn missed(&self) -> impl Iterator<Item = &'a PlannedFault> {
         self.conditional.iter().flat_map(|one| {
             let wanted = one.required.max(1).max(one.fired);

@@ -89,8 +89,8 @@ pub(crate) fn leader(statuses: &[(u16, GetStatusResponse)]) -> Option<&GetStatus
     statuses.iter().map(|(_, status)| status).filter(leads).max_by_key(|status| status.term)
 }
 
-/// Returns no targets if there is no leader: a fault in a cluster that is already down shows
-/// nothing.
+/// Chooses the fault's targets. There are none without a leader, because a fault would test nothing
+/// in a cluster that is already down.
 pub(crate) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
     let all: Vec<Target> = statuses.iter().map(Target::from_status).collect();
     let leads = |target: &&Target| target.role == NodeRole::Leader;
@@ -104,15 +104,15 @@ pub(crate) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]
     };
     let hit = fault.kind.nodes_hit(u16::try_from(statuses.len()).unwrap_or(u16::MAX));
     let first = (fault.choice as usize).checked_rem(among.len()).unwrap_or_default();
-    // Adjacent nodes, wrapping around.
+    // Take `hit` consecutive candidates from `first` on, wrapping around at the end of the list.
     let mut targets: Vec<Target> =
         among.iter().copied().cycle().skip(first).take(hit.into()).collect();
     targets.sort_by_key(|target| target.node);
     targets
 }
 
-/// The fewest and the most nodes of a healthy cluster that remain with all of `together` active.
-/// The number can depend on which node leads.
+/// Returns the minimum and the maximum number of nodes that stay unaffected while all faults in
+/// `together` are active in a healthy cluster. The number can depend on which node leads.
 pub fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize) {
     let left_under = |leader: u16| {
         let role = |node: u16| if node == leader { WireRole::Leader } else { WireRole::Follower };

@@ -41,8 +41,8 @@ impl HiddenFolder {
         Ok(Self { path: path.to_owned(), aside })
     }
 
-    /// Moves the folder back. As with a mount, any other folder at the path is displaced in one
-    /// step, and its open files stay usable.
+    /// Moves the folder back. If another folder has appeared at the path, the two are swapped
+    /// atomically. Open files in the displaced folder stay usable, as they do under a mount.
     pub fn put_back(&self) -> anyhow::Result<()> {
         let flags =
             if self.path.try_exists()? { RenameFlags::EXCHANGE } else { RenameFlags::empty() };
@@ -79,9 +79,8 @@ pub fn destroy_snapshots(data: &Path, choice: u32) -> std::io::Result<bool> {
     Ok(!snapshots.is_empty())
 }
 
-/// Replaces the file with a stopped node's log mark by a copy. As after a reboot, the node then
-/// cannot tell whether the file has all that was written to it
-/// (`docs/reference/repair-protocol.md`).
+/// Replaces a stopped node's `MARK` file with a copy. As after a real reboot, the node then cannot
+/// tell whether all writes to its log mark have survived (`docs/reference/repair-protocol.md`).
 pub fn simulate_reboot(data: &Path) -> anyhow::Result<()> {
     let mark = data.join("MARK");
     // The earliest releases have no log mark.

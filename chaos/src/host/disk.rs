@@ -187,7 +187,7 @@ impl Disk {
     /// # Errors
     /// The system refuses.
     pub fn fill(&self) -> anyhow::Result<()> {
-        // A repeated call takes the space that was freed in the meantime.
+        // Append to the filler file, so that a repeated call takes any space that was freed since.
         let filler = File::options()
             .create(true)
             .append(true)

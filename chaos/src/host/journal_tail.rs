@@ -68,8 +68,8 @@ impl JournalEnd {
         );
         let from = kept.checked_sub(1).map_or(0, |last| ends[last]);
         let mut rng = ChaCha8Rng::seed_from_u64(choice.into());
-        // The kind of damage is drawn instead of taken from `choice` directly, because the
-        // remainder of `choice` already selects the target node.
+        // Draw the kind of damage from `rng`. `choice % 3` would tie the damage to the target node,
+        // which is also selected by a remainder of `choice`.
         let tail = match rng.random_range(0..3) {
             0 => vec![0; journal.len() - from],
             1 => journal[from..rng.random_range(fragment_start(from) + 1..ends[kept])].to_vec(),

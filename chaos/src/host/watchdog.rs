@@ -158,7 +158,7 @@ struct ThawTimer {
 impl ThawTimer {
     fn after(at: &Path, at_most: Duration) -> io::Result<Self> {
         let at = at.to_owned();
-        // While this is open, the mount stays reachable at this path and can be thawed.
+        // Keep the mount point open, so that the file system stays at this path until it is thawed.
         let mount = File::open(&at)?;
         let (dropped, waits) = channel();
         let thread = std::thread::Builder::new().name("thaw".into()).spawn(move || {

@@ -54,8 +54,8 @@ impl Role {
 /// The TLS configuration of each role, in the order of [`Role::ALL`].
 pub type Configs = [Arc<ClientConfig>; Role::ALL.len()];
 
-/// Trusts the CAs in the PEM text `authorities`, and presents `tls.crt` and `tls.key` of `folder`,
-/// if there is one.
+/// Builds a TLS configuration that trusts the CAs in the PEM text `authorities`. If `folder` is
+/// given, its `tls.crt` and `tls.key` are the client's certificate and key.
 pub fn client_config(
     authorities: &str,
     folder: Option<&Path>,

@@ -32,16 +32,18 @@ impl BackgroundActors {
         epoch_ms: u64,
     ) -> Self {
         let (stop, stopped) = watch::channel(false);
-        // A prefill has already set the void policy.
+        // The operator sets the void policy, unless a prefill has already set it.
         let policy = scenario.traffic.policy.filter(|_| scenario.traffic.prefill == 0);
-        // The length of a run with a bulk load is not known in advance.
+        // The policy is set halfway through the traffic. A bulk load has no known length, so there
+        // the policy is set after the warm-up.
         let delay = if scenario.traffic.bulk.is_some() {
             scenario.phases.warm_up.get()
         } else {
             scenario.traffic_length() / 2
         };
-        // With automatic refunds, the policy is set at once. A partial refund is needed from the
-        // start, because a gateway would pay a duplicate only if it is at most half of the payment.
+        // With automatic refunds, the policy is set at once, so that there are partial refunds from
+        // the start. Only those can expose a duplicate: a gateway pays a refund twice only if it is
+        // at most half of the payment.
         let delay = if scenario.refunds.is_some() { Duration::ZERO } else { delay };
         let operators_workload = Arc::clone(workload);
         let operator = tokio::spawn(async move {

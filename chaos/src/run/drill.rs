@@ -27,7 +27,8 @@ pub fn drill_watching(
     interrupt: &Interrupt,
     revision: &str,
 ) -> anyhow::Result<(RunFolder, RunResult)> {
-    // The load of this machine says nothing about external nodes, and must not delay their guards.
+    // Measure the slowdown only for local nodes. This machine's load says nothing about an external
+    // cluster, and must not delay the guards that protect it.
     let is_local = matches!(options.nodes, Nodes::Started(_));
     let meter = is_local.then(Meter::start).transpose().context("measuring the machine's load")?;
     let (folder, ended) = crate::run_watching(alerts, options, interrupt, revision)?;

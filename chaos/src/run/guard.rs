@@ -92,7 +92,7 @@ async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
     }
 }
 
-/// `guards.no_contact`
+/// The state of the guard `guards.no_contact`.
 struct NoContactGuard {
     allowed: Duration,
     /// The last time at which a node responded, or at which all nodes were expected to be down.
@@ -121,14 +121,15 @@ impl NoContactGuard {
     }
 }
 
-/// `guards.money_at_risk`
+/// The state of the guard `guards.money_at_risk`.
 struct MoneyGuard {
     allowed: MoneyAtRisk,
     above_since: Option<Instant>,
 }
 
 impl MoneyGuard {
-    /// `at_risk_idr` is `None` if no node reports it, which does not reset the timer.
+    /// Returns the reason to stop once the amount has been above the limit for too long.
+    /// `at_risk_idr` is `None` if no node reports it. Such a poll does not reset the timer.
     fn observe(&mut self, at_risk_idr: Option<u64>, now: Instant) -> Option<String> {
         let at_risk = at_risk_idr?;
         let above = self.allowed.above_idr;

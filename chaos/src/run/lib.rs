@@ -185,7 +185,8 @@ pub fn run_watching(
             reason = lease.lost() => Ok(RunEnd::Guard(reason)),
             ended = conducted => ended,
             never = tui::show(&watched) => match never {},
-            // An external cluster does not use this machine's disk.
+            // The probe runs only for local nodes, because an external cluster does not use this
+            // machine's disk.
             error = fsync_probe::watch(folder.root(), &watched.recorder), if matches!(options.nodes, Nodes::Started(_)) => {
                 Err(error).context("probing the machine's disk")
             }

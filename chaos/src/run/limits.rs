@@ -30,7 +30,7 @@ pub(crate) const SPARE_SALES: usize = 10;
 /// Time for the third cluster to make [`SPARE_SALES`] sales, or to halt. A healthy cluster needs a
 /// second or two.
 pub(crate) const SPARE_DEADLINE: Duration = Duration::from_secs(30);
-/// Time in which an old cluster that returns may sell, before it reaches its backup target again.
+/// Time for which a revived old cluster stays cut off from its backup target, and so may sell.
 pub(crate) const SPARE_CUT_OFF: Duration = Duration::from_secs(3);
 /// Pause between orders to the third cluster. With [`SPARE_DEADLINE`], it bounds their number.
 pub(crate) const SPARE_ORDER_INTERVAL: Duration = Duration::from_millis(20);

@@ -55,7 +55,7 @@ pub(crate) async fn serve(listener: Option<TcpListener>, source: MetricsSource) 
             Some(_) = connections.join_next() => {}
             accepted = listener.accept(), if connections.len() < limits::CONCURRENT_SCRAPES_MAX => match accepted {
                 Ok((stream, _)) => drop(connections.spawn(serve_connection(stream, source.clone()))),
-                // An error such as too many open files would recur at once.
+                // Pause, because an error such as too many open files would recur at once.
                 Err(_) => tokio::time::sleep(SCRAPE_ACCEPT_PAUSE).await,
             },
         }

@@ -31,8 +31,8 @@ enum Service {
 }
 
 pub(crate) struct OutageWatch {
-    /// A disaster excuses any outage before the heal, because during some of its steps no cluster
-    /// runs and no fault is active.
+    /// With a disaster, no outage before the heal is reported. During some of its steps no cluster
+    /// runs, although no fault is active.
     has_disaster: bool,
     is_healed: AtomicBool,
     service: watch::Sender<Service>,
@@ -71,11 +71,13 @@ impl OutageWatch {
             tokio::time::sleep(limits::OUTAGE_POLL_INTERVAL).await;
             let statuses = join_all(nodes.iter().map(Node::status_patiently)).await;
             let is_local = nodes.iter().all(Node::is_local);
-            // A node is right to reject orders if the machine's own disk is nearly full.
+            // Writes do not count as stalled while a disk is low. The machine's own disk may be
+            // nearly full, and a node is then right to reject orders.
             let has_space = statuses.iter().flatten().all(|status| !status.disk_low);
             let is_stalled = is_local && has_space && self.have_writes_stalled(recorder);
             let serves = !is_stalled && statuses.iter().flatten().any(is_serving);
-            // An external node may seem silent only because the tool's own connection has failed.
+            // A silent external node proves no outage, because the tool's own connection may have
+            // failed.
             let is_hidden = !is_local && statuses.contains(&None);
             if serves || is_hidden {
                 start_ns = None;
@@ -125,8 +127,9 @@ impl GraceTimer {
     }
 }
 
-/// Whether writes have stalled. Idle clients prove no stall, but an outage that is already proved
-/// does not end just because the clients give up.
+/// Whether writes have stalled. If the clients are idle, the lack of responses proves nothing. The
+/// exception is a service that is already lost: the outage does not end because the clients give
+/// up.
 fn is_stall(unanswered: Duration, idle: Duration, service: Service) -> bool {
     let is_tested = idle < limits::WRITE_IDLE_MIN || service == Service::Lost;
     is_tested && unanswered >= limits::WRITE_STALL_MIN
@@ -136,7 +139,8 @@ fn is_serving(status: &GetStatusResponse) -> bool {
     status.hears_leader && !status.ledger_differs && status.fork.is_none()
 }
 
-/// Whether the supervisor has given the node up, after exits that the machine did not cause.
+/// Whether the node is down, and has exited more often than the supervisor restarts it. Exits that
+/// the machine may have caused are not counted.
 fn keeps_exiting(node: &Node) -> bool {
     let exits = node.unexpected_exits();
     let own = exits.iter().filter(|ended| {

@@ -41,9 +41,9 @@ pub fn check_run(folder: &RunFolder, ended: &RunEnd) -> anyhow::Result<RunResult
     Ok(RunResult { exit, violated: Vec::new(), reasons: vec![reason], folder, verdict: None })
 }
 
-/// Checks a run that a guard stopped. If all nodes reject their data and exit, a guard trips, and
-/// that must not hide the violation. Returns `None` if the nodes' exits prove no violation, or if
-/// the run cannot be checked.
+/// Checks a run that a guard stopped, because the stop must not hide a violation. For example, a
+/// guard trips if all nodes reject their data and exit. Returns `None` if the nodes' exits prove no
+/// violation, or if the run cannot be checked.
 fn violation_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
     if !exits_prove_violation(folder) {
         return None;
@@ -137,7 +137,8 @@ impl RunResult {
         format!("{:?}{why}{folder}", self.exit)
     }
 
-    /// Whether clean-up left something behind, which the exit code of a violation does not show.
+    /// Whether the clean-up left something behind. The exit code alone cannot tell, because a
+    /// violation outranks leftovers.
     #[must_use]
     pub fn has_leftovers(&self) -> bool {
         // Leftovers are the only notes that a run with a violation can have.

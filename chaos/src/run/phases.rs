@@ -438,7 +438,8 @@ impl Phases<'_> {
     ) -> anyhow::Result<()> {
         let scenario = self.scenario;
         if let Some(problem) = self.lasting_outage().await {
-            // Every wait from here on would time out, and a guard would then hide the violation.
+            // Skip the remaining waits. Each would time out, until a guard stopped the run and hid
+            // the violation.
             aftermath.problems.push(problem);
             actors.stop(Duration::ZERO).await?;
             self.workload.close().await;
@@ -534,7 +535,8 @@ impl Phases<'_> {
         for node in self.cluster.nodes() {
             collect::sample_status(node, self.recorder).await?;
             aftermath.note(collect::scan(node, self.folder).await);
-            // A drill's ledger has no books, and a cluster that did not settle may have no leader.
+            // Skip the books in a live drill, whose ledger has none. Skip them after a problem too,
+            // because the cluster may then have no leader.
             if facts.live.is_none() && aftermath.problems.is_empty() {
                 aftermath.note(collect::save_books(node, self.folder).await);
             }
@@ -562,7 +564,8 @@ impl Phases<'_> {
     async fn read_back(&self, node: &Node) -> anyhow::Result<()> {
         let mut report = collect::read_back(node, self.folder).await?;
         report.write(self.folder, node.id()).context("writing the read-back")?;
-        // On a live cluster, the command would replay the whole history of the real ledger.
+        // `check invariants` is not run on a live cluster, where it would replay the whole history
+        // of the real ledger.
         if node.is_local() && self.cluster.live().is_none() {
             report.self_check = node.check_invariants().await?;
             report.write(self.folder, node.id()).context("writing the read-back")?;

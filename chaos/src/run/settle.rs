@@ -70,8 +70,8 @@ async fn serial_keys(cluster: &Cluster) -> anyhow::Result<Option<GetSerialKeysRe
 }
 
 /// Waits until no order awaits payment and every replica has the same applied index. The log of a
-/// live cluster keeps growing, so its replicas only have to reach the highest index that any had
-/// applied when the wait for payments ended.
+/// live cluster keeps growing, so there the replicas only have to reach a fixed index. That is the
+/// highest applied index at the end of the wait for payments.
 pub(crate) async fn converge(cluster: &Cluster, payment_window: Duration) -> anyhow::Result<()> {
     let end = Deadline::after(limits::CONVERGE_DEADLINE);
     let expiry = if payment_window <= WINDOW_AWAITED_MAX {

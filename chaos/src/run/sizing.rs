@@ -42,7 +42,7 @@ pub(crate) async fn size_load(
     Ok(sized)
 }
 
-/// The names of the failures of 2024 that a run must exercise, which depends on its number of
+/// The names of the failures of 2024 that a run must provoke. The list depends on the number of
 /// buyers.
 pub(crate) fn provoked(scenario: &Scenario) -> Vec<String> {
     scenario.provoked().into_iter().map(|failure| failure.name().to_owned()).collect()

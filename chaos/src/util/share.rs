@@ -42,7 +42,7 @@ impl TryFrom<String> for Share {
                 Some((whole, fraction)) => (whole, fraction.to_owned()),
                 None => (text.strip_suffix('%')?.trim(), String::new()),
             };
-            // Four digits after the point of a percentage are parts per million.
+            // Pad the decimals to four digits, which gives parts per million: 0.5% is 5,000.
             let fraction: u32 = if fraction.len() <= 4 {
                 format!("{fraction:0<4}").parse().ok()?
             } else {

@@ -39,8 +39,8 @@ impl ReplayArgs {
 /// Records the result of a run in the state folder, if there is one, and returns the result.
 pub(crate) fn conclude(mut verifier: Verifier, result: Result<(), Failure>) -> Result<(), Failure> {
     let Err(failure) = result else { return Ok(verifier.accept()?) };
-    // An interrupted run keeps its progress in the state folder, unless a record fails
-    // verification. The flush verifies the last records that were read.
+    // A failed run keeps its progress in the state folder, unless a record failed verification. The
+    // last records that were read may still be unverified, so `flush` checks them first.
     let is_wrong = failure.code == Code::VerificationFailed
         || matches!(verifier.flush(), Err(VerifyError::Record { .. }));
     if is_wrong && let Err(error) = verifier.reject() {

@@ -180,8 +180,8 @@ async fn print_events(format: Format, comparison: &Comparison) -> Result<(), Fai
         })
     };
     let printed = pages::print(format, &EVENT_COLUMNS, None, page).await;
-    // When a list is interrupted, `pages::print` advises as if a node had served it. This list
-    // comes from disk, so the advice of the read error replaces that advice.
+    // After a failed page, `pages::print` suggests a next step that assumes a list from a node.
+    // This list comes from disk, so use the next step of the read error instead.
     printed.map(drop).map_err(|failure| Failure {
         next: unreadable.map_or(failure.next, |cause| cause.next),
         ..failure

@@ -158,7 +158,8 @@ fn parse_keep_last(text: &str) -> Result<u16, &'static str> {
     Some(typed::count(text)?).filter(|count| *count > 0).ok_or("must be at least 1")
 }
 
-/// Refuses `6m`, which would remove half a year of backups if it was meant as months.
+/// Parses `--keep-within`, and refuses the ambiguous unit `m`. If `6m` meant months but was read as
+/// minutes, half a year of backups would be removed.
 fn parse_keep_within(text: &str) -> Result<Duration, String> {
     match input::unquote(text)
         .strip_suffix('m')

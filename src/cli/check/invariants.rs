@@ -44,7 +44,8 @@ async fn check(global: &Global, verifier: &mut Verifier) -> Result<ScanHeader, F
         Ok(())
     })
     .await;
-    // A fault in the records received so far matters more than a broken stream.
+    // Verify the records received so far before reporting a broken stream, because a wrong record
+    // matters more.
     verifier.flush().map_err(replay_failed)?;
     // Report an error of the scan before an error of the stream. A node stops when its scan finds
     // damage, so the broken stream may be only a consequence.

@@ -30,7 +30,8 @@ pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
     check_quorum_without(node, &all)?;
     set_drained(global, address, true, format!("stampede drain {node}")).await?;
     loop {
-        // Check on every poll: another node may have been drained concurrently, or have died.
+        // Check the quorum again on every poll, because another node may have been drained or have
+        // died meanwhile.
         let all = find_node(global, node).await.map(|(_, all)| all).unwrap_or_default();
         // Leader 0 means that an election is in progress, which this node may win.
         let leader = all

@@ -81,7 +81,8 @@ async fn choose_founder(global: &Global) -> Result<Founder<'_>, Failure> {
     }
     match global.known_clusters.check_unused(&first.status.serial_key_checks) {
         Ok(()) => Ok(first),
-        // The node that does not respond may be the restored one, which is still starting.
+        // Report an unreachable node rather than the refusal. It may be the restored node, which is
+        // still starting.
         Err(refusal) => Err(unreachable.unwrap_or(refusal)),
     }
 }

@@ -72,7 +72,8 @@ impl FirstQuotas {
         let request = SetQuotaRequest { portal: String::new(), terms: Some(terms) };
         let again = format!("stampede portal quota set {}", self.flags());
         let call = Call::write("setting its limits", "stampede portal quota list", &again);
-        // On a busy machine, `Init` responds while the cluster is still raising its feature level.
+        // Retry while the feature level is too low. On a busy machine, `Init` responds before the
+        // cluster has raised its level.
         let deadline = Instant::now() + INITIAL_LEVEL_TIMEOUT;
         loop {
             let Err(failure) = admins.send(&call, Client::set_quota, &request).await else {

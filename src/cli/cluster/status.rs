@@ -80,8 +80,9 @@ impl ClusterPoll {
         if self.statuses.iter().any(waiting::has_stores) {
             return assessed();
         }
-        // No node that responded has its log and ledger open. Such a node checks no credentials and
-        // knows nothing about the cluster, so the errors of the other nodes decide the exit code.
+        // Every node that responded still has its log and ledger closed. Such a node checks no
+        // credentials and knows nothing about the cluster, so the errors of the other nodes decide
+        // the exit code.
         fail_if_denied(self.errors.iter().map(|(_, failure)| failure))?;
         match self.errors.first() {
             Some((_, first)) if self.statuses.is_empty() => {

@@ -12,8 +12,8 @@ use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
 use super::advice::RESTORE_INSTEAD;
 
-/// Name of the folder of records inside a cluster's folder. Beside the file of contexts, the folder
-/// has that file's name with this extension.
+/// Name of the folder of records inside a cluster's folder. It is also the extension of the second
+/// folder of records, which lies beside the file of contexts and is named after that file.
 const RECORDS: &str = "initialised";
 
 #[derive(Debug, Clone, Default)]

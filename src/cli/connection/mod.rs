@@ -182,7 +182,8 @@ impl Servers {
                 };
                 attempts.record(address, &status);
                 match effect_of(&status) {
-                    // An earlier attempt may still be in flight, and succeed where this one failed.
+                    // Keep retrying after a transient refusal if an earlier attempt may still be in
+                    // flight, because that attempt could yet succeed.
                     Effect::None
                         if attempts.may_have_happened
                             && is_transient_refusal(&reason_of(&status)) => {}
@@ -332,8 +333,8 @@ fn reason_of(status: &Status) -> String {
     status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
 }
 
-/// Whether the call timed out for no other reason: tonic's "Timeout expired", our own "no response
-/// in time", or a last attempt that had too little time left.
+/// Whether the status is a timeout that names no cause: tonic's "Timeout expired", this client's
+/// "no response in time", or a last attempt that had too little time left.
 fn is_bare_timeout(status: &Status) -> bool {
     matches!(status.code(), GrpcCode::Cancelled | GrpcCode::DeadlineExceeded)
         && ["", "NOT_IN_TIME"].contains(&reason_of(status).as_str())
@@ -392,8 +393,9 @@ mod tests {
         }
     }
 
-    /// A call that ends by timing out gets enough time for its attempts on a busy machine; any
-    /// other gets a minute. The rows of a table run concurrently, so that a test waits only once.
+    /// Returns servers with a timeout that suits the `expected` exit code. A call that must time
+    /// out gets 5 s, which is enough for its attempts on a busy machine. Any other call gets a
+    /// minute. A test runs its cases concurrently, so that it waits only once.
     fn ending_with(expected: Code, address: &str) -> Servers {
         let patient = servers(&[address]);
         let runs_out = matches!(expected, Code::TimedOut | Code::OutcomeUnknown);

@@ -9,8 +9,9 @@ use tokio::time::timeout;
 
 use crate::limits::CLI_CONNECT_TIMEOUT;
 
-/// Returns those of `known` that `typed` stands for: its other spellings, or else the one address
-/// that resolves to the same IP address. A name that resolves to several nodes stands for none.
+/// Returns the addresses in `known` that are spellings of `typed`. If there are none, returns the
+/// one address that resolves to the same IP address. A name that resolves to several nodes matches
+/// nothing.
 pub(crate) async fn recognize<'a>(
     typed: &str,
     known: impl IntoIterator<Item = &'a str>,

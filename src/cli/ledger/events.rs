@@ -65,9 +65,9 @@ impl FromStr for Position {
 /// Resumes at any available server when a stream ends.
 pub(crate) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure> {
     if let Some(record) = args.from.record {
-        // The server checks an entry's hash only for a watch that starts after the entry, so this
-        // watch serves only as that check. The real watch below starts at the entry itself, because
-        // some of its events may be unread.
+        // Open a first watch only to have the server check the entry's hash, which it does only for
+        // a watch that starts after the entry. The real watch below starts at the entry itself,
+        // because some of its events may be unread.
         let behind = WatchLedgerRequest {
             from_index: args.from.log_index.saturating_add(1),
             after: record.to_vec(),

@@ -66,7 +66,7 @@ fn describe_present(present: Option<PresentState>) -> Record {
     record
 }
 
-/// Returns the field with which `recover receipts` puts a sale or a stamping back.
+/// Returns the output field with the recovery receipt of a sale or a stamping.
 fn describe_recovery_receipt(text: String) -> (&'static str, Value) {
     ("recovery_receipt", json!(Some(text).filter(|text| !text.is_empty())))
 }

@@ -263,7 +263,8 @@ async fn record_payment(
     Ok(record)
 }
 
-/// Asks before a payment that would issue nothing, which is usually a typing error.
+/// Asks before recording a payment that would issue no stamps and become a refund due. Such a
+/// payment is usually a typing error.
 async fn confirm_refund(
     global: &Global,
     order_id: Uuid,
@@ -273,7 +274,8 @@ async fn confirm_refund(
     let why = match get(global, order_id, false).await {
         Ok(found) => why_nothing_is_issued(&found.order.unwrap_or_default(), name, amount_idr),
         Err(failure) if failure.code == Code::NotFound => Some("there is no such order".to_owned()),
-        // A gateway may record payments, but may not read orders.
+        // Skip the question if the caller cannot read the order. A gateway's credentials can record
+        // payments, but cannot read orders.
         Err(failure) if failure.code == Code::Denied => None,
         Err(failure) => return Err(failure),
     };

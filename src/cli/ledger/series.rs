@@ -115,7 +115,8 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
         floor: args.floor,
     };
     if args.floor.is_some() {
-        // An older node would ignore the floor, and issue the numbers below it.
+        // Check that the cluster supports floors. An older node would ignore the floor, and issue
+        // the numbers below it.
         require_floors(global).await?;
     }
     let opened = global.admins().send(&call, Client::open_series, &message).await?;

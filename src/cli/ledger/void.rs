@@ -46,7 +46,8 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
     let got = order::get(global, order_id, false).await?;
     let order = got.order.unwrap_or_default();
     let now = got.mark.unwrap_or_default().ledger_time_ms;
-    // An order that is already void has nothing more to lose: the ledger replays its response.
+    // An order that is already void needs no preview or confirmation, because the ledger only
+    // replays its response.
     if order.state() != OrderState::Voided {
         let in_force = if args.seller_fault { None } else { Some(settings::fetch(global).await?) };
         let policy =
@@ -108,7 +109,8 @@ fn require_yes(answer: Option<&str>) -> Result<(), Failure> {
 }
 
 fn terms_of(policy: &Policy) -> Result<PolicyTerms, Failure> {
-    // Version 0, the default, is not valid in `PolicyTerms`. Only its terms matter here.
+    // The default policy has version 0, which `PolicyTerms` refuses. The version does not matter
+    // here, so it is raised to 1.
     PolicyTerms::new(policy.version.max(1), policy.void_refund_percent, policy.void_window_ms)
         .map_err(|error| {
             let message = format!("this program does not support the current policy: {error}");

@@ -67,8 +67,8 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
     let mut retry_for = global.timeout;
     for notification in &notifications {
         let sent = send(&webhook, dialer, notification, retry_for).await;
-        // After a notification that no node took, stop retrying, so that each line does not wait
-        // for the whole timeout. Retries resume once a node takes a notification.
+        // If no node took this notification, the next one is sent without retries. Otherwise every
+        // line would wait for the whole timeout. Retries resume once a node takes a notification.
         retry_for = if sent.is_ok() { global.timeout } else { Duration::ZERO };
         match sent {
             Ok(answer) => {
@@ -165,8 +165,8 @@ struct Stuck {
     why: String,
 }
 
-/// Tries every node, and starts over for as long as `retry_for`, until one returns a status
-/// other than 503.
+/// Sends the notification to each node in turn, until one returns a status other than 503. Further
+/// rounds follow until `retry_for` has passed.
 async fn send(
     addresses: &[String],
     dialer: &Dialer,

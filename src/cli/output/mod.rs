@@ -68,8 +68,9 @@ pub(super) fn print_records(format: Format, columns: &[&str], records: Vec<Recor
     }
 }
 
-/// Like [`print_records`], for one of many refreshes. On a terminal it replaces the previous one.
-/// JSON gets a line for each refresh, YAML a document, and CSV further rows.
+/// Like [`print_records`], for output that is refreshed repeatedly. On a terminal, each table
+/// replaces the previous table. Each refresh adds a line in JSON, a document in YAML, and rows in
+/// CSV.
 ///
 /// # Errors
 /// Fails if standard output is closed or cannot be written.

@@ -27,7 +27,7 @@ impl Progress {
         })
     }
 
-    /// Reports on standard error, in the form that suits it.
+    /// Creates a bar if standard error is a terminal, and otherwise reports progress in lines.
     fn new(what: &'static str, total: u64, template: &str, shown: fn(u64, u64) -> String) -> Self {
         if !std::io::stderr().is_terminal() {
             return Self::Lines(ProgressLines {

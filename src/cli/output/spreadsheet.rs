@@ -25,7 +25,8 @@ pub(crate) fn csv(columns: Option<&[&str]>, records: &[Record]) -> String {
         .expect("every field is text")
 }
 
-/// A timestamp becomes a date, so its column loses the unit.
+/// Returns a column's heading. A timestamp is written as a date, so its heading does not end in
+/// `_ms`.
 fn header(name: &str) -> &str {
     if name.ends_with(TIMESTAMP_SUFFIX) { super::header(name) } else { name }
 }

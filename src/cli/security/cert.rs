@@ -181,7 +181,8 @@ pub(crate) fn run(global: &Global, command: &CertCommand) -> Result<(), Failure>
 }
 
 impl IssueArgs {
-    /// Takes the name and the hosts of each folder, and returns the paths of the certificates.
+    /// Issues a certificate for each of `folders`, which pairs a folder's name with its hosts.
+    /// Returns the paths of the certificates.
     fn write(
         &self,
         holder: Holder,
@@ -215,8 +216,8 @@ impl IssueArgs {
         Ok(files)
     }
 
-    /// Returns each folder with its hosts: those that were given, and those of its present
-    /// certificate that are not dropped.
+    /// Returns each folder with the hosts for its new certificate. The hosts of the existing
+    /// certificate are added to the given hosts, unless `--drop` names them.
     fn with_kept_hosts(
         &self,
         folders: Vec<(String, Vec<String>)>,

@@ -229,7 +229,8 @@ impl Ledger {
 
     async fn first_payments(&self, count: usize) -> anyhow::Result<Vec<Payment>> {
         let page_size = u32::try_from(count)?;
-        // A page may be short, and all pages must come from one node.
+        // A page may hold fewer payments than requested, so several pages may be needed. They must
+        // all come from one node, so a retry starts the whole list again.
         let list = |mut admin: AdminApi| async move {
             let mut payments = Vec::new();
             let mut page_token = String::new();
@@ -262,8 +263,8 @@ impl Ledger {
         }
     }
 
-    /// The requests of the payments with the lowest ids, each preceded by the request of its order.
-    /// No later command changes their answers.
+    /// Rebuilds the requests for the payments with the lowest ids, and for their orders. Each order
+    /// comes before its payment. No later command changes the answers to these requests.
     async fn first_requests(&self) -> anyhow::Result<Vec<AnsweredRequest>> {
         let mut requests = Vec::new();
         for payment in self.first_payments(limits::EARLIER_PAYMENTS_MAX).await? {

@@ -82,7 +82,8 @@ impl Health {
         if !file.has_rest {
             return Ok(Some("the cluster file has rest = false".to_owned()));
         }
-        // Drill ledgers and REST came with the same release.
+        // A node that does not echo the drill id predates drill ledgers. It has no REST either,
+        // because both came with the same release.
         if let Some(old) = self.statuses.iter().find(|status| status.drill_id != DRILL_IDS.start) {
             return Ok(Some(format!("node {} (version {}) has no REST", old.node_id, old.version)));
         }
@@ -107,9 +108,9 @@ impl Health {
         obstacle(&self.statuses, DRILL_IDS.start).filter(|_| !self.has_serial_key)
     }
 
-    /// Whether the cluster has no customers to protect. The file must have the cluster's serial
-    /// key. In addition, either the real ledger is empty, or the cluster has no drill ledgers, in
-    /// which case the run refuses a used ledger.
+    /// Whether the drill cannot harm customers of this cluster. That requires the serial key in the
+    /// cluster file, and an empty real ledger. For a cluster without drill ledgers the key is
+    /// enough, because the run itself then refuses a ledger that is not empty.
     #[must_use]
     pub fn is_test_cluster(&self) -> bool {
         let is_unused =

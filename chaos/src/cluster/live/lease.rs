@@ -94,7 +94,7 @@ impl Drop for Lease {
     fn drop(&mut self) {
         if let Some(Renewer { stop, thread, .. }) = self.0.take() {
             drop(stop);
-            // A lease that is not released expires.
+            // A panic of the thread can be ignored: a lease that is not released expires by itself.
             let _panicked = thread.join();
         }
     }

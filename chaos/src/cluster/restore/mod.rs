@@ -149,8 +149,8 @@ fn text(path: &Path) -> anyhow::Result<&str> {
     path.to_str().with_context(|| format!("{} is not valid UTF-8", path.display()))
 }
 
-/// The last log index that a target's archive reaches from `index` without a gap. Only the names of
-/// the segments are read: `audit/FIRST-LAST-HASH`.
+/// Follows the target's archive from log index `index` up to the first gap, and returns the last
+/// index reached. Only the names of the segments are read: `audit/FIRST-LAST-HASH`.
 pub fn archived_through(target: &Path, index: u64) -> std::io::Result<u64> {
     let files = match std::fs::read_dir(target.join(ARCHIVE)) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(index),

@@ -118,8 +118,8 @@ fn entry(container: &Value) -> anyhow::Result<NodeEntry> {
     })
 }
 
-/// Prefers a fixed published port, because a container's own address and a port that Docker chose
-/// can both change when it restarts.
+/// Returns the address at which the tool reaches `port` of a container. A fixed published port is
+/// preferred. The container's own IP address, or a port that Docker chose, can change at a restart.
 fn address(container: &Value, port: u16) -> String {
     let text = |value: &Value| value.as_str().filter(|text| !text.is_empty()).map(str::to_owned);
     let binding = &container["HostConfig"]["PortBindings"][format!("{port}/tcp")][0];
@@ -136,7 +136,8 @@ fn address(container: &Value, port: u16) -> String {
         .as_object()
         .into_iter()
         .flat_map(|all| all.values());
-    // A stopped container has no address. `heal` needs none, and `run` reports it as unreachable.
+    // A stopped container has no IP address, so it gets a name that cannot be resolved. `heal`
+    // needs no address, and `run` reports the node as unreachable.
     let own = networks.find_map(|network| text(&network["IPAddress"]));
     format!("{}:{port}", own.unwrap_or_else(|| "stopped-container.invalid".to_owned()))
 }
@@ -145,7 +146,7 @@ fn add_commands(file: &mut File) {
     for verb in ["kill", "start", "pause"] {
         file.add_command(verb, ["docker", verb, "{container}"]);
     }
-    // Docker completes a restart even if this tool is killed.
+    // `stop` uses `docker restart`, so that the node comes back even if this tool is killed.
     file.add_command("stop", ["docker", "restart", "{container}"]);
     file.add_command("resume", ["sh", "-ec", &literal(RESUME), "resume", "{container}"]);
     let Some(ip) = IP_PROGRAMS.into_iter().find(|program| Path::new(program).exists()) else {

@@ -74,7 +74,8 @@ impl Link {
             .filter_map(Value::as_str);
         let mut senders: Vec<&str> = listed.filter(|sender| *sender != self.from).collect();
         senders.extend((self.action == Action::Cut).then_some(self.from.as_str()));
-        // A run never cuts and heals at once, so no sender is added between the read and a delete.
+        // The delete cannot lose a sender that was added after the read, because a run never cuts
+        // and heals links at the same time.
         if senders.is_empty() {
             return kubectl(&self.scope,
                     &["delete", "networkpolicy", &name, "--ignore-not-found", "--wait=false"],

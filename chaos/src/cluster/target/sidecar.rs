@@ -122,7 +122,8 @@ impl PodLink {
             let Some((_, container)) = active(&pod).find(|(peer, _)| *peer == self.to) else {
                 return Ok(Some(()));
             };
-            // A sidecar that is still starting would miss the request.
+            // Ask the sidecar to stop only once it runs. While it starts, it would miss the
+            // request.
             if !is_asked
                 && state(&pod, container["name"].as_str().unwrap_or_default()) == State::Running
             {
@@ -234,7 +235,8 @@ fn state(pod: &Value, container: &str) -> State {
     }
 }
 
-/// The peer and the container of each sidecar that runs, or may still start in time.
+/// Lists the pod's active sidecars, each as its peer and its container. A sidecar is active if it
+/// runs, or if it waits to start and its end time has not passed.
 fn active(pod: &Value) -> impl Iterator<Item = (&str, &Value)> {
     pod["spec"]["ephemeralContainers"].as_array().into_iter().flatten().filter_map(
         move |container| {

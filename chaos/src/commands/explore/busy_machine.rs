@@ -24,8 +24,8 @@ pub(super) fn adapt(draft: &mut Draft<'_>, slowdown: f64) {
         for (key, value) in limits::BUSY_RAFT_TIMEOUTS {
             configure(scenario, "raft", key, value);
         }
-        // A disaster keeps its order rate, because the checks of a restore need many sales in the
-        // part of the history that is lost.
+        // A scenario with a disaster keeps its order rate, because the checks of a restore need
+        // many sales in the lost history.
         if scenario.disaster.is_none() {
             scenario.traffic.orders =
                 Rate::try_from(limits::BUSY_ORDER_RATE.to_owned()).expect("the rate has its unit");

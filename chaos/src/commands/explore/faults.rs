@@ -125,10 +125,12 @@ fn offer_overlap(draft: &mut Draft<'_>, host: &FaultAt) {
 /// Returns false for a fault that is valid in this scenario, but with which the drill cannot be
 /// expected to pass.
 fn suits(scenario: &Scenario, kind: FaultKind) -> bool {
-    // A node that hangs for seconds may record a wrong entry again after its correction.
+    // Disk stalls are not combined with a clerk's wrong entries. A node that hangs for seconds may
+    // record such an entry again after the clerk has corrected it.
     let repeats_wrong_entry = kind.effect() == FaultEffect::StallsDisks
         && scenario.traffic.shares.wrong_entry > Share::default();
-    // A disaster keeps the whole log, so no node would need a snapshot.
+    // In a scenario with a disaster the nodes keep their whole log, so there would be no snapshot
+    // install to crash.
     let lacks_install = kind == FaultKind::CrashInstallFollower && scenario.disaster.is_some();
     !repeats_wrong_entry && !lacks_install
 }
@@ -154,7 +156,8 @@ fn add_settings(scenario: &mut Scenario, fault: &FaultAt) {
 /// need a snapshot to catch up.
 pub(super) fn snapshot_every(scenario: &mut Scenario, entries: i64) {
     configure(scenario, "raft", "snapshot_after_entries", entries);
-    // The check of a restore reads the lost history from the old cluster's log.
+    // With a disaster, the log is not shortened, because the check of a restore reads the lost
+    // history from the old cluster's log.
     if scenario.disaster.is_none() {
         configure(scenario, "raft", "entries_kept_after_snapshot", 400);
     }

@@ -73,8 +73,8 @@ impl Generator {
             scenario.phases.faults = model.phases.faults;
             scenario.traffic.think_time_max = model.traffic.think_time_max;
             scenario.traffic.payment_window = model.traffic.payment_window;
-            // A late payer waits until the payment window has passed, and this window is longer
-            // than the run.
+            // No buyer pays late, because a late payer would wait out a payment window that is
+            // longer than the run.
             scenario.traffic.shares.pay_late = Share::default();
             if let Some(backup) = model.cluster.config.get("backup") {
                 scenario.cluster.config.insert("backup".to_owned(), backup.clone());
@@ -92,8 +92,8 @@ impl Generator {
             scenario.cluster.nodes = self.upgrade.cluster.nodes;
             scenario.phases = self.upgrade.phases;
             scenario.faults.clone_from(&self.upgrade.faults);
-            // With `[calls]`, the upgrade starts from the last release's feature level, which
-            // serial leases need.
+            // Setting `[calls]` makes the upgrade start from the last release's feature level.
+            // Serial leases need that level.
             scenario.calls = self.parts.calls;
         });
     }
@@ -170,7 +170,8 @@ fn choose_traffic(draft: &mut Draft<'_>) {
     draft.scenario.traffic.shares.repeated_order = Share::from_percent(draft.pick(&[0, 4, 30]));
     draft.scenario.clients.deadline_on_wire = Share::from_percent(draft.pick(&[0, 50]));
 
-    // The checks of a restore need steady sales in the part of the history that is lost.
+    // A scenario with a disaster always gets this rate, because the checks of a restore need steady
+    // sales in the lost history.
     let mut rate = "150/s";
     if draft.scenario.disaster.is_none() {
         rate = draft.pick(&["60/s", "100/s", "150/s"]);

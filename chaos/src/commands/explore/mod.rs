@@ -216,7 +216,8 @@ impl Explorer<'_> {
         let print: shrink::Print = |line| say_aside!("  {line}");
         let exit =
             shrink::shrink_printing(print, &failed, &options, self.interrupt, self.revision)?;
-        // If the violation did not recur, a later seed may provoke it more reliably.
+        // Count these violations as shrunk only if the shrink reproduced them. Otherwise a later
+        // seed gets another try, and may provoke them more reliably.
         if smallest.is_file() {
             self.shrunk.insert(failed.to_reproduce());
         }

@@ -81,7 +81,8 @@ fn count_in_history(
         *counts.entry(name).or_default() += u64::from(is_reached);
     };
     let mut installs = BTreeSet::new();
-    // A snapshot flushes the ledger, so the leader has the entries up to this index in files.
+    // The log index up to which the leader's ledger is known to be on disk. It is the index of the
+    // leader's last snapshot, because a snapshot flushes the ledger.
     let mut flushed_index = 0;
     let mut flushed_at_call = BTreeMap::new();
     for record in records {
@@ -93,7 +94,8 @@ fn count_in_history(
                     flushed_index = status.snapshot_index;
                 }
             }
-            // The leader may change now, and the next leader may have flushed less.
+            // Reset the index, because the leader may change now, and the next leader may have
+            // flushed less.
             Record::Process(_) | Record::Fault(_) => flushed_index = 0,
             Record::Invoke(call) => {
                 flushed_at_call.insert(call.op.0, flushed_index);

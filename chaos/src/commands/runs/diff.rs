@@ -103,7 +103,8 @@ fn facts(run: &PastRun, titles: &BTreeMap<String, String>) -> Vec<Fact> {
         facts.extend(findings.iter().map(|finding| {
             Fact::label(format!("{} {}", finding.id, titles[&finding.id]), state(finding))
         }));
-        // An older verdict does not say what was provoked.
+        // A verdict from an older tool has no `stats`, and does not say which failures the run
+        // provoked.
         let unprovoked = verdict.stats.is_some().then(|| verdict.unprovoked().join(", "));
         facts.push(Fact::label("not provoked", unprovoked));
         facts.extend(measurements(verdict));

@@ -31,12 +31,13 @@ pub(super) fn without(scenario: &Scenario, remove: Removal) -> Option<Scenario> 
 /// `None` if it cannot be shorter.
 #[must_use]
 pub(super) fn shorter(scenario: &Scenario) -> Option<Scenario> {
-    // A restore needs the buyers who arrive in the rest of the phase.
+    // The fault phase of a disaster is never shortened, because the restore needs the buyers who
+    // arrive in the rest of the phase.
     if scenario.disaster.is_some() {
         return None;
     }
     let timed = scenario.faults.at.iter().map(|one| one.at.get() + one.lasts.get());
-    // A condition needs this much of the phase in which to become true.
+    // Each condition needs the window in which it may fire, plus the length of its faults.
     let conditional = scenario
         .faults
         .when

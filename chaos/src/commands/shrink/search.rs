@@ -25,8 +25,8 @@ pub enum Found {
     Smallest {
         /// Indexes into the whole list, in order.
         kept: Vec<usize>,
-        /// True if removing any one element made the failure disappear; false if the search was cut
-        /// short.
+        /// True if every kept element is needed: the failure disappeared whenever one was removed.
+        /// False if the search was cut short.
         is_minimal: bool,
     },
 }

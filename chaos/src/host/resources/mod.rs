@@ -142,7 +142,8 @@ impl ControlGroup {
     fn limit_to_current_usage(&self, at: &Path) -> anyhow::Result<()> {
         const TRIES_MAX: u32 = 100;
         for _ in 0..TRIES_MAX {
-            // Usage may grow before the write. It falls to zero if the process exits.
+            // Read the usage again for each try, because it may grow between the read and the
+            // write. It falls to zero if the process exits.
             let in_use = read(&self.memory.join("memory.usage_in_bytes"))?;
             match fs::write(at, in_use.trim()) {
                 Err(error) if error.raw_os_error() == Some(Errno::EBUSY as i32) => {}

@@ -101,8 +101,8 @@ impl WaitingProcess {
         journal
             .will(&Undo::Kill(ProcessIdentity::of(gated.pid())?))
             .context("writing the undo journal")?;
-        // Wait for the shell's first output. Until then, its loader has files open. A limit that
-        // counted those files would leave the shell spare descriptors once they are closed.
+        // Wait for the shell's first output, by which time its dynamic loader has closed its files.
+        // A descriptor limit that counted those files as open would be too high.
         gated
             .0
             .stdout

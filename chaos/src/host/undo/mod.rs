@@ -147,7 +147,8 @@ pub fn heal(
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Healed::default()),
         found => found?,
     };
-    // A run that undid all its changes has no process left that could make new ones.
+    // Skip the quiet period if nothing is pending. Such a run has no process left that could make
+    // new changes.
     let before = pending(&folder)?;
     let quiet = if before.is_empty() { Duration::ZERO } else { quiet };
     let has_recalls = before.iter().any(|undo| matches!(undo, Undo::Recall(_)));

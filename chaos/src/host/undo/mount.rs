@@ -31,8 +31,8 @@ pub fn unmount(at: &Path) -> anyhow::Result<bool> {
 /// alive. Removing the mount point removes all copies (`mount_namespaces(7)`).
 fn unmount_copies(at: &Path) -> io::Result<()> {
     match std::fs::remove_dir(at) {
-        // Files under the mount point are not the tool's to remove. A remaining copy is reported as
-        // a leftover loop device.
+        // Leave a mount point that contains files, because they do not belong to the tool. If a
+        // copy of the mount remains, the scan reports its loop device as a leftover.
         Err(error) if error.kind() == io::ErrorKind::DirectoryNotEmpty => Ok(()),
         removed => removed.and_then(|()| std::fs::create_dir(at)),
     }

@@ -30,8 +30,8 @@ pub(super) fn has_interface(pid: u32, link: &str) -> bool {
     fs::read_to_string(format!("/proc/{pid}/net/dev")).is_ok_and(|table| table.lines().any(is_link))
 }
 
-/// Waits until no process is in the namespaces. Recorded processes are already killed, and a
-/// process that started too late to be recorded exits by itself.
+/// Waits until no process is in the namespaces. Waiting is enough: the processes in the journal are
+/// already killed, and a process that started too late to be recorded exits by itself.
 ///
 /// # Errors
 /// A process is still in one of the namespaces after `deadline`.

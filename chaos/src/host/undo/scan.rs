@@ -52,7 +52,8 @@ pub fn is_mounted(at: &Path) -> io::Result<bool> {
     Ok(mounts()?.iter().any(|mount| mount == at))
 }
 
-/// Returns `nothing` on systems other than Linux, where the tool mounts nothing.
+/// Returns `found` on Linux. Other systems get the empty value `nothing`, because the tool makes no
+/// mounts there.
 fn linux_only<T>(found: io::Result<T>, nothing: T) -> io::Result<T> {
     if cfg!(target_os = "linux") { found } else { Ok(nothing) }
 }
@@ -148,8 +149,8 @@ pub(super) fn command_line(pid: u32) -> Vec<u8> {
     fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default()
 }
 
-/// Matches a node, `mkfs.ext4` or `mount` as the tool starts it. Other processes, such as a pager,
-/// may also name the folder.
+/// Whether this is the command line of a node, `mkfs.ext4` or `mount` for the run in `folder`.
+/// Naming the folder is not enough, because an unrelated process such as a pager may name it too.
 fn is_started_for(folder: &Path, command_line: &[u8]) -> bool {
     let mut words = command_line.split(|byte| *byte == 0);
     let is_ours = matches!(

@@ -75,7 +75,7 @@ struct Notes {
     facts: RecoveryFacts,
     /// The cluster id of a restore that should have been refused.
     unused_restore: Option<String>,
-    /// Unpaid orders from just before the backup, which the third cluster therefore knows too.
+    /// Orders that were unpaid just before the backup. The third cluster has them too.
     open_orders: Vec<Order>,
 }
 
@@ -348,9 +348,9 @@ impl Rehearsal<'_> {
             .collect()
     }
 
-    /// Waits until all responses of the old cluster are recorded, and tells the clients halfway
-    /// that the cluster is lost. In the second half, a call that was admitted just before that
-    /// point has time to fail while no node listens.
+    /// Waits until all responses of the old cluster are recorded. Halfway through the wait, it
+    /// tells the clients that the cluster is lost. The second half lets a call that began just
+    /// before then fail while no node listens.
     async fn wait_out_old_responses(&self) {
         sleep(scaled(limits::RESTORE_QUIET / 2)).await;
         if let Some(records) = &self.workload.records {

@@ -44,8 +44,8 @@ impl Rehearsal<'_> {
         restore::redeem_receipts(workload, kept_through, self.seed).await?;
         restore::redeem_file_receipts(workload).await?;
         let payouts = root.join("payouts.csv");
-        // `recover finish` needs the client ports, from which it reads the payment that belongs to
-        // each row about a payout link.
+        // `recover finish` needs the client ports: for each row about a payout link, it reads the
+        // payment there.
         let servers: Vec<_> = self.cluster.addresses().iter().map(|it| it.client.clone()).collect();
         let servers = format!("--server={}", servers.join(","));
         if self.disaster.hold {

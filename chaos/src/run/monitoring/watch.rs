@@ -64,7 +64,8 @@ impl AlertWatch {
                 Err(error) if !expected.abort.is_empty() && gap > PROMETHEUS_SILENCE_MAX => {
                     return format!("alerts.abort: the alerts cannot be watched: {error:#}");
                 }
-                // The gap is recorded, and a long one makes the check inconclusive.
+                // Keep polling. The time without a response is recorded, and a long gap makes the
+                // check of the alerts inconclusive.
                 Err(_) => {}
             }
             sleep(limits::ALERT_POLL_INTERVAL).await;

@@ -51,7 +51,7 @@ impl Theme {
         self.in_colour(Color::Red).add_modifier(Modifier::BOLD)
     }
 
-    /// Grey on any background.
+    /// Dimmed text, which looks grey on both light and dark backgrounds.
     fn faint() -> Style {
         Style::new().add_modifier(Modifier::DIM)
     }

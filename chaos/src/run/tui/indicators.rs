@@ -78,7 +78,7 @@ impl Indicators {
     }
 }
 
-/// V16
+/// The indicator of V16, which watches terms and leaders.
 #[derive(Default)]
 struct Leaders {
     leader_by_term: BTreeMap<u64, u64>,
@@ -95,7 +95,7 @@ impl Leaders {
     fn observe_node(&mut self, node: u16, status: &GetStatusResponse) -> Option<String> {
         let term = status.term;
         let member = status.node_id;
-        // An uninitialised node has no term. Its disk may have been wiped.
+        // Skip an uninitialised node. It has no term, possibly because its disk was wiped.
         if status.role() == NodeRole::Uninitialized {
             return None;
         }
@@ -138,7 +138,7 @@ impl Leaders {
     }
 }
 
-/// V13
+/// The indicator of V13, which compares the nodes' state digests.
 #[derive(Default)]
 struct Digests {
     first: BTreeMap<u64, (u16, String)>,
@@ -177,7 +177,7 @@ impl Digests {
     }
 }
 
-/// V6
+/// The indicator of V6, which checks the ledger's totals of money.
 #[derive(Default)]
 struct Money {
     sums: u64,

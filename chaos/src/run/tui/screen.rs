@@ -69,7 +69,7 @@ impl Screen {
         let terminal = Terminal::new(CrosstermBackend::new(BufWriter::new(stderr())))?;
         let (models, to_draw) = sync_channel(1);
         let work = move || {
-            // The view is over, whether the run or the terminal ended it.
+            // The result is ignored, because the terminal is restored however the view ended.
             let _ended = show(terminal, &to_draw, &is_taken);
             restore(&is_taken);
         };

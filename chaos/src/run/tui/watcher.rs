@@ -46,7 +46,7 @@ impl<'a> Watcher<'a> {
         let plan = faults::plan::plan(run.scenario, run.seed);
         let planned = plan.faults.len()
             + plan.when.iter().flat_map(|when| &when.rounds).map(Vec::len).sum::<usize>();
-        // A condition requires every fault of each required round to take effect.
+        // The faults that a condition requires: its required rounds times the faults in a round.
         let rounds =
             |required: u32, round: usize| required * u32::try_from(round).unwrap_or(u32::MAX);
         let by_conditions = plan
@@ -172,7 +172,7 @@ impl Curves {
 
     fn add(&mut self, at: Duration, issued: u64, p99_ms: Option<u64>) {
         let (before, issued_before) = std::mem::replace(&mut self.taken, (at, issued));
-        // A late poll covers more than a second.
+        // Divide by the time that really passed, because a late poll covers more than a second.
         let length_ms =
             u64::try_from(at.saturating_sub(before).as_millis()).unwrap_or(u64::MAX).max(1);
         self.issued_per_s.push_back((issued - issued_before) * 1_000 / length_ms);

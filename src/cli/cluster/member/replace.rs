@@ -55,9 +55,9 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     if args.confirmation.dry_run {
         return print_dry_run(global, &servers, args, &members, found).await;
     }
-    // A replacement that is already complete needs no confirmation. If `--confirm` is given anyway,
-    // it is checked below. Node ids only rise, so a `--with` node that has a lower id than the old
-    // member is probably a mistake, and does not take this shortcut.
+    // Skip the prompt if the replacement is already complete, with two exceptions. A given
+    // `--confirm` is still checked below. And a `--with` node with a lower id than the old member
+    // is probably a mistake, because node ids only rise.
     if let Some(new) = found.filter(|new| new.node_id > args.old && !is_member(&members, args.old))
         && args.confirmation.confirm.is_none()
         && let Some(done) =

@@ -85,9 +85,9 @@ pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failur
     Ok(())
 }
 
-/// Refuses `--settlement` with an `--entry` that names the payment, which would undo the payment by
-/// mistake. An unknown entry is accepted, because a repeated command finds the settlement already
-/// undone.
+/// Refuses `--settlement` if `--entry` names the payment itself, because the command would then
+/// undo the payment. An unknown entry is accepted, because a repeated command finds the settlement
+/// already undone.
 fn check_kind(payment: &Payment, args: &CorrectArgs) -> Result<(), Failure> {
     if args.settlement && args.entry.is_some() && args.entry == payment.recorded {
         return Err(Failure::new(

@@ -42,7 +42,8 @@ pub(super) async fn run(global: &Global, args: &EventsArgs) -> Result<(), Failur
         start: if args.now { EventStart::Now } else { EventStart::Unspecified }.into(),
         start_time_ms: args.from.map_or(Ok(0), |time| unix_ms(time, args.zone))?,
         page_size: PAGE_SIZE_MAX,
-        // The node ends the wait before the deadline of the attempt.
+        // The longest wait is safe to request, because the node ends it before the attempt's
+        // deadline.
         wait_ms: if args.follow {
             EVENT_WAIT_MAX.as_millis().try_into().unwrap_or(u32::MAX)
         } else {

@@ -115,8 +115,9 @@ fn describe(recovery: &GetRecoveryResponse) -> Record {
     ]
 }
 
-/// Returns the sums that value every skipped serial as a sold stamp. A restore skips a whole lease,
-/// so a person would mistake these sums for a vast loss. Table format therefore omits them.
+/// Returns the sums that count every skipped serial at its face value, as if it had been sold. A
+/// restore skips a whole lease, so these sums look like a vast loss. Table format therefore omits
+/// them.
 fn gaps_at_face_value(recovery: &GetRecoveryResponse) -> Record {
     vec![
         ("gap_idr", json!(recovery.gap_idr)),

@@ -107,8 +107,8 @@ fn doubt_about(document: &Document) -> Option<(&'static str, &'static str)> {
     })
 }
 
-/// Asks before stamping a PDF without a label, because a person has probably forgotten `--out`.
-/// Scripts do this on purpose, so a script is stopped only if a sealer could not add the label
+/// Asks before stamping a PDF without a label, because a person has probably forgotten `--out`. A
+/// script omits `--out` on purpose, so it is stopped only if a sealer could not add the label
 /// later.
 fn confirm_without_label(file: &[u8]) -> Result<(), Failure> {
     // Ignore an invalid placement, because another page or position may have room for the label.
@@ -137,8 +137,9 @@ fn confirm(cause: &str, next: &str) -> Result<(), Failure> {
     Err(Failure::new(Code::RefusedForSafety, format!("the {cause}: no stamp was used"), next))
 }
 
-/// Checks that the cluster supports `--ref`. A node of an earlier release would ignore the
-/// reference and use a stamp. A cluster that can record seals has no such node.
+/// Checks that the cluster supports `--ref`, because a node of an earlier release would ignore the
+/// reference and use a stamp. `CheckSealing` serves as the test: a cluster that can record seals
+/// has no such node.
 async fn check_references_work(global: &Global) -> Result<(), Failure> {
     let servers = global.servers();
     let call = Call::read("checking that the cluster supports --ref");

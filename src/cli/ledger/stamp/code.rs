@@ -72,8 +72,8 @@ fn why_not_issued(answer: &VerifySerialResponse) -> Option<Problem> {
     })
 }
 
-/// Returns why the stamp is invalid. A stamp on any document counts as valid here, and an unused
-/// stamp is valid unless `must_be_used` is set.
+/// Returns why the stamp is invalid, or `None` if it is valid. It does not check which document the
+/// stamp is on. An unused stamp is valid unless `must_be_used` is set.
 pub(super) fn why_invalid(answer: &VerifySerialResponse, must_be_used: bool) -> Option<Problem> {
     Some(match answer.status() {
         SerialStatus::Issued if must_be_used && answer.unconfirmed => (

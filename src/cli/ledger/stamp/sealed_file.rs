@@ -23,7 +23,8 @@ pub(super) const COLUMNS: [&str; 4] = ["code", "verdict", "face_value_idr", "sta
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum VerificationResult {
     Valid,
-    /// A sealer made the file up to the stamp's end, and something else follows.
+    /// The file is intact up to the end of this stamp, but something other than a valid stamp
+    /// follows.
     Changed,
     NotThisDocument,
     /// The ledger does not know this file, but a restore may have lost the record of its seal.
@@ -173,7 +174,8 @@ impl SealedFile {
         changed.or(self.worst().filter(|stamp| stamp.is_valid()))?.end
     }
 
-    /// Returns the start of `file` on which its first stamp was put: the document without labels.
+    /// Returns the original document, without labels. It is the prefix of `file` before the first
+    /// stamp.
     ///
     /// # Errors
     /// Fails unless the file is valid, and the ledger confirms those bytes.

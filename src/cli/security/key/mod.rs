@@ -177,7 +177,7 @@ async fn create(
     ));
     output::print_record(global.output, record);
     if holder.role == Role::Portal.name() {
-        // The key exists, so a failed look-up must not fail the command.
+        // The key is already created, so a failed look-up must not fail the command.
         let holders = valid_holders(global).await.unwrap_or_default();
         for warning in accounts::warnings("the key", &holder, &holders) {
             note!("warning: {warning}; if that is not meant, run: stampede key revoke {id}");

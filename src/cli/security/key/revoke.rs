@@ -53,8 +53,8 @@ pub(super) async fn key(global: &Global, text: &str, is_confirmed: bool) -> Resu
         global.output,
         vec![("id", json!(hex::encode(id))), ("revoked", json!(true))],
     );
-    // Skip the look-up after revoking the caller's own key. The look-up would be denied, and a
-    // caller who may revoke keys is not a portal.
+    // After revoking the caller's own key, do not look for a webhook endpoint. The look-up would be
+    // denied. Besides, only portals have endpoints, and a portal cannot revoke keys.
     if !is_own {
         warn_of_endpoint(global, id).await;
     }
@@ -158,7 +158,8 @@ fn find(path: &Path) -> Result<(Vec<Found>, Vec<Found>), String> {
             other.file.display()
         ));
     }
-    // If a node has several certificates, one is the renewed certificate that the node still needs.
+    // Refuse to revoke several certificates of a node at once. One of them is the renewed
+    // certificate, which the node still needs.
     if found.len() > 1
         && matches!(first.certificate.identity, Some(Identity { holder: Holder::Node, .. }))
     {
@@ -193,8 +194,8 @@ pub(super) async fn certificates(
     if !is_confirmed && found.iter().any(is_own) {
         confirm_own(global, false)?;
     }
-    // Every call fails once the caller's own public key is revoked. So that key is revoked last,
-    // and only once, through its certificate that expires last.
+    // Every call fails once the caller's own public key is revoked, so that key comes last. If
+    // several certificates have that key, only the one with the latest expiry is sent.
     let current = &found[0];
     let mut in_order = Vec::from_iter(found.iter().filter(|it| !is_own(it)));
     in_order.extend(found.iter().filter(|it| is_own(it)).max_by_key(|it| it.certificate.not_after));
@@ -321,8 +322,8 @@ pub(super) async fn name(
     Ok(())
 }
 
-/// Refuses to issue a certificate that the cluster would take for a revoked one. It asks only a
-/// cluster that trusts the CA in `folder`, and only if a context or `--tls-dir` names one.
+/// Refuses to issue a certificate that the cluster would reject because its name was recently
+/// revoked. The check is skipped unless the context or `--tls-dir` trusts the CA in `folder`.
 pub(in crate::security) fn check_name_is_usable(
     global: &Global,
     folder: &Path,
