@@ -48,8 +48,8 @@ fn mention_restore(failure: Failure, totals: &Totals) -> Failure {
     if !totals.is_restored() {
         return failure;
     }
-    // A restore may write an entry that raises the feature level just before its own entry. So the
-    // entry at `at - 1` may not belong to the old history either.
+    // Advise resuming before `at - 1` instead of `at`. A restore may raise the feature level in the
+    // entry just before its own, and that entry is not in the old history either.
     let at = totals.restored_at_index;
     let message = format!(
         "{}: the cluster was restored, so resume before log index {}",

@@ -1,4 +1,5 @@
-//! `stampede.admin.v1.BackupService`, and the same data for a node's own scheduled backups.
+//! `stampede.admin.v1.BackupService`, and the source from which both this service and a node's
+//! scheduled backups read.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -104,7 +105,7 @@ impl Admin {
         Self { encrypts_backups, ..self }
     }
 
-    /// Creates the `BackupService` of the same port.
+    /// Creates the admin port's `BackupService`.
     pub(crate) fn backups(&self) -> Backups {
         let permits = Arc::new(Semaphore::new(limits::BACKUP_CALLS_MAX));
         Backups {
@@ -276,8 +277,8 @@ pub(crate) struct Backups {
 type Responses = mpsc::Sender<Result<ReadBackupResponse, Status>>;
 
 impl Backups {
-    /// Runs the checks that fail the call itself, so that a client can try another node. Also
-    /// returns the audit hashes at `indexes`.
+    /// Checks a backup call before its response stream starts, so that a refused client can try
+    /// another node. Returns the call's permit, and the audit hashes at `indexes`.
     async fn admit(
         &self,
         requests: &mut Streaming<ReadBackupRequest>,

@@ -33,9 +33,9 @@ pub(crate) fn send_scan(
     let send = |item| sender.send_blocking(admin::ScanLedgerResponse { item: Some(item) });
     let meta = scan.meta();
     let scanned_digest = scan.digest()?;
-    // The indexes are checked against the records, so the check runs only if the digest shows that
-    // the records are intact. A drill's scan covers only part of the records, so its digest differs
-    // and the check is skipped.
+    // Check the indexes against the records only if the digest shows that the records are intact. A
+    // drill's scan skips the check: it covers only some records, so its digest differs from
+    // `meta.digest`.
     let index_faults = (scanned_digest == meta.digest).then(|| scan.index_faults()).transpose()?;
     if index_faults.as_ref().is_some_and(|faults| !faults.is_empty()) {
         rebuilds.request_rebuild();
@@ -68,7 +68,8 @@ pub(crate) fn send_scan(
                 Ok(Some(payment)) => {
                     Item::Refund(wire::refund_with_status(&refund, &payment, &context))
                 }
-                // The client reports the missing payment when it checks the invariants.
+                // Send the refund although its payment is missing. The client reports that fault
+                // when it checks the invariants.
                 Ok(None) => Item::Refund(wire::refund(&refund)),
                 Err(error) => {
                     unread = Err(error);

@@ -36,7 +36,8 @@ pub struct Keys {
 }
 
 impl Admin {
-    /// Creates the `KeyService` or the `CredentialService` of the same port.
+    /// Creates the handler that implements both `KeyService` and `CredentialService` on the admin
+    /// port.
     pub fn keys(&self) -> Keys {
         Keys { handler: self.handler.clone(), peers: self.peers.clone(), calls: self.calls.clone() }
     }

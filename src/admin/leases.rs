@@ -1,4 +1,4 @@
-//! `stampede.admin.v1.LeaseService`, and the part that serial leases have in opening a series.
+//! `stampede.admin.v1.LeaseService`, and the checks of serial leases when a series is opened.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,10 +27,10 @@ use crate::new_cluster::TargetState;
 pub struct LeaseHints {
     /// Whether this node's configuration enables serial leases.
     pub is_enabled: AtomicBool,
-    /// Whether this node has yet to compare its history with the backup target since it started.
+    /// True from the node's start until the node has compared its history with the backup target.
     pub is_held: AtomicBool,
     /// The check values, in hexadecimal, of another cluster's serial keys. They are set if the
-    /// target holds that cluster's backups but does not tell which series it had.
+    /// target holds that cluster's backups, but that cluster's series are unknown.
     pub foreign_keys: Mutex<BTreeSet<String>>,
     /// The series of another cluster whose leases are in the target, each with its ceiling.
     pub foreign_series: Mutex<Vec<(SeriesTerms, u64)>>,

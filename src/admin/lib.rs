@@ -112,7 +112,7 @@ impl Admin {
         Self { complete_status: Arc::new(with), ..self }
     }
 
-    /// Returns the same service for the ledger of a drill.
+    /// Returns a copy of this service that works on the ledger of `drill`.
     pub(crate) fn for_drill(&self, drill: DrillId) -> Self {
         Self {
             handler: self.handler.for_ledger(Some(drill)),
@@ -121,23 +121,23 @@ impl Admin {
         }
     }
 
-    /// Creates the `MemberService` of the same port.
+    /// Creates the admin port's `MemberService`.
     pub fn members(&self) -> Members {
         Members::new(self.handler.clone(), self.identity.clone(), self.calls.clone())
             .with_peers(self.peers.clone())
     }
 
-    /// Creates the `EndpointService` of the same port.
+    /// Creates the admin port's `EndpointService`.
     pub(crate) fn endpoints(&self) -> Endpoints {
         Endpoints { handler: self.handler.clone(), calls: self.calls.clone() }
     }
 
-    /// Creates the `QuotaService` of the same port.
+    /// Creates the admin port's `QuotaService`.
     pub fn quotas(&self) -> Quotas {
         Quotas { handler: self.handler.clone(), calls: self.calls.clone() }
     }
 
-    /// Creates the `SupportService` of the same port. `node` supplies the diagnostics.
+    /// Creates the admin port's `SupportService`. `node` supplies the diagnostics.
     pub(crate) fn support(&self, node: Arc<dyn Diagnostics>) -> Support {
         Support::new(node, self.calls.clone(), self.stop.clone())
     }
@@ -161,8 +161,9 @@ impl Admin {
         let is_restored = restored_members.is_some();
         let members = restored_members.unwrap_or_else(|| self.members.clone());
         let cluster = peers::choose_cluster(&self.identity, &members, cluster_name).await?;
-        // The members were asked before this check. If a member still has its data, the operator
-        // should hear that first, because no restore from the target is needed then.
+        // Check the target only after `choose_cluster` has asked the members. If a member still has
+        // its data, the operator should learn that first, because no restore from the target is
+        // needed.
         if !is_restored {
             self.check_target_is_usable(within).await?;
         }

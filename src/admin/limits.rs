@@ -12,9 +12,9 @@ pub const BACKUP_READ_BYTES_MAX: u64 = 1024 * 1024;
 /// Longest silence on a backup call. It allows the client to wait for a prune and to retry an
 /// upload.
 pub const BACKUP_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
-/// Most points at which a backup target's history is compared with a node's. It limits both the
-/// archive segments that are read and the audit hashes that are requested, which must fit into one
-/// header.
+/// Most log indexes at which a backup target's history is compared with a node's history. This
+/// limits how many archive segments are read. It also keeps the requested audit hashes small enough
+/// for one header.
 pub const BACKUP_HISTORY_POINTS_MAX: usize = 32;
 
 // Initialisation.
@@ -38,13 +38,14 @@ pub const CONSOLE_RATE_WINDOW: Duration = Duration::from_secs(10);
 pub const CONSOLE_MONEY_MAX_AGE: Duration = Duration::from_secs(2);
 /// Most refunds that are read to group them by age and status. Each costs two look-ups.
 pub const CONSOLE_REFUNDS_AGED_MAX: usize = 10_000;
-/// Oldest refunds in each list: a screenful.
+/// Most refunds in each of the console's lists of the oldest refunds: a screenful.
 pub const CONSOLE_REFUNDS_LISTED_MAX: usize = 20;
 /// Lower bounds of the age groups of refunds, in hours, oldest first.
 pub const CONSOLE_REFUND_AGES_HOURS: [u64; 5] = [30 * 24, 7 * 24, 24, 1, 0];
 /// Length of a search query. The longest useful one is the address in a QR image.
 pub const SEARCH_QUERY_BYTES_MAX: usize = 512;
-/// Gateways at which a payment id without a gateway is looked up. A seller has a handful.
+/// Most gateways that a search tries when the query has a payment id but names no gateway. A seller
+/// has only a handful.
 pub const SEARCH_GATEWAYS_MAX: usize = 64;
 /// Corrections in the history of one order. Each costs a read of the audit trail.
 pub const SEARCH_CORRECTIONS_MAX: usize = 100;
@@ -117,7 +118,8 @@ pub(crate) const ENDPOINT_REQUEST_BYTES_MAX: usize = 1 << 20;
 
 // Quotas.
 
-/// Portals in one list of quotas. Without roles, every prefix of an account id counts as a portal.
+/// Most portals in one list of quotas. There can be very many, because without roles each account
+/// prefix counts as a portal.
 pub const QUOTAS_LISTED_MAX: usize = 1_000;
 
 // Limits of recovery receipts, and of the work after a restore.
@@ -128,15 +130,15 @@ pub(crate) const RECOVERY_REFUNDS_EXAMINED_MAX: usize = 100_000;
 
 // Limits of automatic refunds and payout links.
 
-/// Refunds examined for one page of a list, most of which its filter may skip. Each takes two
-/// look-ups, so this is some tens of milliseconds of a read thread.
+/// Most refunds examined for one page of a list, including those that the filter skips. Each costs
+/// two look-ups, so a page occupies a read thread for some tens of milliseconds.
 pub(crate) const REFUNDS_EXAMINED_PER_PAGE_MAX: usize = 5_000;
 
 // Reads, lists and streaming responses
 
-/// Concurrent ledger scans and log exports. A tool runs one of each. A scan occupies one of the 512
-/// blocking threads, which log reads need too, and pins a ledger snapshot, which keeps old records
-/// on disk.
+/// Most ledger scans and log exports that run at a time. A tool runs one of each. The limit is low
+/// because a scan occupies one of the 512 blocking threads, which log reads need too. A scan also
+/// pins a ledger snapshot, which keeps old records on disk.
 pub const STREAMING_RESPONSES_MAX: usize = 8;
 /// Records of a scan or an export that are read ahead of the network.
 pub const STREAMING_RECORDS_AHEAD: usize = 64;

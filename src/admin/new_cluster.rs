@@ -1,9 +1,9 @@
 //! Guard against starting a new cluster on a backup target that holds a lost cluster's backups.
 //!
 //! The guard runs at `Init` on an empty ledger. It runs again when the first series is opened,
-//! because the target may have been configured or mounted in between. It never runs once the ledger
-//! has a series or was restored, so an unreachable target cannot make it block a cluster that
-//! already sells.
+//! because the target may have been configured or mounted in between. The guard is skipped once the
+//! ledger has a series or was restored. So it never blocks a cluster that already sells, even if
+//! the target is unreachable.
 
 use std::time::{Duration, Instant};
 

@@ -28,7 +28,8 @@ struct OpenList {
     read_position: v1::ReadMark,
     filter: String,
     used_at: Instant,
-    /// The last page has been read. The list is retained in case the client did not receive it.
+    /// Whether the last page has been read. The list is still retained, in case the client did not
+    /// receive that page.
     is_fully_read: bool,
 }
 
@@ -224,8 +225,9 @@ impl PinnedStates {
         Ok(())
     }
 
-    /// Evicts a fully read list if there is one, or else the least recently used list if it has
-    /// been idle long enough to look abandoned. Returns whether it evicted one.
+    /// Evicts one list if possible, and returns whether it did. A fully read list goes first.
+    /// Otherwise the least recently used list goes, but only if it has been idle long enough to
+    /// look abandoned.
     fn try_evict_list(&mut self) -> bool {
         let idlest = self.lists.iter().min_by_key(|(_, list)| (!list.is_fully_read, list.used_at));
         let Some((&id, list)) = idlest else { return false };

@@ -22,7 +22,7 @@ pub(crate) struct Payments {
 }
 
 impl Admin {
-    /// Creates the `PaymentService` of the same port.
+    /// Creates the admin port's `PaymentService`.
     pub(crate) fn payments(&self) -> Payments {
         Payments { handler: self.handler.clone(), calls: self.calls.clone() }
     }

@@ -1,4 +1,5 @@
-//! `stampede.admin.v1.RecoveryService`: the steps after a restore, and the sums of what it lost.
+//! `stampede.admin.v1.RecoveryService`: the steps after a restore, and the totals of what the
+//! restore lost.
 //!
 //! Any refund may already have been paid in the history that the restore lost, so an open recovery
 //! holds all refunds. The ledger refuses to settle a held refund. That is not enough, because a
@@ -53,7 +54,8 @@ pub(super) fn state(totals: &Totals) -> Option<admin::RecoveryState> {
     })
 }
 
-/// Returns the number and the value of the serials in gaps that no receipt accounts for.
+/// Counts the serial numbers in gaps that no recovery receipt has put back. Returns their count and
+/// their total face value.
 pub fn unexplained_gaps(all: &[Series]) -> (u64, Rupiah) {
     all.iter().fold((0, Rupiah::ZERO), |(count, value), series| {
         let serials = series.skipped().saturating_sub(series.recovery.restored);
@@ -62,7 +64,8 @@ pub fn unexplained_gaps(all: &[Series]) -> (u64, Rupiah) {
     })
 }
 
-/// Returns the number and the sum of the payments after log index `since` that wait for an order.
+/// Counts the payments that wait for an order and were recorded after log index `since`. Returns
+/// their count and their total amount.
 fn waiting_payments(view: &RocksView, since: u64) -> Result<(u64, Rupiah), StorageError> {
     let mut after = Place { log_index: since, offset: 0 };
     let mut count = 0;
@@ -130,8 +133,8 @@ fn check_finish(
     if state.rehearsal {
         return Err(Failure::refused(Refusal::Rehearsal, None));
     }
-    // The ledger checks this too. It is reported before the waiting payments, because their orders
-    // cannot be placed while traffic is held.
+    // Report held traffic before the waiting payments, because their orders cannot be placed until
+    // traffic resumes. The ledger also refuses to finish while traffic is held.
     if state.traffic_held {
         return Err(Failure::refused(Refusal::TrafficHeld, None));
     }

@@ -176,7 +176,8 @@ impl Admin {
             deadline.saturating_duration_since(Instant::now()),
             look_up,
         );
-        // The claim took effect, even if its response cannot be built.
+        // The claim has taken effect, so a failed read must not look like a refusal. Report an
+        // unknown outcome instead.
         let unknown = |failure: Failure| {
             Failure::new(Reason::OutcomeUnknown, failure.message).of_executed(receipt)
         };

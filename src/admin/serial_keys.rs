@@ -74,7 +74,7 @@ impl Admin {
     ) -> Result<v1::Receipt, Failure> {
         let deadline = Instant::now() + within;
         let command = |key_check| validate::open_series(request, key_check).map_err(Failure::from);
-        // Bad input is reported before anything is read.
+        // Validate the request with a placeholder key, to report bad input before any read.
         command(KeyCheck::default())?;
         let code = SeriesCode::new(&request.series_code).expect("the request is valid");
         let look_up = move |view: &RocksView| {
@@ -117,8 +117,8 @@ impl Admin {
     ) -> Result<KeyCheck, Failure> {
         let key_check = match (ledger_keys.last(), &self.handler.keys().checks()[..]) {
             (Some(current), _) | (None, [current]) => *current,
-            // With several keys, the original key is ambiguous. The choice matters, because the
-            // order ids of foreign payments may already be derived from one of the keys.
+            // The first series fixes the ledger's original key. Refuse to guess among several keys,
+            // because the order ids of foreign payments may already be derived from one of them.
             (None, _) => {
                 let message = "the first series fixes the ledger's original serial key, but this \
                                node holds several: restart it without serials.more_key_files";

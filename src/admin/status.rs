@@ -18,8 +18,9 @@ pub(crate) async fn status(
     identity: &NodeIdentity,
     started: Instant,
 ) -> admin::GetStatusResponse {
-    // Sample purged, snapshot, applied, committed and last index in that order, so that none
-    // appears to be ahead of the next.
+    // The node keeps advancing during this call. Read its indexes from lowest to highest (purged,
+    // snapshot, applied, committed, last), so that a lower index never appears to overtake a higher
+    // one.
     let earlier = handler.node().status();
     // Index, digest and totals must come from the same state.
     let read_state = |view: &RocksView| {

@@ -94,8 +94,8 @@ impl ResponseStreamPermit {
     /// Forwards a stream that starts at log index `from`, at the client's pace, buffering at most
     /// `ahead` responses.
     ///
-    /// If the client stops reading, the error carries the `next_index` of the last response that it
-    /// is sent. The client can resume there without a gap or a duplicate.
+    /// If the client stops reading, the error carries the `next_index` of the last response before
+    /// the error. The client can resume there without a gap or a duplicate.
     pub(crate) fn forward<T: Send + 'static>(
         self,
         from: u64,
@@ -289,8 +289,8 @@ mod tests {
                 read_within: Duration::from_secs(60),
                 ..ResponseStreamLimiter::new("answers", 1, stop)
             };
-            // Each record covers ten log indexes. The resume index follows the last record that was
-            // sent, and is not the index of the next record.
+            // Each record covers ten log indexes. So the test can tell the index at which to resume
+            // from the number of the next record.
             let next_index = |record: &u64| 10 * (record + 1);
             let ahead = limits::STREAMING_RECORDS_AHEAD;
             let mut answer = answers.try_acquire().unwrap().forward(

@@ -40,7 +40,8 @@ pub trait Diagnostics: Send + Sync + 'static {
     /// Blocks, and waits `metrics_apart` between two metrics samples.
     fn debug_files(&self, redacted: bool, metrics_apart: Duration) -> Vec<(String, Vec<u8>)>;
 
-    /// Adds what only the process knows to the node's report for the console. Must not block.
+    /// Completes the node's report for the console with facts that only the process knows. Must not
+    /// block.
     fn complete_report(&self, _report: &mut admin::NodeReport) {}
 
     /// Returns the node's details that only the process knows. Must not block. The compatibility

@@ -48,12 +48,13 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         within: Duration,
     ) -> impl Future<Output = Result<Read<Self::View>, ReadError>> + Send;
 
-    /// Returns the records of a drill in the same state, or `None` if this node has no drills.
+    /// Returns a drill's ledger as of the given view, or `None` if this node has no drills.
     fn view_of_drill(_view: &Self::View, _drill: DrillId) -> Option<Self::View> {
         None
     }
 
-    /// Returns the same state with its secondary indexes, or `None` if this node has none.
+    /// Returns the given view with access to its secondary indexes, or `None` if this node has no
+    /// such indexes.
     fn indexed(_view: &Self::View) -> Option<&RocksView> {
         None
     }

@@ -36,7 +36,7 @@ pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
 
 // Logging
 
-/// Interval at which a refusal that a peer keeps causing is logged again.
+/// Shortest interval between two log lines about the same refusal of a peer's calls.
 pub const LOG_REPEAT_INTERVAL: Duration = Duration::from_secs(60);
 /// Most distinct refusals that are logged within `LOG_REPEAT_INTERVAL`, enough for several from
 /// each member.
@@ -53,7 +53,8 @@ pub const DEBUG_METRICS_INTERVAL_MAX: Duration = Duration::from_secs(5);
 
 // The event feed.
 
-/// Commands that are decoded for one page, which is some tens of milliseconds of a read thread.
+/// Most commands that are decoded for one page. Decoding this many occupies a read thread for some
+/// tens of milliseconds.
 pub(crate) const EVENT_COMMANDS_PER_PAGE_MAX: usize = 2_048;
 /// Entries and events that one page examines. Most are cached, and belong to other portals.
 pub(crate) const EVENTS_EXAMINED_PER_PAGE_MAX: usize = 32_768;
@@ -80,8 +81,8 @@ pub const SAMPLE_ACCOUNT_STAMPS_MAX: u64 = stampede_domain::limits::ORDER_QUANTI
 /// The limit on one portal's unpaid stamps in the sample deployments. It is a tenth of the million
 /// stamps in a sample series.
 pub const SAMPLE_PORTAL_STAMPS_MAX: u64 = 100_000;
-/// Suggested delay after a quota's refusal. Any payment of the portal or the account makes room,
-/// and buyers pay within seconds or minutes.
+/// Suggested retry delay for an order that a quota refused. Each paid order of the portal or the
+/// account frees some quota, and buyers pay within seconds or minutes.
 pub(crate) const RETRY_DELAY_QUOTA: Duration = Duration::from_secs(10);
 
 // Fair shares (`consensus::fair_share`). A caller below its share is admitted even when a limit is
@@ -92,23 +93,24 @@ pub(crate) const CALLS_OVERDRAFT_MAX: usize = CALLS_MAX - 1_024;
 /// Hard limit on the open streams, including overdrafts. Each stream may hold one partly received
 /// message.
 pub(crate) const STREAM_CALLS_OVERDRAFT_MAX: usize = 2 * STREAM_CALLS_MAX;
-/// HTTP/2 connections that are admitted beyond a port's limit, from addresses below their share.
-/// This allows a few connections each for a dozen or more portals.
+/// Most HTTP/2 connections that a port admits beyond its limit. Only addresses below their fair
+/// share get them. This allows a few connections each for a dozen or more portals.
 pub(crate) const CONNECTIONS_OVERDRAFT_MAX: usize = 64;
-/// Reads in flight that the client port's callers share. The same number of reads of the event feed
-/// may come on top. The sum stays below `READS_WAITING_MAX`, at which all callers' orders are shed.
+/// Most reads in flight on the client port, shared among its callers. The event feed may add as
+/// many reads again. Together they stay below `READS_WAITING_MAX`, at which the node would shed
+/// every caller's orders.
 pub const READ_CALLS_MAX: usize = 1_536;
-/// Bytes that portals divide fairly among their admitted batches that are still arriving. The hard
-/// limit is `BATCHES_BYTES_MAX`.
+/// Bytes of batches in flight that are divided into fair shares. A portal's admitted batch is
+/// checked against this limit as its bytes arrive. The hard limit is `BATCHES_BYTES_MAX`.
 pub(crate) const BATCHES_BYTES_ARRIVING_MAX: usize = BATCHES_BYTES_MAX / 4 * 3;
 /// Longest time for which a caller's orders are shed to compensate for one batch above its share.
 /// It is enough for a full batch at the lowest limit on new orders. It also caps the penalty for a
 /// batch that was slow only because of an election.
 pub(crate) const BATCH_REST_MAX: Duration = Duration::from_secs(5);
-/// Most addresses of callers without credentials that get their own share at a time. Even at the
-/// lowest limit on new orders, each share is then one or two orders.
+/// Callers without credentials get one share per address, for at most this many addresses at a
+/// time. Even at the lowest limit on new orders, each share is then one or two orders.
 pub(crate) const SHARING_ADDRESSES_MAX: usize = 32;
-/// Portals with a label of their own in a node's metrics, at six series each.
+/// Most portals that get their own label value in a node's metrics. Each costs six time series.
 pub(crate) const PORTAL_LABELS_MAX: usize = 100;
 
 // Limits of automatic refunds and payout links.
@@ -157,10 +159,10 @@ pub const RETRY_DELAY_OVERLOADED: Duration = Duration::from_millis(250);
 /// Retry delay for a new order that was rejected for low disk space. It is long because space is
 /// freed slowly.
 pub const RETRY_DELAY_DISK_LOW: Duration = Duration::from_secs(1);
-/// Retry delays for new orders that are shed before decoding, used in rotation as jitter. They
-/// range from a fraction of the time needed to serve the orders in flight to twice that time. With
-/// a single delay, portals that obey it leave the node idle for a fifth of the time (`make bench`,
-/// part `overload`).
+/// Retry delays for new orders that are shed before decoding, used in rotation as jitter. The
+/// longest is twice the time needed to serve the orders in flight, and the shortest is a fraction
+/// of that time. With a single delay, portals that obey it leave the node idle for a fifth of the
+/// time (`make bench`, part `overload`).
 pub const NEW_ORDER_RETRY_DELAYS: [Duration; 8] = {
     const fn ms(millis: u64) -> Duration {
         Duration::from_millis(millis)
@@ -186,23 +188,24 @@ pub const CALLS_NEW_ORDER_MAX: usize = 4_096;
 /// that a flood of them cannot get orders shed. Each takes about a millisecond.
 pub const PUBLIC_CALLS_MAX: usize = 64;
 /// Upper bound of the adaptive concurrency limit on single new orders. Further orders are shed
-/// before decoding. Peak load needs about 300. It is well below `CONNECTION_CALLS_MAX`, so that a
-/// connection has capacity left for the payments of its orders.
+/// before decoding. Peak load needs about 300. The bound is well below `CONNECTION_CALLS_MAX`, so
+/// that a connection has capacity left for the payments of its orders.
 pub const NEW_ORDER_CALLS_MAX: usize = 600;
 /// Lower bound of the adaptive limit on new orders (`transport::admission::adaptive_limit`). It
 /// leaves enough orders in flight to share the cost of a log entry and its sync.
 pub const NEW_ORDER_CALLS_MIN: usize = 64;
-/// Latency of a new order above which the limit falls. The slowest orders take two or three times
-/// this, which concurrent payments can afford (`WEBHOOK_RESPONSE_TIMEOUT`). A target of 250 ms
-/// gives smaller entries and an eighth less goodput in `overload-3x`.
+/// Latency of a new order above which the adaptive limit falls. The slowest orders take two or
+/// three times as long. A payment that waits that long still meets `WEBHOOK_RESPONSE_TIMEOUT`. A
+/// target of 250 ms gives smaller entries and an eighth less goodput in `overload-3x`.
 pub const NEW_ORDER_LATENCY_TARGET: Duration = Duration::from_millis(400);
 /// Lower bound of the latency target, so that one caller's short deadline cannot get other callers
 /// shed.
 pub const NEW_ORDER_LATENCY_TARGET_MIN: Duration = Duration::from_millis(100);
-/// Bytes of batch calls in flight at which further batches are shed. This is hundreds of full
-/// batches, a few of which fill the proposal queue.
+/// Bytes of batch calls in flight at which further batches are shed. This allows hundreds of full
+/// batches, although a few are enough to fill the proposal queue.
 pub const BATCHES_BYTES_HIGH: usize = 128 * 1024 * 1024;
-/// Bytes of batch calls in flight at which admitted batches that are still arriving are shed too.
+/// Hard limit on the bytes of batch calls in flight. At this limit, even an admitted batch is shed
+/// if its body is still arriving.
 pub const BATCHES_BYTES_MAX: usize = 2 * BATCHES_BYTES_HIGH;
 /// Bytes charged per command of a batch, on top of its wire size, for its decoded form and its
 /// response.
@@ -212,7 +215,8 @@ pub const STREAM_CALLS_MAX: usize = 64;
 /// Batches in flight per stream. The next batch is read when one completes.
 pub const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 256;
 /// How long a connection is not polled after some of its calls were shed
-/// (`transport::connection::http2`). Its other calls and their responses are delayed by as much.
+/// (`transport::connection::http2`). The pause also delays the connection's other calls and their
+/// responses.
 pub const SHED_CONNECTION_PAUSE: Duration = Duration::from_millis(50);
 /// Shed calls that may wait for their request bodies before being rejected. Any others are rejected
 /// at once.
@@ -233,24 +237,28 @@ pub const HTTP1_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 pub const HTTP1_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Buffer of an HTTP/1.1 connection, which limits a request's headers. Browsers send a few KiB.
 pub const HTTP1_BUFFER_BYTES_MAX: usize = 64 * 1024;
-/// Headers of an HTTP/2 request, as in HTTP/1.1. A browser sends all cookies of the host.
+/// Largest size of an HTTP/2 request's headers, equal to the limit for HTTP/1.1. It is generous
+/// because a browser sends all cookies of the host.
 pub const HTTP2_HEADER_BYTES_MAX: u32 = 64 * 1024;
 /// How long the rest of a refused HTTP request is read and discarded. Closing at once would
 /// reset the connection, and a client that is still sending would not see the refusal.
 pub const HTTP1_DISCARD_TIMEOUT: Duration = Duration::from_secs(2);
-/// Concurrent HTTP/2 connections on the client port. Each portal keeps a few. With
-/// `PUBLIC_CONNECTION_WINDOW_BYTES` unread on each, they hold 1 GiB.
+/// Concurrent HTTP/2 connections on the client port. Each portal keeps a few. If every connection
+/// has `PUBLIC_CONNECTION_WINDOW_BYTES` of unread data, the total is 1 GiB.
 pub const CLIENT_CONNECTIONS_MAX: usize = 256;
-/// Concurrent calls per connection. HTTP/2 holds back the rest. It is also the number of calls that
-/// a client may cancel before the node accepts them, beyond which the connection is closed as an
-/// attack. With a lower value, a node that stalled briefly would close all its connections.
+/// Most concurrent calls on one connection. HTTP/2 holds back further calls.
+///
+/// The same limit applies to calls that a client cancels before the node has accepted them. Above
+/// it, the node assumes an attack and closes the connection. With a lower value, a node that
+/// stalled briefly would close all its connections.
 pub const CONNECTION_CALLS_MAX: u32 = 1_024;
-/// Streams that the node resets for HTTP/2 protocol errors over a connection's lifetime, before it
-/// closes the connection (CVE-2019-9514).
+/// Most streams that the node resets for HTTP/2 protocol errors on one connection. After that, the
+/// node closes the connection (CVE-2019-9514).
 pub const CONNECTION_ERROR_RESETS_MAX: usize = 1_024;
-/// Bytes held by calls and unread responses on all client connections, above which a connection
-/// that exceeds its share is closed (`transport::connection::send_buffer`). It is twice what
-/// `CALLS_MAX` calls and their responses need.
+/// Most bytes that calls and unread responses may hold on all client connections together. Above
+/// this, the node closes a connection that exceeds its share
+/// (`transport::connection::send_buffer`). The limit is twice what `CALLS_MAX` calls and their
+/// responses need.
 pub const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// Minimum bytes charged for a call and for each piece of a response: the size of tonic's message
 /// buffer.
@@ -301,9 +309,9 @@ pub const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 // Reads, lists and streaming responses
 
-/// Most commands in a call for which the async worker reads the records from memory itself, at up
-/// to four look-ups each. A longer read goes to the read pool, because it would delay other calls
-/// and the hand-off costs little by comparison.
+/// If a call has at most this many commands, the async worker reads their records from memory
+/// itself. Each command needs up to four look-ups. A larger call uses the read pool: its reads
+/// would delay other calls, and they cost far more than the hand-off.
 pub(crate) const INLINE_READ_COMMANDS_MAX: usize = 16;
 /// Threads that serve ledger reads. A point read takes microseconds, and the second thread keeps
 /// one slow read from blocking all others.
@@ -351,7 +359,9 @@ pub(crate) const KEY_USE_PRECISION_MS: u64 = 10 * 60 * 1_000;
 /// Pause before a node tries again to record a key's use.
 pub(crate) const KEY_USE_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// Time limit for committing the record of a key's use or of an export. After a timeout, an export
-/// that needs no quorum starts without its record, and still within `CLI_ATTEMPT_TIMEOUT`.
+/// that needs no quorum starts without its record. The limit is short enough for that to happen
+/// within `CLI_ATTEMPT_TIMEOUT`.
 pub(crate) const RECORD_TIMEOUT: Duration = Duration::from_secs(2);
-/// When denials are left out of the log, a line with their count follows this long after the first.
+/// Delay from the first denial that is left out of the log to the line that says how many were left
+/// out.
 pub(crate) const DENIALS_LEFT_OUT_DELAY: Duration = Duration::from_secs(5);

@@ -149,7 +149,8 @@ impl CallMetrics {
         self.iter().find(|calls| calls.method == method && calls.service == service)
     }
 
-    /// The methods whose latency is that of one client request.
+    /// The unary methods of `IssuanceService`. Streams are left out, because a stream's duration is
+    /// not the latency of one request.
     pub fn unary_client_calls(&self) -> impl Iterator<Item = &MethodCalls> {
         self.all()
             .into_iter()

@@ -31,7 +31,8 @@ fn is_internal(address: IpAddr) -> bool {
     NETWORKS.iter().any(|network| network.contains(&address))
 }
 
-/// Returns the IPv4 address that an IPv4-mapped or NAT64 address leads to, or else the address.
+/// Unwraps an IPv4-mapped or NAT64 address to the IPv4 address that it leads to. Any other address
+/// is returned unchanged.
 fn destination(address: IpAddr) -> IpAddr {
     match address {
         IpAddr::V6(v6) if v6.segments()[..6] == [0x64, 0xff9b, 0, 0, 0, 0] => {

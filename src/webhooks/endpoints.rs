@@ -107,9 +107,10 @@ fn event_types(chosen: &[String]) -> Result<Vec<String>, Failure> {
     Ok(TYPES.into_iter().map(str::to_owned).filter(|name| chosen.contains(name)).collect())
 }
 
-/// Refuses a rotation with an overlap while the previous rotation's overlap still runs. At most two
-/// secrets sign a request, so the new rotation would drop the oldest secret, which the portal may
-/// still use. The ledger checks `version`, so the endpoint cannot change after this check.
+/// Refuses to start a new overlap of secrets before the previous rotation's overlap has ended. At
+/// most two secrets sign a request, so the new rotation would drop the oldest secret, which the
+/// portal may still use. The ledger checks `version`, so the endpoint cannot change after this
+/// check.
 fn check_no_overlap(endpoint: &Endpoint, version: u32) -> Result<(), Failure> {
     let Some((_, until)) = endpoint.previous_secret else { return Ok(()) };
     // With any other version, the ledger replays the request or refuses it.

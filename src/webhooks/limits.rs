@@ -28,8 +28,9 @@ pub(crate) const DELIVERY_IDLE_TIMEOUT: std::time::Duration = std::time::Duratio
 /// Most bytes that are read of a response's body, which is ignored. If the body is longer, the
 /// connection is closed instead of being reused.
 pub(crate) const DELIVERY_RESPONSE_BYTES_MAX: usize = 16 * 1_024;
-/// Failed attempts after which an endpoint is reported as failing. After as many attempts, an event
-/// may move to the list of failures even though the endpoint has not explicitly refused it.
+/// Consecutive failed attempts after which an endpoint is reported as failing. Also, an event that
+/// has failed this often may move to the list of failures, even if the endpoint never explicitly
+/// refused it.
 pub(crate) const DELIVERY_TRIES: u32 = 3;
 /// The first and the longest pause between attempts at an endpoint that is down. The longest pause
 /// bounds how late deliveries resume once the endpoint is back.
@@ -49,9 +50,9 @@ pub(crate) const DELIVERY_FAILURES_MAX: usize = 256;
 /// Events that a retry pass over the overflow reads at each poll. A pass therefore sends at most
 /// 2,560 events a second.
 pub(crate) const OVERFLOW_PAGE_EVENTS: usize = 256;
-/// When a new event joins a range of the overflow, the range's retry count is lowered to at most
-/// this value, so its next retry comes within about 30 minutes. With a lower value, a range that
-/// keeps growing would be resent almost continuously.
+/// Highest retry count that a range of the overflow keeps when a new event joins the range. The new
+/// event is then retried within about 30 minutes. With a lower value, a range that keeps growing
+/// would be resent almost continuously.
 pub(crate) const OVERFLOW_RETRIES_KEPT_MAX: u32 = 2;
 /// How often delivery progress is recorded in the ledger. A new leader repeats the deliveries of
 /// about one such interval.

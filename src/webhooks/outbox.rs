@@ -21,7 +21,7 @@ use crate::overflow::Overflow;
 use crate::schedule;
 use crate::streaks::Streaks;
 
-/// An event, as far as the retry policy knows it.
+/// An event. The retry policy needs to know only its type.
 pub(super) trait Deliverable: Clone {
     fn event_type(&self) -> &str;
 }
@@ -38,8 +38,8 @@ struct Pending<E> {
 pub(super) struct Outbox<E> {
     /// The next position of the feed to read.
     pub(super) unread: FeedPosition,
-    /// How far the feed has been searched, beyond `unread`, for an event to probe the endpoint
-    /// with. See `probe_search`.
+    /// The feed position at which the search for a probe event continues. The search runs ahead of
+    /// `unread`. See `probe_search`.
     searched: FeedPosition,
     streaks: Streaks,
     pending: BTreeMap<FeedPosition, Pending<E>>,
@@ -131,9 +131,10 @@ impl<E: Deliverable> Outbox<E> {
         }
     }
 
-    /// Decides whether to search further ahead in the feed. An endpoint that seems down may only be
-    /// refusing the types of event that fill the outbox, and an event of another type would show
-    /// that. Returns the types in the outbox, and the position from which to search.
+    /// Decides whether to search ahead in the feed for an event with which to probe the endpoint.
+    /// An endpoint that seems down may be refusing only the event types that fill the outbox, so
+    /// the probe must have another type. Returns the types in the outbox, and the position from
+    /// which to search.
     pub(super) fn probe_search(&self) -> Option<(BTreeSet<String>, FeedPosition)> {
         if self.room() > 0 || !self.is_down() || !self.problem.is_some_and(may_be_about_type) {
             return None;

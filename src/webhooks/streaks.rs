@@ -15,8 +15,8 @@ pub(super) struct Streaks(BTreeMap<String, Streak>);
 struct Streak {
     failures: usize,
     failed_at: u64,
-    /// The endpoint's count of deliveries when this streak reached `DELIVERIES_IN_FLIGHT_MAX`, the
-    /// length at which an endpoint counts as down.
+    /// The endpoint's total of successful deliveries at the time when this streak reached
+    /// `DELIVERIES_IN_FLIGHT_MAX` failures. After that many failures, an endpoint counts as down.
     delivered_before: u64,
 }
 
@@ -37,7 +37,8 @@ impl Streaks {
         self.0.remove(event_type);
     }
 
-    /// The time of the last attempt with this type, or `None` unless that attempt failed.
+    /// Returns when the last attempt with this event type failed, or `None` if the type has no
+    /// current streak of failures.
     pub(super) fn failed_at(&self, event_type: &str) -> Option<u64> {
         self.0.get(event_type).map(|streak| streak.failed_at)
     }

@@ -78,7 +78,8 @@ impl Deliverable for Arc<Event> {
 }
 
 impl Deliveries {
-    /// The read is linearizable, because a new leader may not have applied a removal yet.
+    /// Returns the portal's endpoint if this version is still active. The read is linearizable,
+    /// because a new leader may not have applied the endpoint's removal yet.
     async fn active_endpoint(&self, portal: PortalName, version: u32) -> Option<Endpoint> {
         let look_up = move |view: &RocksView| view.endpoint(portal);
         let (_, endpoint) = self
@@ -262,9 +263,9 @@ impl Worker {
         self.last_cause = cause;
     }
 
-    /// Whether `progress` is worth a write to the ledger. A cursor that has moved only a little,
-    /// without any delivery, is not. Each such write adds a log entry that moves the cursor again,
-    /// so the writes would never end.
+    /// Whether `progress` is worth a write to the ledger. A small move of the cursor without any
+    /// delivery is not recorded. Recording it would add a log entry that moves the cursor again, so
+    /// the writes would never end.
     fn is_worth_recording(&self, progress: &DeliveryProgress) -> bool {
         let recorded = &self.endpoint.progress;
         let has_delivered =

@@ -25,7 +25,7 @@ use crate::{Admin, limits};
 /// The id and the peer address of a member.
 type Target = (u64, String);
 
-/// The state of the cluster, and the details of the members that gave any.
+/// The result of a survey: the state of the cluster, and the details that the members reported.
 pub(super) type Surveyed = (GetClusterResponse, Vec<NodeDetails>);
 
 pub(super) struct Survey {
@@ -110,7 +110,7 @@ impl Survey {
         probes.clone()
     }
 
-    /// Stores a sample, and returns the oldest earlier one within the window.
+    /// Stores `sample`. Returns the oldest of the earlier samples within `CONSOLE_RATE_WINDOW`.
     fn remember(&self, at: Instant, sample: &Sample) -> Option<(Instant, Sample)> {
         let mut recent = self.recent.lock();
         recent.retain(|(taken, _)| at.duration_since(*taken) <= limits::CONSOLE_RATE_WINDOW);
@@ -122,7 +122,7 @@ impl Survey {
 
 fn combine(mut members: Vec<ClusterMember>, before: &Sample, now: &Sample) -> GetClusterResponse {
     let reports = || now.values().filter_map(|(_, summary)| summary.report.as_ref());
-    // A deposed leader may not know it yet, so the highest term decides.
+    // A deposed leader may still believe that it leads, so trust the report with the highest term.
     let leader_id = reports()
         .filter(|it| it.leader_id != 0)
         .max_by_key(|it| it.term)

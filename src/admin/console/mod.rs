@@ -37,7 +37,7 @@ pub(crate) struct Console {
 }
 
 impl Admin {
-    /// Creates the `ConsoleService` of the same port, and starts to sample the node's load.
+    /// Creates the admin port's `ConsoleService`, and starts to sample the node's load.
     pub(crate) fn console(&self, diagnostics: Arc<dyn Diagnostics>) -> Console {
         tokio::spawn(load::keep_sampling(
             self.node().clone(),

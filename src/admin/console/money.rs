@@ -22,7 +22,8 @@ use crate::recovery::holds_refunds;
 
 const MS_PER_HOUR: u64 = 3_600_000;
 
-/// Reads the summary with the default deadline, because several callers share the result.
+/// Reads the summary. Several callers share the result, so the read uses the default deadline
+/// instead of one caller's deadline.
 pub(super) async fn read(handler: Handler<ClusterNode>) -> Result<GetMoneyResponse, Failure> {
     let within = stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
     let deadline = Instant::now() + within;
@@ -37,8 +38,8 @@ fn summarize(view: &RocksView) -> Result<GetMoneyResponse, StorageError> {
     let context = wire::refund_context(&totals);
     let now_ms = context.now.0;
     let mut aged = view.refunds_due(None, limits::CONSOLE_REFUNDS_AGED_MAX)?;
-    // The index is not quite in order of age: a refund whose settlement was corrected moves to the
-    // end of the index, but keeps its `due_at`.
+    // Sort by age, because the index is not quite in that order. A refund whose settlement was
+    // corrected moves to the end of the index, but keeps its `due_at`.
     aged.sort_by_key(|refund| refund.due_at);
     let by_reason = || view.refunds_due_by_reason().by_reason();
     let all = sum(by_reason().map(|(_, due)| due));

@@ -18,8 +18,8 @@ use stampede_transport::wire;
 use super::history::{self, History};
 use crate::{Admin, limits};
 
-/// A search shows documents' digests only to callers that may call this method, which reveals the
-/// digests anyway.
+/// The path of `ScanLedger`. A search shows documents' digests only to callers that may call
+/// `ScanLedger`, because a scan would show them the digests anyway.
 const SCAN_LEDGER: &str = "/stampede.admin.v1.AdminService/ScanLedger";
 /// A stamp's code has 22 letters and digits. Text of about that length is treated as a code.
 const CODE_LIKE_CHARS: RangeInclusive<usize> = 20..=24;

@@ -1,4 +1,5 @@
-//! `stampede.admin.v1.RepairService`: the one change of the members that needs no leader.
+//! `stampede.admin.v1.RepairService`: gives up members, which is the only membership change that
+//! needs no leader.
 
 use std::collections::BTreeSet;
 

@@ -32,9 +32,10 @@ impl AdaptiveLimit {
 
     /// Records an order that completed or was abandoned.
     ///
-    /// An order also counts as slow if it takes more than half of its client's `deadline`.
-    /// Otherwise the latency could settle just above the deadline, and every order would time out.
-    /// An order that was not served never raises the limit, however quickly it ended.
+    /// The latency target is lowered to half of the client's `deadline`, but not below
+    /// `NEW_ORDER_LATENCY_TARGET_MIN`. With a fixed target, the latency could settle just above the
+    /// deadline, and every order would time out. An order that was not served never raises the
+    /// limit, however quickly it ended.
     pub(crate) fn record(&self, took: Duration, deadline: Duration, was_served: bool) {
         let target = (deadline / 2)
             .clamp(limits::NEW_ORDER_LATENCY_TARGET_MIN, limits::NEW_ORDER_LATENCY_TARGET);

@@ -1,12 +1,15 @@
 //! Concurrency limits on the calls in flight, by kind of call.
 //!
-//! The limits on the total are nested by priority (see `load_shed`), and callers share them fairly
-//! (see `in_flight`). Webhook notifications and batches may contain payments, which outrank new
-//! orders. So while notifications are shed, all new orders are shed too, and while a caller's
-//! batches are shed, so are that caller's new orders. This also holds on streams that are already
-//! open. Batches are limited by their bytes rather than their number, so that many small or slow
-//! batches do not block the orders. Streams are limited like connections: an excess stream is not
-//! opened, and nothing else is affected.
+//! Calls of a higher priority are shed only at a higher total of calls in flight (see `load_shed`).
+//! Callers share each limit fairly (see `in_flight`).
+//!
+//! Webhook notifications and batches may contain payments, which outrank new orders. So while a
+//! node sheds notifications, it sheds all new orders too. While it sheds one caller's batches, it
+//! also sheds that caller's new orders. Both rules also apply to streams that are already open.
+//!
+//! Batches are limited by their bytes rather than their number, so that many small or slow batches
+//! do not block the orders. Streams are limited like connections: an excess stream is not opened,
+//! and nothing else is affected.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -142,7 +145,7 @@ impl ConcurrencyLimiter {
         self.in_flight.lock().has_room(Sharer::Others, kind, self.order_limit.get())
     }
 
-    /// Returns whether the caller's orders are being shed in favour of other callers'.
+    /// Returns whether this caller's orders are being shed to make room for other callers.
     pub(crate) fn is_above_share(&self, sharer: Sharer) -> bool {
         let in_flight = self.in_flight.lock();
         let order_limit = self.order_limit.get();
@@ -178,8 +181,8 @@ impl ConcurrencyLimiter {
     }
 }
 
-/// Permit for one call in flight. It is held until the call is answered or its client disconnects,
-/// or, for a stream, until the last batch has been read.
+/// Permit for one call in flight. A unary call holds it until the call is answered or the client
+/// disconnects. A stream holds it until the last batch has been read.
 pub struct Permit {
     limiter: Arc<ConcurrencyLimiter>,
     sharer: Sharer,

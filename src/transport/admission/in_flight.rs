@@ -1,13 +1,15 @@
-//! Accounting of what each caller has in flight on the client port, and of its room for more.
+//! Accounting of each caller's calls in flight on the client port, which decides whether the
+//! caller's next call is admitted.
 //!
-//! `consensus::fair_share` divides among the callers every limit that can shed an order. Payments
-//! have priority and belong to no share, so the callers divide the capacity that payments leave.
-//! While a caller's reads or batches are shed, its new orders are shed too.
+//! Every limit that can shed an order is divided fairly among the callers
+//! (`consensus::fair_share`). Payments have priority and belong to no share, so the callers divide
+//! the capacity that payments leave. While a caller's reads or batches are shed, its new orders are
+//! shed too.
 //!
 //! A caller's share counts both single orders and the commands in its batches, so batching does not
 //! get it a larger share. The adaptive limit, however, counts only single orders. An order in a
-//! batch is far cheaper, so as long as batches delay no other caller, only the proposal queue
-//! limits them.
+//! batch is far cheaper than a single order. So only the proposal queue limits the orders in
+//! batches, unless they delay another caller.
 
 use std::time::{Duration, Instant};
 
@@ -38,8 +40,8 @@ pub(super) struct InFlight {
     streams: Shares<Sharer>,
     batch_bytes: Shares<Sharer>,
     orders: Shares<Sharer>,
-    /// Callers whose batch exceeded their share, each with the time until which its orders are shed
-    /// to compensate. See `rest_after`.
+    /// Callers that sent a batch larger than their share. To compensate, each caller's orders are
+    /// shed until the given time. See `rest_after`.
     resting: Vec<(Sharer, Instant)>,
 }
 
@@ -185,10 +187,11 @@ impl InFlight {
     }
 }
 
-/// Returns how long a caller's orders are shed after a batch that exceeded its `share`. A batch is
-/// admitted whole, so the caller afterwards waits for the extra time that its `orders` would have
-/// needed at one share at a time. For example, if the share is 100 and 300 orders `took` 10 ms, the
-/// caller waits 20 ms.
+/// Returns how long a caller's orders are shed after a batch that exceeded its `share`. The pause
+/// cancels the time that the caller gained by sending all `orders` at once.
+///
+/// For example, the share is 100, and a batch of 300 orders took 10 ms. Three batches of 100 would
+/// have taken 30 ms, so the caller waits 20 ms.
 pub(super) fn rest_after(orders: usize, share: usize, took: Duration) -> Duration {
     let count = |orders: usize| u32::try_from(orders).unwrap_or(u32::MAX);
     let excess_orders = count(orders.saturating_sub(share));

@@ -3,15 +3,15 @@
 //!
 //! The proposal queue has its own limits (`consensus::admission`), but by the time a call gets
 //! there it has already cost its memory and most of its CPU time. When calls arrive faster than
-//! they can be decoded, orders that cannot be served would take that time from the payments for
-//! orders already placed. So a call is counted as soon as its headers arrive, and an excess call
-//! gets a precomputed response without its body being decoded.
+//! they can be decoded, decoding excess orders would use CPU time that payments need. So a call is
+//! counted as soon as its headers arrive, and an excess call gets a precomputed response without
+//! its body being decoded.
 //!
 //! The priorities are the same as in the proposal queue. Each class has a limit on the total of
-//! calls in flight. The limits are nested, so payments are shed last. No new order is admitted
-//! while payments are shed, or while the same caller's reads are shed. New orders, reads, batches
-//! and streams also have limits of their own. A batch that is not yet decoded may contain payments,
-//! so while a caller's batches are shed, its new orders are shed too.
+//! calls in flight. A higher priority has a higher limit, so payments are shed last. No new order
+//! is admitted while payments are shed, or while the same caller's reads are shed. New orders,
+//! reads, batches and streams also have limits of their own. A batch that is not yet decoded may
+//! contain payments, so while a caller's batches are shed, its new orders are shed too.
 //!
 //! Shed orders get varying retry delays. With a single delay, portals that honour it would all
 //! retry at once and leave the node idle until then.
@@ -133,8 +133,8 @@ fn status_headers(status: &Status) -> HeaderMap {
 
 impl Shared {
     fn admit(&self, sharer: Sharer, kind: CallKind) -> Option<Permit> {
-        // A portal may not record payments, so its batch can be shed without decoding it to look
-        // for them.
+        // Shed a portal's batch without decoding it if the portal is above its share. This sheds no
+        // payment, because portals may not record payments.
         let is_excess = kind == CallKind::Batch
             && sharer.portal().is_some()
             && self.limiter.is_above_share(sharer);
@@ -301,9 +301,9 @@ where
         self.inner.call(Request::from_parts(head, Body::new(Full::new(whole)))).await
     }
 
-    /// Sends a rejection once the whole request has arrived. Responding to a partial request resets
-    /// the stream, and a client that keeps sending the rest too late eventually loses its
-    /// connection.
+    /// Sends a rejection once the whole request has arrived. An earlier response would reset the
+    /// stream while the client is still sending. A client that repeatedly sends data on reset
+    /// streams loses its connection.
     fn reject<B>(&self, headers: HeaderMap, mut body: B) -> CallResponse
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,

@@ -3,8 +3,8 @@
 //! The number of connections is limited, and so is the time for a request head. The request's own
 //! deadline covers the body.
 //!
-//! Excess connections wait in arrival order, and not for long: while the port is full, each
-//! connection gets one response and [`ConnectionLimits::grace_period`] to send its request. So a
+//! Excess connections wait in arrival order. While the port is full, a connection has
+//! [`ConnectionLimits::grace_period`] to send its request, and is closed after one response. So a
 //! client that only opens connections, sends byte by byte, or never reads its responses cannot lock
 //! others out. A complete request is always read and answered, however late this node gets to it.
 //! There is no per-address limit, because behind a proxy all clients share one address.
@@ -38,7 +38,8 @@ use crate::security::Remote;
 pub struct ConnectionLimits {
     pub connections_max: usize,
     /// Time that a new connection has to send its request, even while other connections are
-    /// waiting. After that, it checks at this interval whether it must close to make room.
+    /// waiting. It is also the interval at which an idle connection checks whether it must close to
+    /// make room.
     pub grace_period: Duration,
     /// Timeout from opening a connection, or from its last response, to the end of a request head.
     pub head_timeout: Duration,
@@ -159,7 +160,8 @@ fn is_full(permits: &Semaphore) -> bool {
     permits.available_permits() == 0
 }
 
-/// Read half that waits for more data only until another connection needs the permit.
+/// Read half of a connection. If the port is full while a read waits for data, the read times out,
+/// which frees the permit for another connection.
 struct EvictableReader<S> {
     reads: ReadHalf<S>,
     /// Ticks when it is time to check whether the port is full.

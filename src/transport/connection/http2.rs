@@ -2,11 +2,12 @@
 //!
 //! tonic's own server spawns a task for each call and makes a write for each response. That is most
 //! of the cost of a shed call, and at three times capacity two calls are shed for each one served.
-//! So this server sends a rejection in the same poll of the connection that read the call, and
-//! corks the socket so that the output of one poll is written together at its end. A connection
-//! with shed calls then pauses briefly, because reading many calls at once costs a fraction of
-//! reading them one by one. This is polling in place of interrupts: Mogul and Ramakrishnan,
-//! *Eliminating receive livelock*, 1996.
+//!
+//! So this server reads a call and rejects it within one poll of the connection. It also corks the
+//! socket, so that all output of a poll is written together. A connection with shed calls then
+//! pauses briefly, because reading many calls at once costs a fraction of reading them one by one.
+//! This is polling in place of interrupts: Mogul and Ramakrishnan, *Eliminating receive livelock*,
+//! 1996.
 
 use std::convert::Infallible;
 use std::future::{poll_fn, ready};
@@ -33,7 +34,8 @@ use crate::connection::send_buffer::SendBuffer;
 use crate::limits;
 use crate::security::Remote;
 
-/// Future response to a call, or `Err` with the headers that make up the whole of a rejection.
+/// `Ok` holds the future of a call's response. `Err` holds a rejection, which consists only of
+/// headers.
 pub type CallResponse = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
 
 /// Accepts connections until `stopped`. Then accepts no new calls, and returns once the calls in

@@ -1,7 +1,7 @@
 //! Listener of a gRPC port, with a connection limit.
 //!
-//! An excess connection is closed before anything is read from it, so memory only has to hold what
-//! the admitted connections can have in flight.
+//! An excess connection is closed before anything is read from it, so only admitted connections use
+//! memory.
 //!
 //! HTTP/2 keep-alive detects a dead client, but only after the preface. A connection that does not
 //! send the preface in time is closed here, so silent connections cannot block others for long.
@@ -189,7 +189,8 @@ async fn accept(listener: &TcpListener) -> TcpStream {
     loop {
         match listener.accept().await {
             Ok((stream, _)) => {
-                // Responses fit in one segment. If this fails, they are merely delayed.
+                // Disable Nagle's algorithm, because responses fit in one segment. Ignore a
+                // failure, which only delays them.
                 let _ = stream.set_nodelay(true);
                 return stream;
             }

@@ -26,8 +26,9 @@ pub const HTTP1_LIMITS: ConnectionLimits = ConnectionLimits {
     response_timeout: limits::HTTP1_WRITE_TIMEOUT,
 };
 
-/// Serves the HTTP/1.1 connections with `respond`, and yields the others, at most `http2_max` at a
-/// time ([`Slots`]). Calls `on_rejected` for each connection that it closes at a limit.
+/// Serves the HTTP/1.1 connections with `respond`, and yields the HTTP/2 connections. [`Slots`]
+/// applies the limit `http2_max` to them. Calls `on_rejected` for each connection that is closed at
+/// a limit.
 pub fn split<A, F>(
     incoming: impl Stream<Item = Connection> + Send + 'static,
     (server, respond): (http1::Server, A),

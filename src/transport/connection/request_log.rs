@@ -32,7 +32,7 @@ pub(crate) const UNKNOWN_METHOD: &str = "Unknown";
 /// The name prefixes of read-only methods. Successful reads never get their own log line.
 const READS: [&str; 6] = ["Get", "List", "Search", "Check", "Verify", "ServerReflection"];
 
-/// A process has one log, so it has one budget of lines.
+/// The budget of log lines. It is global, because all ports of a process write to one log.
 static WINDOW: Mutex<Window> = Mutex::new(Window::EMPTY);
 
 /// Extension of a response: the log index at which its write took effect.
@@ -118,8 +118,8 @@ impl Trace {
             }
         };
         let mut value = HeaderValue::try_from(id).expect("an id is ASCII");
-        // HPACK keeps sensitive values out of its table. Unique ids would otherwise evict the
-        // headers that all shed calls repeat.
+        // Mark the id as sensitive to keep it out of the HPACK table. Unique ids would otherwise
+        // evict the headers that all shed calls repeat.
         value.set_sensitive(true);
         value
     }

@@ -3,9 +3,9 @@
 //!
 //! Admission control counts a call only until its response is produced. HTTP/2 then buffers the
 //! response for as long as the client likes, so this module counts it until it has been written.
-//! When all connections together exceed the limit, one is closed: of those that hold more than an
-//! equal share, the one that has made no progress for longest. Its client does not learn the
-//! outcome of its calls, and can safely retry them.
+//! When all connections together exceed the limit, one connection is closed. The candidates are the
+//! connections that hold more than an equal share, and the candidate that has stalled for longest
+//! is chosen. Its client does not learn the outcome of its calls, and can safely retry them.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
@@ -111,7 +111,8 @@ impl SendBuffer {
 impl Charge {
     /// Keeps the call charged until its response ends, and charges each chunk until it is written.
     pub(crate) fn track_response(self, body: Body) -> Body {
-        // A headers-only response ends the call only if its empty body is left unwrapped.
+        // Do not wrap an empty body. With a wrapped body, the headers of a headers-only response
+        // would no longer end the call.
         if hyper::body::Body::is_end_stream(&body) {
             return body;
         }

@@ -15,8 +15,8 @@ impl Throttle {
         Self { bytes_per_second, next: Instant::now() }
     }
 
-    /// Returns the transfer size at which `per_second` transfers a second use the full rate, but at
-    /// most `bytes_max`.
+    /// Returns how many bytes each transfer needs for `per_second` transfers a second to reach the
+    /// rate limit. The result is at most `bytes_max`.
     pub fn step_bytes(&self, per_second: u64, bytes_max: u64) -> u64 {
         match self.bytes_per_second {
             0 => bytes_max,

@@ -287,7 +287,8 @@ impl Failure {
         self
     }
 
-    /// Marks the command as executed at the position in `receipt`: only its response failed.
+    /// Records that the command was executed at the position in `receipt`, although its response
+    /// could not be built.
     #[must_use]
     pub fn of_executed(mut self, receipt: v1::Receipt) -> Self {
         self.receipt = Some(receipt);

@@ -53,7 +53,7 @@ impl From<InitError> for Failure {
     fn from(error: InitError) -> Self {
         let reason = match &error {
             InitError::AlreadyInitialized => Reason::AlreadyInitialized,
-            // Every member has already joined at this point.
+            // Every member has already joined the cluster, so `Init` has partly taken effect.
             InitError::Members(_) => Reason::InitIncomplete,
             InitError::Stopped(_) => Reason::NodeStopped,
         };

@@ -1,7 +1,7 @@
-//! Reasons for the errors with which the gRPC library rejects a request before a service gets it.
+//! Error reasons for requests that the gRPC library rejects before they reach a service.
 //!
-//! A client must treat a status without `ErrorInfo` as an unknown outcome, so it would repeat such
-//! a request forever.
+//! A client must treat a status without `ErrorInfo` as an unknown outcome, so without a reason it
+//! would retry such a request forever.
 
 use hyper::Response;
 use tonic::body::Body;

@@ -88,9 +88,9 @@ impl Reader {
                            without a cursor";
             return Ok(Err(Failure::new(Reason::PositionGone, message)));
         }
-        // The ledger records only its latest restore, but an earlier restore may be the one that
-        // lost the cursor's history. That restore happened after the cursor's time, so resume at
-        // the latest restore or at the cursor's time, whichever comes first.
+        // Resume at the latest restore or at the cursor's time, whichever comes first. The ledger
+        // records only its latest restore, but an earlier restore may have lost the cursor's
+        // history. Any such restore happened after the cursor's time.
         let restored = FeedPosition::start_of(totals.restored_at_index.max(FIRST_INDEX));
         let resume_at = restored.min(self.position_at(cursor.time)?);
         let resume = self.cursor(resume_at)?

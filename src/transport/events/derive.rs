@@ -50,8 +50,8 @@ impl Event {
 struct Fact {
     kind: &'static str,
     order: Option<OrderId>,
-    /// `None` if the command names no payment, as for a void. If the event needs a payment, it then
-    /// gets the one that paid for the order.
+    /// `None` if the command names no payment, as for a void. An event that needs a payment then
+    /// names the payment that paid for the order.
     payment: Option<PaymentName>,
     amount: Rupiah,
     stamping: Option<LostStamping>,
@@ -311,8 +311,8 @@ fn settled(
     Ok(Some(Fact { amount, ..paid }))
 }
 
-/// Builds the event for an outcome that names neither the order nor the payment's recorded name, by
-/// looking both up. `present` is the payment that `name` refers to in `view`.
+/// Builds an event about the payment `name`. It looks up the payment's order and recorded name,
+/// because the outcome has neither. `present` is the payment that `name` refers to in `view`.
 fn about_payment(
     view: &RocksView,
     kind: &'static str,
@@ -354,7 +354,7 @@ fn removed_payment(
     Ok(None)
 }
 
-/// Returns the further ids with which the payment at `entry` was reported.
+/// Returns the alternative ids of the payment that was recorded at `entry`.
 fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, StorageError> {
     let record =
         view.audit_record(entry.log_index)?.as_deref().map(decode_audit_record).transpose()?;
@@ -363,7 +363,8 @@ fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, Storage
     else {
         return Ok(Vec::new());
     };
-    // A payment that a recovery records again keeps the ids of its first record.
+    // If a recovery recorded this payment a second time, read the ids from the command that first
+    // recorded it.
     if let Outcome::Recovery(outcome) = &audited.reply.outcome
         && let RecoveryOutcome::Sold(SaleEffects { corrected: Some(first), .. }) = &**outcome
     {

@@ -37,7 +37,8 @@ const FIRST_INDEX: u64 = 1;
 #[derive(Default)]
 pub struct Feed(Mutex<Cache>);
 
-/// The newest entries that were read. Applied entries never change, so none goes stale.
+/// Cache of the newest entries that were read. Applied entries never change, so the cache needs no
+/// invalidation.
 #[derive(Default)]
 struct Cache {
     entries: BTreeMap<(u64, Option<DrillId>), Arc<Entry>>,
@@ -161,7 +162,7 @@ impl Cache {
     }
 }
 
-/// Returns an event in the form that REST gives it.
+/// Returns an event as JSON, in the format of the REST API.
 pub fn to_json(event: &v1::Event) -> Value {
     static EVENT: LazyLock<MessageDescriptor> = LazyLock::new(|| {
         let pool = DescriptorPool::decode(proto::CLIENT_DESCRIPTORS)

@@ -1,4 +1,4 @@
-//! Choice of the serial key for each use, by the key checks in the ledger.
+//! Selection of the right serial key for each use. The ledger identifies each key by its key check.
 //!
 //! A node that lacks the key fails with `SERIAL_KEY_MISMATCH`, because a wrong code, verification
 //! result or id is worse than an error. Key checks are safe to cache: a series' key never changes,
@@ -53,7 +53,8 @@ struct KnownKeys {
 }
 
 impl<N: LedgerNode> Handler<N> {
-    /// Caches the ledger's keys, as a read of that `consistency` returned them.
+    /// Caches the ledger's key checks. `consistency` is the consistency of the read that returned
+    /// them.
     pub(crate) fn cache_ledger_keys(&self, keys: &[KeyCheck], consistency: Consistency) {
         let mut known = self.key_state().known.write();
         known.is_confirmed |= consistency == Consistency::Linearizable && !keys.is_empty();
@@ -71,7 +72,7 @@ impl<N: LedgerNode> Handler<N> {
         self.held_key(series.code, series.key_check)
     }
 
-    /// Returns the cached series whose key this node lacks.
+    /// Returns the cached series for which this node lacks the serial key.
     #[must_use]
     pub fn series_of_other_keys(&self) -> Vec<SeriesCode> {
         let known = self.key_state().known.read();
@@ -158,8 +159,8 @@ impl<N: LedgerNode> Handler<N> {
         Ok(())
     }
 
-    /// Checks that this node holds every key of the ledger. Without that, it must not report a code
-    /// of `series` as forged.
+    /// Checks that this node holds every key of the ledger. A node that lacks a key must not report
+    /// a code of `series` as forged.
     ///
     /// A series that is not cached may use a key that this replica does not know of yet. So the
     /// first code of such a series causes a linearizable read, and later codes cause no read.

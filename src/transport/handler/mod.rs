@@ -29,8 +29,8 @@ use crate::metrics::CallMetrics;
 use crate::security::Rights;
 use crate::{limits, wire};
 
-/// Callback for every storage error that a call meets. The node stops and reports why, unless the
-/// error concerns only derived data, which it rebuilds.
+/// Callback for every storage error during a call. Normally the node stops and reports the error.
+/// If only derived data is affected, the node rebuilds that data instead.
 pub type OnStorageError = Arc<dyn Fn(&StorageError) + Send + Sync>;
 
 /// Reports a storage error to the node, and returns `STORAGE_FAILED` for the client. Doing both
@@ -145,7 +145,8 @@ impl<N: LedgerNode> Handler<N> {
         Ok((wire::receipt(reply.place, reply.replayed, submitted.term), reply.outcome))
     }
 
-    /// Converts a range with its serial codes, or without them if they do not all fit the response.
+    /// Converts a range of serial numbers to its wire form. The codes are included only if all of
+    /// them fit into the response.
     pub async fn range_with_codes(
         &self,
         range: &SerialRange,
@@ -207,7 +208,7 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Runs `look_up` without touching the disk, and returns `None` on any failure. The caller then
-    /// repeats it on the read pool, which reports the failure unless it was only a cache miss.
+    /// repeats the look-up on the read pool, so a real storage error is still reported.
     fn find_in_memory<T>(
         view: &N::View,
         look_up: &impl Fn(&N::View) -> Result<T, StorageError>,
@@ -296,7 +297,8 @@ impl<N: LedgerNode> Handler<N> {
         Ok((index, view))
     }
 
-    /// Returns the ledger of this handler's drill, or `view` itself if it serves the real one.
+    /// If this handler serves a drill, returns the view of that drill's ledger. Otherwise returns
+    /// `view` unchanged.
     fn own_ledger(&self, view: N::View) -> Result<N::View, Failure> {
         let Some(drill) = self.drill else { return Ok(view) };
         N::view_of_drill(&view, drill)

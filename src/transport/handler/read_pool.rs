@@ -17,7 +17,8 @@ use crate::admission::sharer::Sharer;
 use crate::limits;
 
 type Job = Box<dyn FnOnce() + Send>;
-/// The semaphore at which one caller's page reads wait in one lane, keyed by lane and caller.
+/// A lane and a caller, with the semaphore at which that caller's page reads wait to enter the
+/// lane.
 type Gate = ((usize, Sharer), Weak<Semaphore>);
 
 /// Reason why a read produced no result.
@@ -44,10 +45,11 @@ pub enum Lane {
 pub struct ReadPool {
     jobs: Arc<Sender>,
     history: Arc<Semaphore>,
-    /// One semaphore for each [`Lane`]. A read needs its lane's only permit to queue for `history`,
-    /// so the lanes take turns.
+    /// One semaphore for each [`Lane`], with one permit each. A read must hold its lane's permit
+    /// before it queues for `history`, so the lanes take turns.
     lanes: Arc<[Semaphore; 3]>,
-    /// Only the holder of a gate's permit queues for its lane, so callers take turns within a lane.
+    /// One gate for each lane and caller. A read must hold its gate's permit before it queues for
+    /// the lane, so callers take turns within a lane.
     gates: Arc<Mutex<Vec<Gate>>>,
     /// Each waiting job holds a permit, which bounds the queue.
     queue_slots: Arc<Semaphore>,
@@ -171,8 +173,8 @@ impl ReadPool {
     }
 }
 
-/// Job queue in which a job wakes at most one thread. With a channel's receiver behind a lock, it
-/// would also wake the thread that waits for the lock.
+/// Job queue in which a new job wakes at most one thread. A channel with its receiver behind a lock
+/// would wake two: the thread that receives the job, and the thread that waits for the lock.
 #[derive(Default)]
 struct Queue {
     state: Mutex<QueueState>,

@@ -26,8 +26,8 @@ impl<N: LedgerNode> Handler<N> {
         self.counted(orders, self.propose(None, commands, within).await)
     }
 
-    /// Submits a client's batch, in order with `stream` if it arrived on one. It is enqueued when
-    /// the future is first polled.
+    /// Submits a client's batch. If the batch arrived on a stream, `stream` keeps that stream's
+    /// batches in order. The batch is enqueued when the future is first polled.
     pub async fn submit_from(
         &self,
         stream: Option<&StreamOrder>,

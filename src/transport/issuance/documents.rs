@@ -60,8 +60,8 @@ impl<N: LedgerNode> Issuance<N> {
     ) -> Result<v1::CheckSealingResponse, Failure> {
         let node = self.handler.node();
         if node.level() < FeatureLevel::TWO {
-            // The cluster may have raised its level without this node having applied that yet, so
-            // catch up before refusing.
+            // The cluster may have raised its feature level in an entry that this node has not
+            // applied yet, so catch up before refusing.
             self.handler.read(Consistency::Linearizable, within, |_| Ok(())).await?;
             node.level()
                 .require(FeatureLevel::TWO)
@@ -108,7 +108,8 @@ impl<N: LedgerNode> Issuance<N> {
         })
     }
 
-    /// Returns the serial of a code that was made with the key of its own series.
+    /// Returns the serial number of a code if the code is genuine, which means that it was made
+    /// with the key of its series.
     async fn genuine_serial(
         &self,
         code: &SerialCode,

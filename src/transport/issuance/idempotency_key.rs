@@ -1,9 +1,9 @@
 //! The header `Idempotency-Key` on a stamping without a reference.
 //!
-//! A sealer rejects this header, but a node cannot: released clients may send it with every
-//! request, and they work correctly as long as a retry has the same digest. So the node turns the
-//! key into the stamping's reference. The ledger then refuses the same key with another digest, and
-//! still replays the result for a digest that it knows.
+//! A sealer rejects this header. A node must accept it, because released clients may send it with
+//! every request. Those clients work correctly as long as a retry has the same digest. So the node
+//! turns the key into the stamping's reference. The ledger then refuses the same key with another
+//! digest, and still replays the result for a digest that it knows.
 
 use std::time::Duration;
 

@@ -113,7 +113,8 @@ impl<N: LedgerNode> Handler<N> {
         deadline: Instant,
         budget: &mut CodeBudget,
     ) -> Result<CommandResponse, Failure> {
-        // The command took effect, even if its response cannot be built.
+        // The command has taken effect, so attach its commit info to any error in building the
+        // response.
         let executed = |failure: Failure| failure.of_executed(receipt);
         let present = Some(present);
         match *outcome {

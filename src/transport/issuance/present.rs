@@ -1,4 +1,4 @@
-//! The present state of what a write is about: its order, its payment and refund, and its stamp.
+//! The present state of the records that a write concerns: the order, payment, refund and stamp.
 //!
 //! A repeated command returns its original result, which does not show what has happened since. So
 //! the response also gets the present state from a linearizable read. For a first execution, the
@@ -192,7 +192,8 @@ fn on_document(seals: u32) -> v1::PresentStamp {
     v1::PresentStamp { status: v1::SerialStatus::Stamped.into(), seals }
 }
 
-/// Returns the state that a first execution has left, as far as its outcome shows it.
+/// Derives the present state from the outcome of a command's first execution. Anything that the
+/// outcome does not show is left unset.
 fn state_from_outcome(outcome: &Outcome, rights: &Rights) -> PresentState {
     let with_order =
         |state| PresentState { order: Some(present_order(state, 0)), ..PresentState::default() };
@@ -205,8 +206,9 @@ fn state_from_outcome(outcome: &Outcome, rights: &Rights) -> PresentState {
         Outcome::PaymentRecorded(outcome) => {
             let Some(serials) = outcome.serials() else { return PresentState::default() };
             PresentState {
-                // The order's account is not known here, so `sees_codes` stands in for the right to
-                // read the order. The two agree for every role that may record payments.
+                // The right to read the order depends on the order's account, which is not known
+                // here. Use `sees_codes` instead, which gives the same answer for every role that
+                // may record payments.
                 order: rights
                     .sees_codes()
                     .then(|| present_order(OrderState::Issued, serials.quantity.get())),

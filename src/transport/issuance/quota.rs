@@ -26,7 +26,8 @@ pub(super) fn failure(
     explain(failure, *limit, quota, quantity.get().into())
 }
 
-/// Returns the limit and the quota of `account` if it is given, and otherwise of the portal.
+/// Returns the limit and the quota of `account`. If `account` is `None`, returns the limit and the
+/// quota of `portal`.
 pub(super) fn limit_of<V: LedgerView>(
     view: &V,
     portal: PortalName,

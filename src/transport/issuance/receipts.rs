@@ -69,7 +69,7 @@ impl StampRecords {
 }
 
 /// Returns the sale that a payment made, from the command alone. The command does not name the
-/// account, so the result has none.
+/// account, so the sale's `account` is `None`.
 pub(super) fn sale_by(command: &Command, serials: SerialRange) -> Option<LostSale> {
     let (payment, order, amount, details) = command.action().as_payment()?;
     let details = details.cloned().unwrap_or_default();
@@ -145,8 +145,8 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Checks that each part of a recovery receipt was made with the key of its series, and that
-    /// its order does not now belong to another account. The command that restores a stamping lacks
-    /// the data for the ledger to make these checks.
+    /// its order does not now belong to another account. The ledger cannot make these checks,
+    /// because the command that restores a stamping lacks the necessary data.
     async fn check_receipt(
         &self,
         sale: &LostSale,

@@ -1,4 +1,5 @@
-//! The records that the response to a write needs besides the ledger's reply.
+//! Reads of the extra records that are needed to turn the ledger's reply to a write into a
+//! response.
 //!
 //! One read serves all commands of a call. An accepted order and a newly recorded payment need no
 //! read.
@@ -25,7 +26,7 @@ use crate::security::Rights;
 /// What to read for one response.
 enum Query {
     Stamp(OrderId, SeriesCode, StampNumber),
-    /// For a repeated payment.
+    /// The order's sale, for the response to a repeated payment.
     Sale(OrderId),
     /// For an order that a quota refused. It reads the account's quota if an account is given, and
     /// otherwise the portal's quota.
@@ -39,11 +40,11 @@ pub(super) enum Records {
     Limit(u64, Box<Quota>),
 }
 
-/// The records of one command, or the error of the read that all commands of the call share. A
-/// response that needs no records must ignore that error.
+/// The records of one command. All commands of a call share one read, so `Err` means that this read
+/// failed. A response that needs no records must ignore the error.
 pub(super) type CommandRecords<'a> = Result<Option<&'a Records>, &'a Failure>;
 
-/// The records of a call's commands, by their position.
+/// The records of a call's commands, indexed by each command's position in the call.
 pub(super) struct CallRecords(Result<Vec<Option<Records>>, Failure>);
 
 impl CallRecords {
@@ -126,7 +127,8 @@ impl<N: LedgerNode> Handler<N> {
     }
 }
 
-/// Returns the result of each query at its position. The positions must ascend.
+/// Runs the queries, each of which comes with its command's position in the call. The result is
+/// indexed by that position. `queries` must be sorted by position.
 fn read_all<V: LedgerView>(
     view: &V,
     queries: &[(usize, Query)],

@@ -95,7 +95,8 @@ impl<N: LedgerNode> StampService for Issuance<N> {
             let request = v1::VerifySerialRequest { code, document_sha256, ..Default::default() };
             let verified =
                 self.verify(&request, &Rights::default(), within).await.map_err(for_the_public)?;
-            // The log index would tell the public how busy the seller is.
+            // Omit the read position, because its log index would tell the public how busy the
+            // seller is.
             Ok(Response::new(v1::VerifySerialResponse {
                 order_id: String::new(),
                 mark: None,
@@ -120,7 +121,8 @@ impl<N: LedgerNode> StampService for Issuance<N> {
                 .ok_or_else(|| Failure::invalid("host", "must name this node"))?;
             let request = v1::VerifySerialRequest { code, ..Default::default() };
             let verified = self.verify(&request, &rights, within).await?;
-            // The image ends up on a document, where a wrong code could not be corrected.
+            // Refuse a code that was not issued. The image ends up on a document, where a wrong
+            // code could not be corrected.
             if !matches!(
                 verified.status(),
                 SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided

@@ -43,10 +43,11 @@ impl<N: LedgerNode> Issuance<N> {
     }
 }
 
-/// An admitted batch, with its share of the stream's in-flight limit, held until it is answered.
+/// An admitted batch and its permit, which counts against the stream's in-flight limit until the
+/// batch is answered.
 type AdmittedBatch = (v1::SubmitBatchRequest, OwnedSemaphorePermit);
 
-/// Returns the future that submits the batch.
+/// Validates a batch, and returns a future that submits it.
 async fn check_batch<N: LedgerNode>(
     handler: Handler<N>,
     rights: Rights,

@@ -59,8 +59,8 @@ impl<N: LedgerNode> Issuance<N> {
         })
     }
 
-    /// Looks up a code that one of this node's keys verifies. If that key is not the key of the
-    /// code's series, the code is forged. A serial number in a gap is the exception, because the
+    /// Looks up a code that one of this node's keys has verified. The code is still forged if its
+    /// series uses a different key. A serial number in a gap is exempt from that rule, because the
     /// history that a restore lost may have used another key.
     async fn serial_status(
         &self,

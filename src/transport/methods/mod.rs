@@ -1,8 +1,8 @@
 //! Declarations of the gRPC methods, and their look-up by request path.
 //!
 //! The access check, load shedding, the call metrics and the REST router all read the one
-//! [`table`]. Its tests compare it with the proto files, and derive from it the write methods in
-//! the recording rules and the role table of the manual.
+//! [`table`]. Tests compare the table with the proto files. They also use it to generate the
+//! manual's role table, and the list of write methods in the recording rules.
 
 pub mod by_portal;
 mod table;
@@ -73,7 +73,7 @@ pub struct Method {
     pub name: &'static str,
     pub allowed: Allowed,
     pub(crate) streams: Streams,
-    /// The priority in load shedding, which only the client port has.
+    /// The method's priority in load shedding. Only methods of the client port have a priority.
     pub kind: Option<CallKind>,
     pub(crate) route: Option<Route>,
     /// Whether a node serves this method even while it is too far behind to know of all revoked

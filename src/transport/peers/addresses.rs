@@ -46,8 +46,9 @@ impl Addresses {
         self.recorded_at.fetch_max(index, Ordering::Relaxed);
     }
 
-    /// Checks the address that a caller claims, which it has seen in the membership at
-    /// `recorded_at`. `claimed` is empty if the caller sent none.
+    /// Checks the peer address that a caller claims to have. `recorded_at` is the log index of the
+    /// membership in which the caller saw that address. `claimed` is empty if the caller sent no
+    /// address.
     pub(super) fn check(
         &self,
         node_id: u64,
@@ -58,8 +59,8 @@ impl Addresses {
         let Some(member) = known.members().iter().find(|member| member.node_id == node_id) else {
             return Ok(());
         };
-        // Trust the caller only if its membership is strictly newer. At the same index, this node
-        // has the same membership and can check the claim.
+        // Accept the claim unchecked if the caller's membership is strictly newer than this node's.
+        // At an equal index, both have the same membership, so the claim can be checked.
         if claimed.is_empty() || recorded_at > known.membership_index() {
             return Ok(());
         }

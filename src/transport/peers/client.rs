@@ -5,9 +5,9 @@
 //! they break or reach the wrong node. This module never retries a call; consensus does.
 //!
 //! The urgent connection also counts as broken when its data goes unacknowledged for a second. TCP
-//! doubles its wait before each retransmission, so after a partition heals, a peer could stay
-//! silent for as long again as the partition lasted. A new connection is tried twice a second
-//! instead.
+//! doubles its wait before each retransmission. So after a partition of 30 seconds has healed, the
+//! old connection could stay silent for another 30 seconds. A new connection is tried twice a
+//! second instead.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::Future;
@@ -47,8 +47,9 @@ use crate::security::Dialer;
 #[derive(Clone)]
 pub struct GrpcPeers {
     identity: ClusterIdentity,
-    /// Addresses to dial instead of those in the log. An override is found by node id, or else by
-    /// the address in the log, which covers a replacement node with a new id at the same address.
+    /// Addresses to dial instead of those in the log. An override is looked up by node id, and then
+    /// by the address in the log. The second look-up covers a replacement node, which has a new id
+    /// but the old address.
     dial: DialOverrides,
     metrics: Arc<PeerMetrics>,
     /// Scales the connections' timeouts.
@@ -299,7 +300,8 @@ impl GrpcPeerLink {
         })
     }
 
-    /// Converts the status of a failed call, and applies any ban of this node that it carries.
+    /// Converts the status of a failed call. If the status says that this node is banned, the ban
+    /// takes effect here.
     pub(super) fn on_failure(&self, status: &Status) -> LinkError {
         self.identity.ban_if_rejected(status);
         self.reconnect_if_misdirected(status);
@@ -318,7 +320,8 @@ fn link_error(status: &Status) -> LinkError {
         info.domain == ERROR_DOMAIN
             && info.metadata.get("effect").is_some_and(|effect| effect == "none")
     });
-    // A node of another version that lacks the method has not executed it either.
+    // `Unimplemented` counts as a refusal too: the peer's release lacks the method, so the call was
+    // not executed.
     if refused || status.code() == Code::Unimplemented {
         return LinkError::Refused(status.message().to_owned());
     }
@@ -329,7 +332,8 @@ fn link_error(status: &Status) -> LinkError {
 #[derive(Debug, Clone, Copy)]
 struct PendingAppend {
     at: Instant,
-    /// The peer has to write entries to disk.
+    /// Whether the request carries entries. Only such requests count towards the replication
+    /// latency.
     has_entries: bool,
 }
 
@@ -559,7 +563,8 @@ async fn next_response(
                 return response.map(Ok);
             }
             Ok(Err(status)) => return Some(Err(link_error(&status))),
-            // The oldest request in flight may have been sent after this wait began.
+            // Keep waiting unless a request has itself been in flight for `within`. The oldest
+            // request may have been sent after this wait began.
             Err(_) if oldest(pending).is_none_or(|sent| sent.elapsed() < within) => {}
             Err(_) => return Some(Err(LinkError::NoAnswer(format!("timed out after {within:?}")))),
         }

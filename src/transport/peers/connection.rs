@@ -70,8 +70,8 @@ impl Connection {
         Ok(current.client.clone())
     }
 
-    /// Makes the next call open a new connection, unless this one is itself new. Calls in flight
-    /// finish on the old one.
+    /// Makes the next call open a new connection, unless the current connection is younger than
+    /// `PEER_RECONNECT_INTERVAL`. Calls in flight finish on the old connection.
     pub(super) fn discard(&self) {
         self.current
             .lock()

@@ -130,9 +130,9 @@ fn is_permanent(status: &Status) -> bool {
     known.is_some_and(|known| known.effect() == Effect::None && !temporary.contains(known))
 }
 
-/// Checks that the data directory is not a copy of another node's, whether that node is at another
-/// address or already running at this one, and that it does not belong to a different cluster from
-/// the configured members. Call it at start-up, before the first vote.
+/// Checks that this node may use its data directory. The directory must not be a copy from a node
+/// that has another address, or from a node that already runs at this address. It must also belong
+/// to the cluster of the configured members. Call this function at start-up, before the first vote.
 ///
 /// If the node has a new address, the check waits until a member reports that address as committed.
 /// The check fails if no member responds.
@@ -245,8 +245,8 @@ enum ClusterMatch {
 }
 
 impl ConfiguredMembers {
-    /// Bans this node if the configured members that respond belong to a different cluster from
-    /// its data directory. Returns once a member has responded.
+    /// Asks the configured members for their cluster, and bans this node if its data directory
+    /// belongs to a different cluster. Returns once a member has responded.
     pub async fn watch_for_foreign_disk(self, identity: ClusterIdentity) {
         let me = identity.data().identity().node_id;
         if self.members.iter().all(|(node_id, _)| *node_id == me) {
@@ -261,8 +261,8 @@ impl ConfiguredMembers {
         }
     }
 
-    /// Asks the other members about themselves, at their configured and their applied addresses.
-    /// Returns the responses from this node's cluster.
+    /// Asks the other members about themselves, both at their configured addresses and at their
+    /// addresses in the applied membership. Returns only the responses from this node's cluster.
     pub async fn survey(
         &self,
         identity: &ClusterIdentity,

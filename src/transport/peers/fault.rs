@@ -104,15 +104,15 @@ impl Fault {
         Self { cause, detail: detail.into(), rejection: None }
     }
 
-    /// Classifies a connection error. The libraries' own layers only say "transport error"; the
-    /// operating system's reason is the innermost.
+    /// Classifies a connection error by its innermost cause, which comes from the operating system.
+    /// The libraries' outer errors only say "transport error".
     #[must_use]
     pub fn of_error(error: &(dyn Error + 'static)) -> Self {
         let reason = chain(error).last().unwrap_or(error);
         if reason.is::<HandshakeError>() {
             return Self::new(Cause::Tls, reason.to_string());
         }
-        // hyper-util does not export the type of this error.
+        // Match the text, because hyper-util does not export the type of this error.
         if chain(error).any(|error| error.to_string() == "dns error") {
             return Self::new(Cause::Dns, format!("the host name does not resolve: {reason}"));
         }

@@ -1,4 +1,5 @@
-//! Cluster identity: the metadata that this node sends to its peers, and the checks on theirs.
+//! Cluster identity: the metadata with which this node identifies itself to peers, and the checks
+//! of the metadata that peers send.
 
 use std::fmt;
 use std::sync::Arc;
@@ -253,7 +254,7 @@ impl ClusterIdentity {
     /// its id.
     ///
     /// `known` is the state that this node has applied. Nothing newer is used, so a leader that is
-    /// being removed is still accepted until a majority has its removal.
+    /// being removed is still accepted until its removal is committed and applied.
     ///
     /// # Errors
     /// `OTHER_CLUSTER`, naming both clusters, `PEER_REFUSED`, `MEMBER_REMOVED` or `DISK_COPIED`.
@@ -315,7 +316,7 @@ impl ClusterIdentity {
             Cluster { id: caller.cluster_id.to_owned(), name: caller.cluster_name.to_owned() };
         let adopted = self.adopt(cluster).await;
         adopted.map_err(|error| match error {
-            // `Init`, or a peer of yet another cluster, won the race.
+            // A concurrent `Init` or a peer has meanwhile joined this node to a different cluster.
             StorageError::Unusable(already) => Failure::new(Reason::OtherCluster, already),
             error => stop_for(error),
         })
@@ -387,8 +388,9 @@ fn check_caller(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure>
 }
 
 fn check_not_self(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
-    // A call that was meant for another node, or comes from another cluster, shows a stale address
-    // and not a copied disk. The other checks refuse it.
+    // A caller with this node's id suggests a copied disk. But if the call was meant for another
+    // node, or comes from another cluster, the cause is a stale address. The other checks refuse
+    // such a call.
     let is_foreign = !caller.cluster_id.is_empty()
         && !ours.cluster_id.is_empty()
         && caller.cluster_id != ours.cluster_id;

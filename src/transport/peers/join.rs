@@ -1,9 +1,9 @@
 //! Cluster bootstrap: `init` joins every member to the cluster before there is a log.
 //!
-//! Members join this way only then. Later, a node without a cluster has either lost its disk or
-//! missed the bootstrap. The two look the same, and the node could vote and acknowledge a second
-//! time under its id. So all members must be running when the cluster is created, and `init` names
-//! any that is not.
+//! Members join this way only during the bootstrap. Later, a node that missed the bootstrap would
+//! look the same as a node that lost its disk. A node that lost its disk must not rejoin under its
+//! id, because it could vote and acknowledge a second time. So all members must be running when the
+//! cluster is created, and `init` names any that is not.
 //!
 //! First, all members are asked which cluster they belong to. So no member joins while another is
 //! down, and a later `init` at any member can complete an interrupted one. Then the members join in
@@ -123,8 +123,8 @@ pub async fn join_members(
     Ok(())
 }
 
-/// Chooses the reason for a member that failed to join after `joined_count` others did. Its effect
-/// is unknown whenever any member may have joined.
+/// Chooses the error reason when a member fails to join. `joined_count` members have joined before
+/// it. If any member may have joined, the reason is `InitIncomplete`, whose effect is unknown.
 fn failure_reason(joined_count: usize, error: &LinkError) -> Reason {
     match (joined_count, error) {
         // The member belonged to no other cluster a moment ago, so another `init` won the race.

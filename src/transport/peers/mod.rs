@@ -2,9 +2,9 @@
 //! `peer_service` serves.
 //!
 //! Every call names the cluster and node that it comes from, and the node that it is meant for. A
-//! call from another cluster is refused, with both names, before its message is read: its log
-//! positions would be mistaken for ours. A call meant for another node is refused too, because one
-//! node must not respond for two.
+//! call from another cluster is refused before its message is read, because its log positions would
+//! be mistaken for this cluster's. The error names both clusters. A call meant for another node is
+//! refused too, because one node must not respond for two.
 
 mod addresses;
 pub mod client;

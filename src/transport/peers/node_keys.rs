@@ -126,7 +126,8 @@ pub async fn record(
     Ok(())
 }
 
-/// On the leader: makes every peer port refuse a node's certificate, and all others with its key.
+/// On the leader: makes every peer port refuse a node's certificate, and every other certificate
+/// with the same key.
 ///
 /// # Errors
 /// `INVALID_FIELD` if a member uses the key, `LEVEL_TOO_LOW`, or those of a change of the cluster.
@@ -173,8 +174,9 @@ fn named(node_ids: &[u64]) -> String {
     format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, ids.join(", "))
 }
 
-/// Says what the removal of a member means for its certificate, as a name and as a sentence.
-/// Returns `None` if the nodes call each other in plaintext.
+/// Describes whether a member's certificate still opens the peer port after the member's removal.
+/// Returns a short name for the case and a sentence for the operator, or `None` if the nodes call
+/// each other in plaintext.
 pub fn describe_removal(
     ledger: &RocksLedger,
     identity: &ClusterIdentity,

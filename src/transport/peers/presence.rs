@@ -13,7 +13,7 @@ use crate::security::Dialer;
 /// Asks the peer port at `address` whether it is node `node_id` of the cluster.
 ///
 /// # Errors
-/// Nothing responded that could say.
+/// The call failed, so it is unknown whether the node is running.
 pub async fn is_member_running(
     cluster_id: &str,
     node_id: u64,

@@ -1,4 +1,5 @@
-//! Rejections by a peer's identity check that the caller acts on.
+//! The ways in which a peer's identity check can reject a call, as far as the caller must tell them
+//! apart.
 //!
 //! Several of them share an error reason, so the error's metadata names the rejection. Releases
 //! 0.1.0 and 0.2.0 neither send nor read that key, and go by a phrase in the message instead. Each

@@ -44,7 +44,8 @@ fn out_of_order() -> SnapshotSendError {
 }
 
 impl SnapshotSender<'_> {
-    /// `within` is how long a peer that reports no progress may be silent.
+    /// Sends the files that the peer lacks. `within` limits the wait to send each chunk. For a peer
+    /// of release 0.1.0, which reports no progress, it also limits the wait for the response.
     pub(super) async fn send(
         &self,
         within: Duration,

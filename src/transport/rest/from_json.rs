@@ -315,8 +315,8 @@ impl<'de> Visitor<'de> for Field<'_> {
         let Self { encoder, field, .. } = self;
         let count = items.size_hint().unwrap_or_default();
         let max = stampede_domain::limits::BATCH_COMMANDS_MAX;
-        // `count` is known only if the body was parsed into a tree, and is 0 otherwise. A list that
-        // is known to be too long skips this loop.
+        // `count` is the list's length if the body was parsed into a tree, and 0 otherwise. Skip
+        // the loop if the list is already known to be too long.
         for index in (0..max).take_while(|_| count <= max) {
             let item = items.next_element_seed(Field { encoder, field, is_item: true });
             if item.inspect_err(|_| encoder.prepend_to_path(format_args!("[{index}]")))?.is_none() {

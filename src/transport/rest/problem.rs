@@ -169,7 +169,8 @@ pub(crate) fn http_status(reason: Reason) -> StatusCode {
         {
             StatusCode::TOO_MANY_REQUESTS
         }
-        // A 401 must have a challenge, which would ask the client to send its key in plaintext.
+        // Use 403 instead of 401. A 401 must have a challenge, which would ask the client to send
+        // its key in plaintext.
         _ if reason == Reason::TlsRequired => StatusCode::FORBIDDEN,
         (Effect::Retry, _) => StatusCode::SERVICE_UNAVAILABLE,
         (Effect::Unknown, Code::Internal) => StatusCode::INTERNAL_SERVER_ERROR,

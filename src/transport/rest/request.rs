@@ -118,8 +118,9 @@ fn message(
     from_json::message(&input, fields)
 }
 
-/// Returns the query's parameters as they would stand in JSON. A list is a repeated parameter, or
-/// has commas between its items. An empty value, as a form sends it, is the same as none.
+/// Converts the query's parameters to JSON fields. A list is written as a repeated parameter, or
+/// with commas between its items. An empty value counts as absent, because a form sends its blank
+/// fields that way.
 fn query_fields(input: &MessageDescriptor, query: &str) -> Result<Map<String, Value>, Failure> {
     let mut fields = Map::new();
     for (name, text) in form_urlencoded::parse(query.as_bytes()) {

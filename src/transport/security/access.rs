@@ -60,12 +60,13 @@ enum Denied {
 }
 
 /// Services that require credentials on any node with TLS, even if roles are not enforced.
-/// Otherwise an anonymous caller could create a key that stays valid once they are.
+/// Otherwise an anonymous caller could create a key that stays valid after enforcement begins.
 const CREDENTIAL_SERVICES: [&str; 2] =
     ["/stampede.admin.v1.KeyService/", "/stampede.admin.v1.CredentialService/"];
 
 impl Access {
-    /// `is_behind` says whether `ledger` may lack a change of the keys.
+    /// `is_behind` says whether this node may not yet have applied the latest changes of API keys
+    /// to `ledger`.
     #[must_use]
     pub fn new(
         enforces_roles: bool,
@@ -134,8 +135,8 @@ impl Access {
         }
         let Some(policy) = &self.0 else { return Ok(Revocable::NEVER) };
         let path = request.uri().path();
-        // Ask this before reading the keys. If the node has caught up by now, the keys read below
-        // are current.
+        // Call `is_behind` before reading the keys. If the node has caught up by now, the keys read
+        // below are current.
         let is_behind = (policy.is_behind)();
         let (state, level) = policy.ledger.access();
         let now = LedgerTime(clock::unix_ms());
@@ -305,7 +306,7 @@ fn has_key(value: &[u8]) -> bool {
         .any(|part| part.eq_ignore_ascii_case(api_key::PREFIX.as_bytes()))
 }
 
-/// Whether an API key is in one of the places where other APIs expect theirs.
+/// Whether the request has an API key in the wrong place, where other APIs commonly expect a key.
 fn has_misplaced_key(headers: &HeaderMap) -> bool {
     let mut values = ["authorization", "x-api-key", "api-key", "apikey"]
         .into_iter()

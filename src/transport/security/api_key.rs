@@ -5,7 +5,8 @@ use std::fmt;
 use hex::FromHex as _;
 use stampede_storage::access::KeyId;
 
-/// Lets secret scanners recognise a key, and a node tell it from the tokens of other systems.
+/// The start of every key. Secret scanners recognise a key by this prefix, and a node uses it to
+/// tell keys from other systems' tokens.
 pub const PREFIX: &str = "stampede_";
 
 /// An API key with its secret. Only [`Self::reveal`] shows the secret.

@@ -56,7 +56,8 @@ pub(super) fn handshake(
     Ok(())
 }
 
-/// Returns `host` as a client would send it, if the pair's certificate is valid for it.
+/// Converts `host` to a TLS server name. Returns `None` if the key pair's certificate is not valid
+/// for that name.
 fn verified_host(pair: &KeyPair, host: &str) -> Option<ServerName<'static>> {
     let name = ServerName::try_from(host.trim_matches(['[', ']']).replace('*', "any")).ok()?;
     verify_server_name(&ParsedCertificate::try_from(&pair.chain()[0]).ok()?, &name)
@@ -68,7 +69,8 @@ pub(super) fn hosts_of(pair: &KeyPair) -> Vec<String> {
     pair.certificate().map(|own| own.hosts).unwrap_or_default()
 }
 
-/// Returns a host at which clients accept the pair.
+/// Returns the first host in the key pair's certificate that passes a client's check of the host
+/// name.
 pub(super) fn first_host(pair: &KeyPair) -> Option<ServerName<'static>> {
     hosts_of(pair).iter().find_map(|host| verified_host(pair, host))
 }

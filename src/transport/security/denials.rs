@@ -41,8 +41,9 @@ pub struct Denials {
     pub unprotected_calls: Counter,
     /// Exports that were served although the audit trail could not record them.
     pub(crate) unrecorded_exports: Counter,
-    /// Callers with unknown, valid and ended credentials have separate budgets of log lines, so
-    /// that one kind cannot crowd out another.
+    /// The budget of log lines for callers with unknown credentials. Valid credentials have a
+    /// separate budget, and so do revoked or expired credentials, so that one kind cannot crowd out
+    /// another.
     unknown: Allowance,
     known: Allowance,
     ended: Allowance,

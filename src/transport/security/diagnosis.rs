@@ -1,7 +1,7 @@
 //! Causes of a refused certificate, in words that name the file and the remedy.
 //!
 //! rustls decides what is refused, but its errors name neither the certificate nor the feature.
-//! This module also knows what rustls accepts and other TLS libraries do not.
+//! This module also finds problems that rustls tolerates but other TLS libraries refuse.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -59,7 +59,8 @@ fn parse<'a>(place: Place, encoded: &'a [CertificateDer<'_>]) -> impl Iterator<I
     })
 }
 
-/// Follows the issuers' names from the first certificate of `chain`, as far as a CA.
+/// Builds the path from the first certificate of `chain` to a CA, by following the issuers' names.
+/// The path ends early if an issuer is missing.
 fn path<'a>(
     chain: &'a [CertificateDer<'_>],
     authorities: &'a [CertificateDer<'_>],
@@ -208,7 +209,8 @@ impl Link<'_> {
         }
     }
 
-    /// rustls ignores key usages and a CA's basic constraints, but OpenSSL and BoringSSL do not.
+    /// Finds a problem with the key usages or with a CA's basic constraints. rustls ignores both,
+    /// but OpenSSL and BoringSSL check them.
     fn problem_for_other_libraries(&self) -> Option<String> {
         let usage = self.certificate.key_usage().ok().flatten().map(|usage| usage.value);
         let lacks = match self.place {
@@ -259,7 +261,7 @@ pub(super) fn explain_refusal(
         ) => {
             format!("{NOT_ISSUED}, but by another of the same name")
         }
-        // rustls does not export the type of these errors.
+        // Match the text, because rustls does not export the type of these errors.
         error if format!("{error:?}").contains("NameConstraintViolation") => {
             "tls.crt has a DNS name or an IP address that its CA's name constraints forbid"
                 .to_owned()
@@ -294,7 +296,7 @@ pub(super) fn explain_unusable_key(chain: &[CertificateDer<'_>]) -> String {
     }
 }
 
-/// Returns what other TLS libraries refuse in a server's chain.
+/// Returns the problems for which TLS libraries other than rustls would refuse a server's chain.
 pub(super) fn for_other_libraries(
     chain: &[CertificateDer<'_>],
     authorities: &[CertificateDer<'_>],
@@ -308,7 +310,8 @@ pub(super) fn for_other_libraries(
         .collect()
 }
 
-/// Returns what clients refuse in a server's chain whose CA is not known.
+/// Returns the problems for which clients would refuse a server's chain, as far as they can be
+/// found without knowing the CA.
 pub(super) fn public_server_problems(chain: &[CertificateDer<'_>]) -> Vec<String> {
     let own = parse(Place::Own, chain).next().filter(|own| !own.certificate.is_ca());
     let unfit = own.and_then(|own| Some(own.describe(&own.usage_problem(Purpose::Server)?)));
@@ -336,7 +339,7 @@ pub(super) fn ed25519_warning(
     path(chain, authorities).iter().find(has_ed25519).map(|link| link.describe(problem))
 }
 
-/// Names each CA whose certificates are refused.
+/// Returns a warning for each CA that cannot be trusted, for example because it has expired.
 pub(super) fn authority_warnings(authorities: &[CertificateDer<'_>]) -> Vec<String> {
     let unusable = parse(Place::Authority, authorities).filter_map(|link| {
         let problem = link

@@ -89,7 +89,8 @@ impl Dialer {
         Ok(Self::Client(key_pair::client(Servers::Host(Authorities::new(authorities)?), pair)))
     }
 
-    /// Secures a connection to `host`, for gRPC or else for HTTP/1.
+    /// Secures a connection to `host`. The connection is for gRPC if `is_grpc` is set, and for
+    /// HTTP/1 otherwise.
     ///
     /// # Errors
     /// Either side refused the other.

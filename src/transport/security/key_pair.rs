@@ -32,7 +32,8 @@ pub fn read_certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, Stri
     }
 }
 
-/// Orders a chain as TLS sends it: the certificate at `own`, each one's issuer, and then the rest.
+/// Sorts certificates into the order in which TLS sends them. The certificate at index `own` comes
+/// first, then its issuer, and so on up the chain. Unrelated certificates come last.
 pub fn order_chain(
     mut rest: Vec<CertificateDer<'static>>,
     own: usize,
@@ -55,7 +56,8 @@ pub fn order_chain(
 pub struct KeyPair(Arc<CertifiedKey>);
 
 impl KeyPair {
-    /// Takes the contents of `tls.crt`, in any order, and of `tls.key`.
+    /// Parses the contents of `tls.crt` and `tls.key`. The certificates in `tls.crt` may be in any
+    /// order.
     ///
     /// # Errors
     /// A file is invalid, the two do not belong together, or the certificate is not valid now.

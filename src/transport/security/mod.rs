@@ -2,7 +2,8 @@
 //!
 //! A connection is trusted while its certificate chains to a current CA and has not expired
 //! (`stream`). A call is allowed if its credentials name a role that `table` lists for the method
-//! ([`Access`]). What the caller may then do to which order is its [`Rights`].
+//! ([`Access`]). Within the method, the caller's [`Rights`] decide which orders it may see or
+//! change.
 
 mod accept;
 mod access;

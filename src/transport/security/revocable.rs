@@ -1,4 +1,4 @@
-//! The end of credentials by revocation or expiry, also for a call that is already open.
+//! Checks for revoked or expired credentials, both when a call starts and while it is open.
 
 use std::pin::Pin;
 use std::sync::Arc;

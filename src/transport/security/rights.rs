@@ -163,8 +163,9 @@ impl Rights {
             });
         }
         // Feature level 0 cannot record a caller, so the caller is normally left out there. A
-        // portal is the exception, because only the ledger can check its rights to an order. Its
-        // command keeps the caller, and so is refused at level 0 instead of running unchecked.
+        // portal is the exception, because only the ledger can check its rights to an order. So a
+        // portal's command keeps its caller. Level 0 then refuses the command instead of running it
+        // unchecked.
         let level = identified.level();
         Ok(if caller.role == Role::Portal || level >= FeatureLevel::ONE {
             command.given_by(identified.audited_at(level))

@@ -28,8 +28,9 @@ pub(super) struct Trust {
     tls: Tls,
     verified_with: Arc<NodeCertificates>,
     chain: Vec<CertificateDer<'static>>,
-    /// The key to watch for a refusal. It is `None` if the key was already refused at the
-    /// handshake. The connection then stays open, so that each call can be told why it is denied.
+    /// The other side's key, kept in case the cluster refuses it later. It is `None` if the key was
+    /// already refused at the handshake. Such a connection stays open, so that each call can be
+    /// told why it is denied.
     public_key: Option<PublicKeyHash>,
     /// When the chain must be verified again, in Unix seconds. This is the next expiry of any CA or
     /// any certificate in the chain, although the chain may stay valid without that certificate.

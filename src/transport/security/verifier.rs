@@ -72,7 +72,8 @@ impl Authorities {
         })
     }
 
-    /// Verifies the chain of a client, or of a node, which is also valid for a client.
+    /// Verifies a client's chain. A node's chain passes too, because a node's certificate is also
+    /// valid for client authentication.
     pub(super) fn verify_client(
         &self,
         own: &CertificateDer<'_>,
@@ -92,14 +93,14 @@ impl Authorities {
     }
 }
 
-/// What a server accepts of its clients.
+/// A server's verifier of client certificates.
 #[derive(Debug)]
 pub(super) struct Clients {
     pub(super) authorities: Arc<Authorities>,
     pub(super) need_certificate: bool,
 }
 
-/// What a client accepts of a server.
+/// The server certificates that a client accepts.
 #[derive(Debug)]
 pub(super) enum Servers {
     /// A certificate for the host that the client called.

@@ -1,7 +1,8 @@
 //! `grpc.health.v1.Health`. Every service of a port has the node's own status.
 //!
-//! tonic's implementation fails a watch of an unknown service, which the protocol forbids, and
-//! cannot end the watches of a port that is closing.
+//! This module replaces tonic's implementation, which has two faults. It fails a watch of an
+//! unknown service, although the protocol forbids that. It also cannot end the watches of a port
+//! that is closing.
 
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};

@@ -1,7 +1,8 @@
 //! gRPC server reflection, in its versions v1 and v1alpha.
 //!
 //! tonic's implementation sends a file without its imports, and ends the stream at the first name
-//! that it does not know. The protocol requires the imports, and an error response.
+//! that it does not know. The protocol requires the imports, and an error response for an unknown
+//! name, so this module replaces that implementation.
 
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt};

@@ -45,7 +45,8 @@ pub fn check(headers: &HeaderMap) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns how long to wait for the request body. The call's own time starts once it has been read.
+/// Returns how long to wait for the request body. The call's time budget starts only after the body
+/// has been read.
 pub(crate) fn body_timeout(headers: &HeaderMap) -> Duration {
     requested_in(headers)
         .map_or(limits::CALL_BODY_TIMEOUT, |asked| asked.min(limits::CALL_BODY_TIMEOUT))

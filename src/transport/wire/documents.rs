@@ -9,7 +9,8 @@ use stampede_storage::{StampCursor, StampQuery, UsedStamp};
 
 use super::validate::{self, BadField, Field};
 
-/// Returns the code, whose tag is still unchecked, the document and the sealed file.
+/// Validates the request. Returns the stamp's code, the document's digest and the sealed file's
+/// digest. The code's tag is not verified here.
 pub(crate) fn record_seal(
     request: &v1::RecordSealRequest,
 ) -> Result<(SerialCode, DocumentDigest, DocumentDigest), BadField> {

@@ -1,5 +1,5 @@
-//! The history on the wire: commands as the log export shows them, and the events of those that
-//! took effect, in log order.
+//! Wire forms of the ledger's history: the commands in a log export, and the events that commands
+//! produced.
 
 use std::iter::once;
 
@@ -117,7 +117,8 @@ fn restore(old_cluster: [u8; 16], at_ms: u64) -> admin::RecordRestore {
     }
 }
 
-/// The log does not keep `allow_placeholder`, which only the node that took the request reads.
+/// Converts a logged stamping back to its request. `allow_placeholder` is always false: only the
+/// node that received the request needs that flag, so the log does not keep it.
 fn logged_stamp(
     source: &StampSource,
     document: DocumentDigest,
@@ -161,8 +162,8 @@ pub fn seals(seals: &Seals) -> admin::Seals {
     admin::Seals { files: files.collect() }
 }
 
-/// Returns the events of one record in a drill's ledger or the real one, or none if its entry
-/// changed nothing there.
+/// Returns the events of one audit record in the ledger of `drill`, or in the real ledger if
+/// `drill` is `None`. The list is empty if the record changed nothing in that ledger.
 #[must_use]
 pub fn events(record: &AuditRecord, drill: Option<DrillId>) -> Vec<admin::LedgerEvent> {
     let events_at = |(offset, audited)| {
@@ -257,7 +258,7 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
     vec![event]
 }
 
-/// Returns the event of a command that took effect, unless it was a reversal.
+/// Returns the event of a refund command that took effect. The caller handles reversals.
 fn refund_event(command: &RefundCommand, outcome: &Outcome) -> Event {
     if let RefundCommand::Of(payment, step) = command
         && let RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. } = step

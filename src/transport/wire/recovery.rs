@@ -73,7 +73,8 @@ pub(super) fn logged(command: &RecoveryCommand) -> admin::RecoveryCommand {
     admin::RecoveryCommand { command: Some(command) }
 }
 
-/// Returns the events of a command that took effect at `now`, unless it was a reversal.
+/// Returns the events of a recovery command that took effect at `now`. The caller handles
+/// reversals.
 pub(super) fn events(command: &RecoveryCommand, outcome: &Outcome, now: LedgerTime) -> Vec<Event> {
     let outcome =
         if let Outcome::Recovery(outcome) = outcome { &**outcome } else { &RecoveryOutcome::Done };

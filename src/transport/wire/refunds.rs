@@ -204,7 +204,8 @@ fn manual_entry(entry: &ManualEntry) -> admin::ManualEntry {
     admin::ManualEntry { entry: Some(entry) }
 }
 
-/// Converts the amount of a reversal to the `oneof` that has these two variants.
+/// Converts the amount of a reversal to a protobuf `oneof`, whose variants `part` and `total`
+/// construct. Returns `None` for a reversal of the whole payment.
 pub(super) fn stated<T>(
     amount: ReversedAmount,
     part: fn(i64) -> T,

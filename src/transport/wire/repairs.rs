@@ -27,7 +27,8 @@ pub fn repair(repair: &storage::Repair) -> admin::Repair {
 }
 
 pub fn fork(fork: &storage::Fork) -> admin::Fork {
-    // Both enums have the same numbers.
+    // `cause` is copied as a number, because the stored enum and the API's enum number their values
+    // alike.
     admin::Fork {
         node_id: fork.node_id,
         other_node_id: fork.other_node_id,

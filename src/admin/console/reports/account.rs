@@ -1,4 +1,4 @@
-//! Summary of one account: its unused stamps, and its unpaid ones with their limit.
+//! Summary of one account: its unused stamps, its unpaid stamps, and its quota of unpaid stamps.
 
 use std::collections::BTreeMap;
 

@@ -73,10 +73,11 @@ impl Reports {
         self.pacer.read(deadline, read).await
     }
 
-    /// Returns the current state of the ledger, for the books of a period that ends at `end`.
-    /// Ledger time advances only with writes, so an idle ledger may still be inside the period, and
-    /// a leader with a slow clock could add movements to it. If `end` has passed by this node's
-    /// clock, a write therefore first advances ledger time.
+    /// Returns a view of the ledger for the books of a period that ends at `end`.
+    ///
+    /// Ledger time advances only with writes, so an idle ledger may still be inside a period that
+    /// is over. A leader with a slow clock could then add movements to that period. So if this
+    /// node's clock has passed `end` but ledger time has not, this function first makes a write.
     async fn view_for_closing(
         &self,
         end: LedgerTime,

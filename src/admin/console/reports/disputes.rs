@@ -50,8 +50,9 @@ impl DisputeCount {
         command: &Executed<'_>,
     ) -> Result<(), StorageError> {
         let payment = if let Outcome::EntryCorrected(correction) = command.outcome {
-            // The correction may have removed the payment. An earlier command that ended its
-            // dispute then found no payment to read again, so the old entry must be dropped here.
+            // Forget the payment first, because the correction may have removed it from the ledger.
+            // A removed payment cannot be read again, so its dispute would otherwise stay in the
+            // count.
             self.forget(&correction.payment);
             view.payment(&correction.payment)?
         } else {

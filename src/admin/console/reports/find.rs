@@ -61,13 +61,14 @@ impl Query {
         quoted.is_some_and(|quoted| quoted.as_str().eq_ignore_ascii_case(reference.as_str()))
     }
 
-    /// The account for which the command placed an order, if the query names it.
+    /// If `command` placed an order for the account that the query names, returns that account.
     fn quoted_account<'a>(&self, command: &'a Command) -> Option<&'a AccountId> {
         let Command::PlaceOrder { account, .. } = command else { return None };
         similar::is_quoted_as(account, self.account.as_ref()?).then_some(account)
     }
 
-    /// The payment that the command recorded, if the query equals one of its ids, ignoring case.
+    /// Returns the payment that the command recorded, if the query equals one of the payment's ids.
+    /// The comparison ignores case.
     fn quoted_payment<'a>(&self, executed: &'a Executed<'_>) -> Option<&'a PaymentName> {
         let (gateway, quoted) = self.payment.as_ref()?;
         let (name, ..) = executed.recorded()?;

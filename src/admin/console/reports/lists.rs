@@ -160,7 +160,8 @@ impl Reader<'_> {
         Ok((records, next.filter(|(_, at)| *at >= self.filter.days.start().start())))
     }
 
-    /// Returns every refund that can match, unless there are too many to sort in one call.
+    /// Returns all refunds that might match the filter, or `None` if there are too many to sort in
+    /// one call.
     fn few_refunds(&self) -> Result<Option<Vec<Refund>>, StorageError> {
         let totals = self.view.totals()?;
         let max = limits::CONSOLE_REFUNDS_SORTED_MAX;

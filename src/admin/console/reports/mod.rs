@@ -46,7 +46,8 @@ pub(crate) struct Reports {
 }
 
 impl Console {
-    /// Creates the `ReportService` and the `BookService` of the same port.
+    /// Creates the handler that implements both `ReportService` and `BookService` on the admin
+    /// port.
     pub(crate) fn reports(&self) -> Reports {
         let pacer = Pacer::new(self.admin.handler.clone());
         let sales = Arc::new(SalesCounter::new(pacer.clone(), self.admin.stop.clone()));

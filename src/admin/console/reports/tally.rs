@@ -1,10 +1,10 @@
 //! Incremental count of the sales by day and portal.
 //!
 //! The tally scans all orders once, and then follows the audit trail. Each step reads the newest
-//! state of the ledger, so a long count pins no snapshot. Still, nothing is counted twice. A sale
-//! is counted by the scan if its stamps were issued before the tally started, and from the trail
-//! otherwise. For voids, the tally remembers how many stamps of each order it has counted and adds
-//! only the difference, so the trail does not repeat a void that the scan already saw.
+//! state of the ledger, so a long count pins no snapshot. Still, nothing is counted twice. The scan
+//! counts the sales from before the tally started, and the trail supplies the later sales. For
+//! voids, the tally remembers how many stamps of each order it has counted and adds only the
+//! difference, so the trail does not repeat a void that the scan already saw.
 
 use std::collections::{BTreeMap, BTreeSet};
 

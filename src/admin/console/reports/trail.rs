@@ -45,7 +45,8 @@ pub(super) fn cost(record: &AuditRecord) -> usize {
 }
 
 impl Executed<'_> {
-    /// The order that this command placed, or may have put back after a restore.
+    /// Returns the id of the order that this command placed. A recovery command places an order
+    /// when it puts the order back after a restore.
     pub(super) fn placed(&self) -> Option<OrderId> {
         if let Command::PlaceOrder { order, .. } = self.command {
             return Some(*order);
@@ -92,8 +93,8 @@ impl Executed<'_> {
         Some((name, order, matches!(outcome, PaymentOutcome::Applied(_))))
     }
 
-    /// The current state of the payment for which this command may have returned money or made a
-    /// refund due.
+    /// If this command can return money or make a refund due, reads the payment concerned from
+    /// `view`.
     pub(super) fn affected_payment(
         &self,
         view: &RocksView,
@@ -140,7 +141,7 @@ impl Executed<'_> {
         payment_ids::find(view, name)
     }
 
-    /// The order for which this command may have voided stamps or moved money.
+    /// If this command can void stamps or move money, returns the order concerned.
     pub(super) fn affected_order(&self, view: &RocksView) -> Result<Option<OrderId>, StorageError> {
         // Prefer the order that the audit record names, because a later correction may have changed
         // the payment in the ledger.

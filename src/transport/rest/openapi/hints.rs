@@ -9,7 +9,8 @@ use stampede_domain::payment::method::PaymentMethod;
 
 use crate::limits;
 
-/// Fields that a body must have, in whichever request they occur, except for [`OPTIONAL`].
+/// Names of the fields that are required in every request body that defines them. [`OPTIONAL`]
+/// lists the exceptions.
 const REQUIRED: [&str; 12] = [
     "recovery_receipt",
     "order_id",

@@ -119,12 +119,13 @@ fn operation(document: &Value, (path, method, it): Operation<'_>) -> String {
     html + "</section>"
 }
 
-/// Only the routes of a sealer take a file.
+/// Whether the request body is a file, which is true only for a sealer's routes.
 fn takes_file(operation: &Value) -> bool {
     operation["requestBody"]["content"][BYTES].is_object()
 }
 
-/// A sealer states its result in headers, and has errors of its own.
+/// Renders the response headers and the errors of a sealer's route. A sealer states its result in
+/// headers, and has errors of its own.
 fn headers_and_errors(responses: &Value) -> String {
     let headers = members(&responses["200"]["headers"])
         .map(|(name, header)| field(&escape(name), &header["schema"], false, &described(header)));

@@ -14,7 +14,7 @@ use super::{Reference, error, hints, id_header, problem_schema, topics};
 pub const PDF: &str = "application/pdf";
 pub const ACCOUNT_ROUTE: &str = "/v1/accounts/{account_id}/documents";
 pub const ORDER_ROUTE: &str = "/v1/orders/{order_id}/documents";
-/// Some generators of clients know only this type for a file.
+/// The generic media type of a file. Some client generators know no other type for files.
 pub(super) const BYTES: &str = "application/octet-stream";
 
 const INTRODUCTION: &str =
@@ -190,7 +190,8 @@ fn operation(id: &str, in_path: Value, form: Form) -> Value {
     headers.into_iter().for_each(|(name, header)| all_headers[name] = header);
     let content = json!({ PDF: file, BYTES: file });
     let body = match form {
-        // Generators warn of a request type that they do not know.
+        // Leave out the PDF media type, because client generators warn of a request type that they
+        // do not know.
         Form::Open => json!({ BYTES: file }),
         Form::Released => content.clone(),
     };
