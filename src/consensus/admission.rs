@@ -3,16 +3,18 @@
 //! Payments are shed last. A buyer whose order is shed only has to retry, but a buyer whose payment
 //! is shed has paid and has no stamps.
 //!
-//! Each class has a limit on the commands queued in *all* lanes when a request arrives, and the
-//! limits are nested. So whenever a request is admitted, a higher-priority request of any size
-//! would be too (a request overshoots the limit by at most `BATCH_COMMANDS_MAX` commands). A
-//! request that mixes payments with other commands has the limit of new orders, so that a thousand
-//! orders cannot use the capacity reserved for payments by carrying one. To be shed last, send
-//! payments alone.
+//! A request is shed if the commands queued in *all* lanes have reached the limit of its class. A
+//! higher class has a higher limit. So whenever a request is admitted, a higher-priority request of
+//! any size would be admitted too. An admitted request exceeds its limit by at most
+//! `BATCH_COMMANDS_MAX` commands.
+//!
+//! A request that mixes payments with other commands has the limit of new orders. Otherwise a
+//! thousand orders could use the capacity reserved for payments by including one payment. To be
+//! shed last, send payments alone.
 //!
 //! Queued payments count against each limit first, and the portals share the rest fairly
-//! (`fair_share`). So a portal that fills the queue gets only its own requests shed, and the
-//! nesting holds for each portal. Callers without a portal's credentials have one share together.
+//! (`fair_share`). So a portal that fills the queue gets only its own requests shed, lowest class
+//! first. All callers without a portal's credentials count as one portal.
 //!
 //! The leader classifies a forwarded batch by its contents and does not rely on the follower. If it
 //! sheds the batch, the follower rejects the requests at once. The leader cannot tell coalesced
@@ -37,8 +39,9 @@ use crate::limits;
 /// Priority class of a request, highest first. The lowest class is shed first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PriorityClass {
-    /// Payments and refund settlements, one or many: the money has already moved. Also operator
-    /// commands, which are few, and which must not wait behind orders when they open new stock.
+    /// Payments and refund settlements, whose money has already moved. Operator commands are in
+    /// this class too: they are rare, and a command that opens new stock must not wait behind
+    /// orders.
     Confirmation,
     /// One command on an existing order: stamp, void or cancel.
     Stamping,
@@ -120,7 +123,7 @@ pub(super) fn main_portal(commands: &[Command], from_peer: bool) -> PortalName {
             .holders()
             .max_by_key(|(_, commands)| *commands)
             .map(|(portal, _)| portal),
-        // A client's request has one caller.
+        // All commands of a client's request have the same caller, so check only the first.
         false => commands.first().map(portal_of),
     };
     portal.unwrap_or(PortalName::NONE)

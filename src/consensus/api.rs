@@ -31,8 +31,8 @@ pub struct NodeSettings {
     pub election_timeout_max: Duration,
     /// Most log entries between two snapshots.
     pub snapshot_after_entries: u64,
-    /// Log entries kept behind a snapshot, so that a node that was briefly down can catch up
-    /// without one.
+    /// Log entries that are kept although a snapshot covers them. A node that was briefly down can
+    /// then catch up from the log, and needs no snapshot.
     pub entries_kept_after_snapshot: u64,
     /// Maximum log entries in one AppendEntries message.
     pub append_entries_max: u64,
@@ -130,7 +130,7 @@ pub enum RetryReason {
     LeaderUnreachable,
     #[error("the node is overloaded: too many requests are queued")]
     Overloaded,
-    /// Applies only to new orders.
+    /// Free disk space is below the minimum. Only new orders are rejected for this reason.
     #[error("too few nodes have enough disk space to accept new orders")]
     DiskLow,
     /// The request was admitted, but its deadline passed while it waited.
@@ -200,7 +200,7 @@ pub enum TransferError {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// The build continues in the background.
+    /// The deadline passed. The node goes on building the snapshot in the background.
     #[error("the snapshot was not built before the deadline")]
     Deadline,
     #[error("no log entry has been applied yet")]

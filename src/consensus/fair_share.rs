@@ -1,4 +1,4 @@
-//! Max-min fair shares of a limit: the one rule by which load shedding tells callers apart.
+//! Max-min fair shares of a limit. Load shedding uses them to decide which callers to shed.
 //!
 //! Below the limit, everyone is admitted, so a lone caller can use all of it. At the limit, only a
 //! caller that holds less than its share is admitted. The total then exceeds the limit, and the

@@ -106,7 +106,8 @@ impl LevelSurvey {
 mod tests {
     use super::*;
 
-    /// Members 1, 2, … support one digit each; a space means no response. The last is a learner.
+    /// Builds a survey of members 1, 2, …, of which the last is a learner. Each digit of
+    /// `supported` is one member's highest level, and a space means no response.
     fn survey(level: u32, supported: &str) -> LevelSurvey {
         let member = |(node_id, digit): (u64, char)| MemberLevels {
             node_id,

@@ -10,9 +10,8 @@ pub const MEMBERS_MAX: usize = 7;
 /// Learners waiting to be promoted or removed: one for each voter that a cluster of five may be
 /// about to replace.
 pub const LEARNERS_MAX: usize = 4;
-/// Replication lag, in entries, at which a learner can be promoted. A leader under full load sends
-/// this many in under a second, so the first commit that needs the new voter waits no longer than
-/// for a slow disk.
+/// A learner can be promoted if it lags by at most this many entries. A leader under full load
+/// sends them in under a second, so the new voter delays a commit no more than a slow disk would.
 pub const PROMOTE_LAG_ENTRIES_MAX: u64 = 1_000;
 /// A member that has not responded to heartbeats for this long counts as unreachable in a
 /// membership change. The timeout in effect is never shorter than an election.
@@ -41,14 +40,14 @@ pub const APPEND_BYTES_MAX: usize = 1 << 20;
 /// Timeout of an AppendEntries call. It is sized for a sync on a stalled disk, not for detecting a
 /// dead peer.
 pub const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long the leader delays the news of a commit, so that the next entry can carry it. Even a
-/// single client's next call arrives well within this time.
+/// How long the leader waits before it sends a new commit position by itself, in case the next
+/// entry can carry the position. Even a single client's next call arrives well within this time.
 pub(crate) const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(2);
 /// How long frequent heartbeats share a stream. Opening a new stream picks up the peer's current
 /// address and certificate.
 pub(crate) const HEARTBEAT_STREAM_AGE_MAX: Duration = Duration::from_secs(1);
-/// Commits that may wait for the ledger before Raft itself waits: several seconds of load, which
-/// outlasts a replay.
+/// Commits that may be queued for the ledger before Raft blocks. The queue holds several seconds of
+/// load, which is longer than a replay of the log takes.
 pub(crate) const APPLY_QUEUE_COMMITS_MAX: u64 = 8_192;
 /// Backoff before retrying an unreachable peer.
 pub const PEER_BACKOFF: Duration = Duration::from_millis(50);
@@ -75,8 +74,9 @@ pub const LOG_BYTES_DEFAULT: u64 = 256 << 20;
 /// Default bytes of log kept for a node that catches up by snapshot: 20 minutes of log at 60,000
 /// orders a second.
 pub const CATCH_UP_LOG_BYTES_DEFAULT: u64 = 8 << 30;
-/// A node with a low disk divides its byte limits by this. With no log at all, it would snapshot
-/// continuously, and send the whole ledger to a follower that lags for a moment.
+/// A node that is low on disk space divides the byte limits of its log by this. It still keeps some
+/// log, or it would snapshot continuously, and send the whole ledger to a follower that lags for a
+/// moment.
 pub const LOW_DISK_LOG_DIVISOR: u64 = 16;
 /// Interval at which the log is compared with its limits. Under full load the log grows by 1 MiB in
 /// this time.
@@ -108,7 +108,8 @@ pub const SNAPSHOT_STALL_TIMEOUT: Duration = Duration::from_secs(30);
 pub const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 /// Longest backoff after a refused snapshot, which is how long freed disk space may go unnoticed.
 pub const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(10);
-/// Consecutive I/O errors on its own snapshot that stop a sender. The attempts span six seconds.
+/// A node stops after this many consecutive I/O errors in reading its own snapshot for a peer. The
+/// attempts span six seconds.
 pub const SNAPSHOT_READ_ATTEMPTS: u32 = 7;
 
 // Proposal queue (`consensus::admission`). Each limit is compared with the commands queued in all
@@ -143,8 +144,8 @@ pub const EXPIRY_PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A node is isolated once it has had no contact with a leader for this many maximum election
 /// timeouts. A normal election takes two.
 pub const ISOLATED_AFTER_ELECTION_TIMEOUTS: u32 = 4;
-/// Interval at which a node compares state digests with its peers, which is how long a diverged
-/// ledger may go on serving. A round is one small message to each peer.
+/// Interval at which a node compares state digests with its peers. A diverged node may go on
+/// serving for this long. A round is one small message to each peer.
 pub const DIGEST_INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout of a digest request. The peer may first have to apply what this node has applied.
 pub const DIGEST_TIMEOUT: Duration = Duration::from_millis(500);
@@ -152,9 +153,9 @@ pub const DIGEST_TIMEOUT: Duration = Duration::from_millis(500);
 pub const LEVEL_SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout of a member's pledge of a feature level, which takes two syncs.
 pub const LEVEL_PLEDGE_TIMEOUT: Duration = Duration::from_secs(5);
-/// A disk has stalled if writes are pending and the log has synced nothing for this long, or
-/// likewise the ledger has applied nothing. Healthy network disks pause for hundreds of
-/// milliseconds, and a new leader must be serving three seconds after the last sync.
+/// A disk has stalled if the log or the ledger has pending writes and completes none for this long.
+/// A shorter time would catch healthy network disks, which pause for hundreds of milliseconds. The
+/// time must also let a new leader serve within three seconds of the last sync.
 pub const DISK_STALL_MAX: Duration = Duration::from_secs(1);
 /// Polling interval for the log's sync progress, for members with low disk space, and for
 /// divergence of the leader's ledger.
@@ -165,8 +166,8 @@ pub const DISK_LOW_TRANSFER_INTERVAL: Duration = Duration::from_secs(5);
 
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.
 
-/// Commands refused for lack of a serial lease that the leader remembers until it next checks its
-/// leases. A command beyond this limit is noticed when its client retries.
+/// Between two checks of its serial leases, the leader remembers up to this many commands that were
+/// refused for lack of a lease. It notices any further command when the client retries.
 pub(crate) const LEASE_REFUSALS_MAX: usize = 256;
 
 // CLI
@@ -214,8 +215,9 @@ pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(25);
 pub(crate) const REBUILD_START_MAX: Duration = Duration::from_secs(60);
 /// Timeout of one inspection, which may read a record from disk. Scaled with the heartbeat.
 pub(crate) const INSPECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// Upper bound of the scaled [`INSPECT_TIMEOUT`] while members are given up. A call to an absent
-/// member may take this long, and the command line waits only three seconds for its response.
+/// Upper bound of the scaled [`INSPECT_TIMEOUT`] in a request to give members up. A call to an
+/// absent member may use the whole timeout, and the command line waits only three seconds for the
+/// request's result.
 pub(crate) const GIVE_UP_CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 // Deadlines and retries
@@ -237,6 +239,6 @@ pub const STREAM_COMMANDS_IN_FLIGHT_MAX: usize = 5 * stampede_domain::limits::BA
 
 // Reads, lists and streaming responses
 
-/// Reads that may wait for a read thread. As many again may wait for the node to catch up. Further
-/// reads are shed.
+/// Reads that may wait for a read thread. The same limit applies separately to reads that wait for
+/// the node to catch up. Further reads are shed.
 pub const READS_WAITING_MAX: usize = 4_096;

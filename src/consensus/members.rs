@@ -178,7 +178,7 @@ impl MemberError {
 /// The leader's view of the membership when a change is requested.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct MembershipView {
-    /// One set; during a joint configuration two, the new one last.
+    /// Normally one voter set. A joint configuration has the old set and then the new set.
     pub(super) voter_sets: Vec<BTreeSet<u64>>,
     pub(super) members: BTreeSet<u64>,
     /// Reachable members, including the leader.
@@ -244,7 +244,8 @@ impl MembershipView {
             && !self.is_joint()
             && known(old)
         {
-            // Otherwise the replacement would be only a removal, or only a promotion.
+            // `new` must be a learner and `old` a voter. Otherwise the replacement would be only a
+            // removal, or only a promotion.
             if before.contains(&new) {
                 return Err(MemberError::QuorumAtRisk(format!(
                     "{change}, which is already a voter, leaves {}",
@@ -286,7 +287,8 @@ impl MembershipView {
         let learner = change
             .promotes()
             .filter(|node_id| !plan.before.voters.contains(node_id) && !plan.is_begun);
-        // The learner may hold a copy of a wrong ledger, which would then count twice.
+        // Promote no learner while the ledgers disagree. It may hold a copy of a wrong ledger,
+        // which would then count twice when the voters compare digests.
         if learner.is_some() && self.ledgers_disagree {
             return Err(MemberError::LedgersDisagree);
         }
@@ -325,8 +327,9 @@ impl MembershipView {
                 format_ids(&self.need_snapshot)
             )));
         }
-        // Without a majority of healthy ledgers, the correct one could no longer be identified. A
-        // change that has already started cannot be undone, so it is exempt.
+        // A majority of the new voters must have healthy ledgers, or the correct ledger could no
+        // longer be identified. A change that has already started is exempt, because it cannot be
+        // undone.
         let diverged: BTreeSet<u64> = plan
             .after
             .voters
@@ -378,7 +381,8 @@ pub fn with_addresses(
     let after: Vec<MemberNode> = members.iter().map(changed).collect();
     let old = addresses(members);
     let new = addresses(&after);
-    // Only changed addresses are checked: a replacement may share those of the node it replaces.
+    // Check only the changed addresses. Existing duplicates are allowed, because a new node may
+    // have the addresses of the node that it replaces.
     for (slot, (_, address)) in new.iter().enumerate().filter(|(slot, new)| **new != old[*slot]) {
         if let Some((_, (node_id, _))) = new
             .iter()

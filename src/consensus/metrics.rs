@@ -1,6 +1,6 @@
 //! Metrics of the consensus layer: admission control, the proposer and the state machine.
 //!
-//! Each value is updated on its own, so a reader may see one of a pair change before the other.
+//! Each value is updated on its own, so two related values may briefly disagree.
 
 use std::time::Duration;
 
@@ -87,8 +87,8 @@ impl Metrics {
                 }
                 Outcome::RefundSettled => &self.replayed_settlements,
                 Outcome::PolicySet => &self.replayed_policies,
-                // A refusal is decided again each time, a seal is repeated only with its stamping,
-                // and the other commands are rare.
+                // These outcomes have no counter of replays. A refusal is never replayed, a seal is
+                // repeated only with its stamping, and the other commands are rare.
                 Outcome::OrdersExpired { .. }
                 | Outcome::RestoreRecorded
                 | Outcome::SerialsSkipped(_)

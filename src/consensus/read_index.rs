@@ -251,7 +251,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
                 },
             )?;
             let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
-            // A read index is never before the leader's first entry, so it has the leader's term.
+            // A read index is never before the leader's first entry, so the term of its log id is
+            // the leader's current term.
             let me = *self.raft.node_id();
             let term = read.log_id().leader_id.term;
             if self.confirmations.has_quorum(

@@ -213,11 +213,12 @@ impl Caller {
     pub fn sees_account(&self, account: &AccountId) -> bool {
         match (self.role, self.accounts()) {
             (Role::Portal, Some(prefix)) => account.as_str().starts_with(prefix),
-            // A name has no dot, so two portals never share an account.
+            // A portal's name contains no dot, so no account id matches the default prefixes of two
+            // portals.
             (Role::Portal, None) => {
                 account.as_str().split_once('.').is_some_and(|(portal, _)| portal == self.name())
             }
-            // A drill's calls only ever reach a drill ledger.
+            // The drill role may see all accounts, because its calls reach only drill ledgers.
             (Role::Clerk | Role::Auditor | Role::Admin | Role::Drill, _) => true,
             (Role::Gateway | Role::Verifier | Role::Operator | Role::Sealer, _) => false,
         }

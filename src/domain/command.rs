@@ -449,7 +449,8 @@ impl Command {
         }
     }
 
-    /// What a second clerk would have to approve, if a clerk gave this command.
+    /// Returns the payment and the entry that a second clerk may have to approve if a clerk gives
+    /// this command. Returns `None` if the command never needs approval.
     pub(crate) fn manual_entry(&self) -> Option<(&PaymentName, ManualEntry)> {
         let settlement = |amount: &Rupiah, reference: &SettlementReference| {
             ManualEntry::Settlement { amount: *amount, reference: reference.clone() }
@@ -588,8 +589,8 @@ impl Command {
 }
 
 impl Caller {
-    /// Whether the role allows the command, as far as the command itself shows. The ledger also
-    /// checks the account of an existing order.
+    /// Whether the caller's role allows the command. This checks only the command's own fields. If
+    /// the command names an existing order, the ledger also checks that order's account.
     #[must_use]
     pub fn may_give(&self, command: &Command) -> bool {
         let role = self.role;

@@ -56,11 +56,12 @@ pub const REQUEST_CHARS_MAX: usize = 64;
 /// API keys in a cluster. The same limit applies to revoked certificates. Both are part of the
 /// metadata that every apply writes.
 pub const API_KEYS_MAX: usize = 256;
-/// Names whose credentials are all revoked. None is ever dropped, because nothing tells when the
-/// last certificate of a name expires. Each adds about 30 bytes to the ledger's metadata.
+/// Callers' names for which all credentials are revoked. A name is never dropped, because the
+/// ledger cannot know when its last certificate expires. Each name adds about 30 bytes to the
+/// ledger's metadata.
 pub const REVOKED_NAMES_MAX: usize = 1_024;
-/// A revoked name also refuses certificates that become valid this much later, because the CA's
-/// clock may be fast.
+/// Revoking a name also revokes its certificates that become valid up to this long after the
+/// revocation, because the CA's clock may be fast.
 pub const REVOKED_NAME_MARGIN_MS: u64 = 5 * 60 * 1_000;
 /// Keys of node certificates that the ledger's metadata records. Daily renewals reach this limit
 /// only if each certificate stays valid for weeks. A new key then displaces the oldest.
@@ -71,8 +72,8 @@ pub const PAYMENT_OTHER_IDS_MAX: usize = 3;
 pub const PARTIAL_REVERSALS_MAX: usize = 16;
 /// Failed transfers of one payment: far more than its reversals, disputes and attempts.
 pub(crate) const FAILED_TRANSFERS_MAX: usize = 256;
-/// Once a payment has this many failed transfers, it accepts no more failures of unknown transfers.
-/// That leaves room for the failures that move money.
+/// Once a payment has this many failed transfers, the ledger refuses to fail a transfer that it
+/// never recorded. That leaves room for the failures of recorded transfers, which move money.
 pub(crate) const UNRECORDED_FAILURES_MAX: usize = 64;
 /// Disputes of one payment. Card schemes allow a few stages of a dispute.
 pub(crate) const DISPUTES_MAX: usize = 16;
@@ -93,7 +94,8 @@ pub const REFUND_WAIT_BOUNDS_MS: [u64; 10] = [
     604_800_000,
     2_592_000_000,
 ];
-/// How long after its last request an attempt can be abandoned: far longer than any request lives.
+/// An attempt can be abandoned only this long after its last request. By then, the request cannot
+/// still be in flight.
 pub(crate) const ABANDON_AFTER_MS: u64 = 10 * 60 * 1_000;
 /// How long an approval holds: a week covers a bank transfer across a long holiday.
 pub(crate) const APPROVAL_VALID_MS: u64 = 7 * 24 * 60 * 60 * 1_000;

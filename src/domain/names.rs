@@ -118,8 +118,8 @@ impl fmt::Display for PaymentName {
     }
 }
 
-/// A UUID that the buyer's side made before the first send. Ordered by its bytes, so version 7 is
-/// ordered by time.
+/// A UUID that the client generates before its first request. Ids sort by their bytes, so version 7
+/// UUIDs sort by time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OrderId([u8; 16]);
 
@@ -320,7 +320,7 @@ impl Rupiah {
     /// A share; a fraction of a rupiah is rounded up.
     #[must_use]
     pub(super) fn percent_rounded_up(self, percent: Percent) -> Self {
-        // In 128 bits nothing overflows, and a share is no more than the whole.
+        // The product fits in 128 bits. The result fits in 64, because it is at most `self`.
         let share = (u128::from(self.0) * u128::from(percent.get())).div_ceil(100);
         Self(u64::try_from(share).expect("at most 100 percent"))
     }

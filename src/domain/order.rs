@@ -25,8 +25,8 @@ pub struct Order {
     pub portal: Option<PortalName>,
 }
 
-/// The last stamps of an order, which are void because their money is gone. If they are all of its
-/// stamps, the order is voided.
+/// The stamps at the end of an order's range that are void because their money was taken back. If
+/// all of an order's stamps are revoked, the order is voided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Revoked {
     pub stamps: u32,

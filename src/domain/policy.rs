@@ -75,8 +75,8 @@ impl PolicyTerms {
         now.0 <= issued_at.0.saturating_add(self.void_window_ms)
     }
 
-    /// What a void gives back of what was paid. A fraction of a rupiah is rounded up, in favour of
-    /// the buyer: at least Rp1.
+    /// Returns the refund for voiding an order that cost `paid`. A fraction of a rupiah is rounded
+    /// up in favour of the buyer, so the refund is at least Rp1.
     #[must_use]
     pub fn refund_of(&self, paid: Rupiah) -> Rupiah {
         paid.percent_rounded_up(self.void_refund_percent)

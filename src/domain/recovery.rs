@@ -36,7 +36,8 @@ pub struct Recovery {
     pub terms: RecoveryTerms,
     /// Set until the payouts of the lost history are reconciled.
     pub open: Option<OpenRecovery>,
-    /// How long recoveries were open in all, and when the last one ended.
+    /// The total time for which recoveries were open, and so refused buyers' voids. `finished_at`
+    /// is when the last recovery ended.
     pub void_delay_ms: u64,
     pub finished_at: LedgerTime,
     pub counts: RecoveryCounts,
@@ -98,8 +99,8 @@ impl Recovery {
         self.has_begun() && order.issue().is_some_and(is_from_before)
     }
 
-    /// The start of the void window of an order. The time in which voids were refused does not
-    /// count.
+    /// Returns the start of an order's void window: `issued_at`, moved later to make up for the
+    /// time in which recoveries refused voids.
     #[must_use]
     pub fn void_window_start(&self, issued_at: LedgerTime) -> LedgerTime {
         let until_finish_ms = self.finished_at.0.saturating_sub(issued_at.0);
@@ -153,11 +154,11 @@ pub struct RecoveryTerms {
     /// The restore is only a rehearsal, so traffic and recovery receipts are refused permanently.
     /// No later restore clears this flag.
     pub is_rehearsal: bool,
-    /// Leases prove that no lost history issued a series that the ledger lacks, so a new series
-    /// needs no floor.
+    /// The serial leases prove that the ledger has every series from which a lost history issued
+    /// stamps. So a new series needs no floor.
     pub knows_all_series: bool,
-    /// Another restore of this history may have opened any series, so a new one needs a serial key
-    /// that was added after this restore.
+    /// A new series needs a serial key that was added after this restore, because another cluster
+    /// that was restored from the same history may have opened the same series.
     pub needs_new_key: bool,
 }
 
@@ -219,7 +220,7 @@ impl From<RecoveryOutcome> for Outcome {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SaleEffects {
     pub order: OrderId,
-    /// The price of the order, if the ledger lacked it. It is placed as one that has expired.
+    /// The order's price, if the ledger lacked the order. The order was then recreated as expired.
     pub placed: Option<Rupiah>,
     /// The correction that removed the payment's earlier record as a refund due.
     pub corrected: Option<Correction>,

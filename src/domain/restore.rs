@@ -111,8 +111,8 @@ impl Discarded {
 }
 
 impl LostStamping {
-    /// The stamping that a request for a stamp made at `at`, or `None` for any other command or
-    /// outcome.
+    /// Returns the stamping that `command` made at time `at`, or `None` if it did not stamp a
+    /// document.
     pub fn made_by(command: &Command, outcome: &Outcome, at: LedgerTime) -> Option<Self> {
         let (source, document, reference) = command.as_stamp()?;
         match source {
@@ -247,8 +247,8 @@ pub fn commands(kept_keys: &[KeyCheck], discarded: &Discarded, gaps: &[SeriesGap
     commands
 }
 
-/// Returns whether a genuine code that no order holds may come from a lost history. `series` is the
-/// code's series, if the ledger has it.
+/// Returns whether a lost history may have issued a code that is genuine but belongs to no order.
+/// `series` is the code's series, if the ledger has it.
 #[must_use]
 pub fn is_in_gap(totals: &Totals, series: Option<&Series>, number: StampNumber) -> bool {
     let number = number.get();

@@ -73,7 +73,7 @@ impl SerialKey {
         stamp[..SERIES_CHARS].copy_from_slice(series.as_bytes());
         stamp[SERIES_CHARS..].copy_from_slice(&number.get().to_be_bytes());
         let [a, b, c, d, e, f, ..] = *blake3::keyed_hash(&self.0, &stamp).as_bytes();
-        // 48 bits without the last three are the first 45.
+        // Take the first 45 bits: six bytes, less their last three bits.
         base32(u64::from_be_bytes([0, 0, a, b, c, d, e, f]) >> 3)
     }
 }
@@ -94,9 +94,9 @@ impl SerialCode {
         std::str::from_utf8(&self.0).expect("made of ASCII characters")
     }
 
-    /// Whether `typed` ends in this code's own check character, and not in a look-alike. A
-    /// look-alike can hide a typing error elsewhere, so such a code that fails [`verify`] is
-    /// mistyped rather than forged.
+    /// Whether `typed` ends in exactly this code's check character, and not in a look-alike such as
+    /// O for 0. Accepting a look-alike can hide a typing error elsewhere. So if this is false and
+    /// the code fails [`verify`], the code counts as mistyped rather than forged.
     #[must_use]
     pub fn has_check_as_typed(&self, typed: &str) -> bool {
         significant(typed).next_back() == Some(char::from(self.0[CHECK_AT]))
@@ -189,7 +189,7 @@ fn is_separator(character: char) -> bool {
     character.is_whitespace() || is_dash || is_invisible
 }
 
-/// Crockford's alphabet omits the letters that look like digits, so that they can be read as such.
+/// Reads O as 0, and I or L as 1. Crockford's alphabet omits these letters for that purpose.
 const fn as_digit(character: char) -> char {
     match character {
         'O' => '0',
@@ -247,7 +247,8 @@ fn from_base32(digits: &[u8]) -> Option<u64> {
     })
 }
 
-/// ISO 7064 MOD 37,36, a hybrid system; none if a character is not 0-9 A-Z.
+/// Returns the check character of ISO 7064 MOD 37,36, or `None` if `text` has a character outside
+/// `0-9A-Z`.
 fn check_character(text: &[u8]) -> Option<u8> {
     let mut product = 36;
     for &byte in text {

@@ -26,7 +26,8 @@ pub fn of_ledger<V: LedgerView>(view: &V) -> Result<Vec<KeyCheck>, V::Error> {
     Ok(of_records(&view.totals()?, view.first_series()?.as_ref()))
 }
 
-/// Like [`of_ledger`]. Any series will do, because all share one key until the first rotation.
+/// Like [`of_ledger`], from records that are already read. `any_series` matters only before the
+/// first rotation, when all series have the same key.
 #[must_use]
 pub fn of_records(totals: &Totals, any_series: Option<&Series>) -> Vec<KeyCheck> {
     let rotations = &totals.key_rotations;

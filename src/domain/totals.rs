@@ -1,8 +1,7 @@
 //! Running totals of the ledger, so that money and stamps can be checked at every log index.
 //!
-//! Each sum of money is that of the records which the ledger has now, so a correction takes back
-//! what the wrong entry added. A sum saturates rather than overflows ([`Rupiah`]), identically on
-//! all nodes.
+//! Each sum of money covers the records that the ledger has now, so a correction subtracts what the
+//! wrong entry added. A sum saturates rather than overflows ([`Rupiah`]), identically on all nodes.
 
 use super::names::{LedgerTime, Rupiah};
 use super::order::{Order, OrderState};
@@ -205,7 +204,8 @@ impl Totals {
         self.refunded = self.refunded.plus(refund.amount);
     }
 
-    /// Counts a refund that is new, or of which more is owed or less is paid.
+    /// Updates the totals for a refund that changed from `before` to `after`. `before` is `None`
+    /// for a new refund.
     pub(super) fn count_revised_refund(&mut self, before: Option<&Refund>, after: &Refund) {
         let total_before = before.map_or(Rupiah::ZERO, Refund::total);
         let paid_before = before.map_or(Rupiah::ZERO, Refund::paid);

@@ -20,7 +20,7 @@ pub(crate) struct CatchUps<RT: AsyncRuntime>(Mutex<BTreeMap<u64, Hold<RT>>>);
 struct Hold<RT: AsyncRuntime> {
     /// The first entry that the node needs.
     needed: u64,
-    /// Has a strong reference only while the snapshot is being sent.
+    /// Tells whether the snapshot is still being sent: only then can this reference be upgraded.
     transfer: Weak<()>,
     progressed_at: InstantOf<TypeConfig<RT>>,
 }

@@ -98,7 +98,8 @@ impl LogSizes {
 mod tests {
     use super::*;
 
-    /// Entries 100 to 1,099 have 100 bytes, and the ten after them 100,000.
+    /// Returns a log whose entries 100 to 1,099 have 100 bytes each. The next ten entries have
+    /// 100,000 bytes each.
     fn mixed() -> LogSizes {
         let mut sizes = LogSizes::starting_at(100);
         [100; 1_000].into_iter().chain([100_000; 10]).for_each(|bytes| sizes.append(bytes));

@@ -32,8 +32,8 @@ impl Turn {
     }
 }
 
-/// Three exclusive ends in the log: of the purged entries, of the newest snapshot, and of the
-/// applied entries.
+/// How far the log is purged, covered by the newest snapshot, and applied. Each field is the index
+/// after the last such entry.
 #[derive(Clone, Copy)]
 pub(crate) struct LogEnds {
     pub(crate) purged: u64,
@@ -87,8 +87,8 @@ impl Policy {
     ) -> Option<u64> {
         let kept_from = self.kept_from(sizes, ends);
         let end = match needed.filter(|needed| *needed < kept_from) {
-            // Each purge starts a compaction of the store. So while a node catches up, purge the
-            // entries behind it only in large steps.
+            // Each purge starts a compaction of the store. So the entries that a catching-up node
+            // no longer needs are purged only in large steps.
             Some(needed) if sizes.bytes(ends.purged..needed) < self.budget.snapshot_after_bytes => {
                 return None;
             }

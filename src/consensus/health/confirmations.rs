@@ -1,9 +1,9 @@
 //! Confirmations of leadership, for linearizable reads.
 //!
-//! A read is safe only if a quorum has accepted a request that left after the read arrived.
-//! openraft matches responses by log id, so it credits a request without entries with the response
-//! to the one before it. A deposed leader could then take an old, delayed response for a new one.
-//! Here each response counts only for its own request. The simulation test
+//! A read is safe only if a quorum has accepted a request that was sent after the read arrived.
+//! openraft matches responses by log id, so it can take the response to an earlier request for the
+//! response to a later request without entries. An old, delayed response could then confirm a
+//! deposed leader. This module counts each response only for its own request. The simulation test
 //! `late_response_does_not_confirm_a_deposed_leader` shows the difference.
 
 use std::collections::{BTreeMap, BTreeSet};

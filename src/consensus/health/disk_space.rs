@@ -99,8 +99,8 @@ pub(crate) fn decide(me: u64, voters: &[Voter], may_hand_over: bool) -> LowDiskA
         let is_majority = with_space.len() > voters.len() / 2;
         return if is_majority { LowDiskAction::AcceptOrders } else { LowDiskAction::RejectOrders };
     }
-    // The leader's own disk is low. Another leader may reach voters that this node cannot, so a
-    // transfer is futile only if the voters that are not low are no majority.
+    // The leader's own disk is low. A transfer can help only if a majority of the voters has space.
+    // Unreachable voters count here, because another leader may be able to reach them.
     if voters.iter().filter(|voter| !voter.is_low).count() <= voters.len() / 2 {
         return LowDiskAction::RejectOrders;
     }

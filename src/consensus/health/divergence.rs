@@ -55,7 +55,7 @@ impl DivergenceState {
     /// leader counts too, because a leader must be able to repair a member even if no other
     /// responds.
     pub(crate) fn has_compared(&self) -> bool {
-        // With a planted bug no rounds run.
+        // Some planted bugs disable the comparisons, so do not wait for a round then.
         self.lock().has_compared || planted::disables_repair()
     }
 

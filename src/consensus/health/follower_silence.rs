@@ -85,8 +85,8 @@ impl<RT: AsyncRuntime> FollowerSilence<RT> {
     }
 }
 
-/// Returns the longest silence within the quorum that responded most recently. The leader is one of
-/// the voters and is never silent.
+/// Returns for how long the leader has had no response from a quorum. `silences` has one value per
+/// voter, which is zero for the leader. For 0 s, 1 s and 9 s, the result is 1 s.
 fn quorum_silence(mut silences: Vec<Duration>) -> Duration {
     silences.sort_unstable();
     silences.get(silences.len() / 2).copied().unwrap_or_default()

@@ -6,10 +6,11 @@
 //! node instead of waiting for a leader. New requests check here; requests that already wait are
 //! aborted by [`IsolationDetector::watch`].
 //!
-//! A follower that regains contact with the same leader stays in hold-down for as long as detection
-//! takes, like a flapping route in a router. Otherwise a request admitted between two partitions
-//! would wait until the second one is detected. Two short silences in a row count as one partition,
-//! even if they were process stalls; that costs a client one retry on another node.
+//! A follower that regains contact with the same leader is *held down*, like a flapping route in a
+//! router: it counts as isolated for one more detection time. Otherwise a request admitted between
+//! two partitions would wait until the second partition is detected. Two short silences in a row
+//! count as one partition, even if they were process stalls. That mistake costs a client one retry
+//! on another node.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -92,7 +92,8 @@ pub(crate) fn has_quorum_contact<RT: AsyncRuntime>(
     if metrics.state != ServerState::Leader {
         return false;
     }
-    // openraft records a quorum acknowledgement only when another voter responds.
+    // openraft records a quorum acknowledgement only when another voter responds, so a single voter
+    // needs a special case.
     let is_alone = metrics.membership_config.membership().voter_ids().eq([metrics.id]);
     is_alone || metrics.last_quorum_acked.is_some_and(|acked| acked.elapsed() <= within)
 }
@@ -114,8 +115,9 @@ pub(crate) fn last_ack<RT: AsyncRuntime>(
     metrics.heartbeat.as_ref()?.get(&node_id)?.map(|last| *last)
 }
 
-/// The last time this node accepted an append from a leader (openraft does not expose it), and how
-/// long that leader had then been without a response from this node or from a quorum.
+/// This node's last contact with a leader, which openraft does not expose. The instant is when this
+/// node last accepted an append. The duration comes from that append: how long the leader had been
+/// waiting for a response from this node or from a quorum.
 pub(crate) struct LeaderContact<RT: AsyncRuntime>(
     Mutex<Option<(InstantOf<TypeConfig<RT>>, Duration)>>,
 );

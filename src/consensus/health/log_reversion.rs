@@ -35,8 +35,9 @@ impl MatchIndexes {
     }
 }
 
-/// Describes the loss if a follower that lacks the leader's entry at `conflict` had already
-/// acknowledged it, according to the leader's `match_index`.
+/// Returns an error message if this follower has lost an entry that it acknowledged. `conflict` is
+/// the index of an entry that it lacks. `match_index` is the last index that it acknowledged,
+/// according to the leader.
 pub(crate) fn reversion_error(conflict: u64, match_index: Option<u64>) -> Option<String> {
     let acknowledged = match_index.filter(|index| conflict <= *index)?;
     Some(format!(

@@ -4,9 +4,9 @@
 //! which then counts as two. Here every call names its recipient, and any other node refuses it.
 //!
 //! The remaining risk is two processes with one id: the member at its old address, and a copy of
-//! its disk at the new one. So the member must be stopped first, and the other voters commit the
-//! change. If the old process returns, only candidates without that entry call it, and they cannot
-//! win.
+//! its disk at the new address. So the member must be stopped first, and the other voters commit
+//! the change. If the old process returns, only a candidate whose log lacks the change would ask
+//! for its vote. Such a candidate cannot win.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -57,8 +57,9 @@ where
             to.peer_address.clear();
         }
         let plan = self.plan_addresses(&[to], deadline).await?;
-        // A node of level 0 that lags behind the change would ban the moved node. The plan has
-        // applied all earlier entries, so this level is current.
+        // A move needs feature level 1, because a node of level 0 that lags behind the change would
+        // ban the moved node. `self.level()` is current here: `plan_addresses` has waited until all
+        // earlier entries were applied.
         if !plan.moved.is_empty() {
             self.level().require(FeatureLevel::ONE)?;
         }
@@ -110,7 +111,7 @@ where
     }
 
     /// Checks that the other voters are a quorum, and that the member has stopped. It calls every
-    /// member, because heartbeats would count a node that died a moment ago.
+    /// member, because a node that died a moment ago still looks alive by its heartbeats.
     async fn check_may_move(
         &self,
         node_id: u64,

@@ -141,9 +141,9 @@ where
         }
     }
 
-    /// On the leader: picks the best transfer target among the other voters that satisfy
-    /// `is_wanted`, are reachable and are nearly caught up. Lag alone is not enough: in an idle
-    /// cluster a dead node has none.
+    /// On the leader: picks the best transfer target among the other voters. The target must
+    /// satisfy `is_wanted`, be nearly caught up, and be reachable. The last check is needed because
+    /// even a dead node is caught up in an idle cluster.
     pub(crate) fn pick_transfer_target(
         &self,
         status: &NodeStatus,

@@ -1,4 +1,4 @@
-//! Start of a node's background tasks, and the two that need no file of their own.
+//! Start of a node's background tasks. Two small tasks are also defined here.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -23,8 +23,8 @@ impl FirstCatchUp {
     }
 
     pub(super) fn note_applied(&self, applied: Position, leader_term: u64) {
-        // Without a reported commit, any entry of the leader's term will do. Such an entry comes
-        // after everything that earlier leaders have committed.
+        // If no leader has reported a commit position yet, the node is caught up once it applies
+        // any entry of the leader's term. Such an entry follows all that earlier leaders committed.
         let target = self.target.get().copied().unwrap_or((leader_term, 0));
         if applied >= target {
             self.is_done.store(true, Ordering::Release);

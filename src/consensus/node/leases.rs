@@ -45,7 +45,8 @@ where
             .await
     }
 
-    /// Returns the commands that this leader saw refused for lack of a lease since the last call.
+    /// Returns the commands that this leader proposed since the last call, and that were refused
+    /// for lack of a serial lease.
     pub fn take_beyond_lease(&self) -> Vec<Command> {
         std::mem::take(&mut self.inner.proposer.target().beyond_lease.lock())
     }

@@ -10,7 +10,7 @@
 //!    the steps exclude membership changes.
 //!
 //! A node that joins later pledges before it stores that entry, or a snapshot that contains it. So
-//! wherever a crash falls, no directory holds data of a higher level than its format.
+//! even after a crash, no data directory holds data of a level that it has not pledged.
 
 use std::time::Duration;
 
@@ -60,7 +60,8 @@ where
         if needed == FeatureLevel::BASE || self.level() >= needed {
             return Ok(());
         }
-        // This node may not have applied a rise that was already acknowledged.
+        // The level may have risen in an entry that this node has not applied yet. Catch up, and
+        // check again.
         self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await.map_err(|error| {
             match error {
                 ReadError::Retry { leader, reason } => SubmitError::Retry { leader, reason },

@@ -37,7 +37,7 @@ type Changes = ChangeMembers<u64, Member>;
 /// Guard that keeps other changes of the members or the feature level from starting on this node.
 pub(super) struct ChangeGuard {
     flag: Arc<AtomicBool>,
-    /// The term in which the change began. It is proposed in no other.
+    /// The term in which the change began. The change may be proposed only in this term.
     pub(super) term: u64,
 }
 
@@ -213,8 +213,8 @@ where
                 member.peer_address == addresses.peer_address
                     && member.client_address == addresses.client_address
             };
-            // Otherwise a copy of the joiner's data directory would get the same id at another
-            // address.
+            // A repeated request must have the member's addresses. Otherwise a copy of the joiner's
+            // data directory would get the same id at another address.
             let is_the_same = self
                 .status()
                 .members
@@ -231,7 +231,8 @@ where
         let MemberNode { peer_address, client_address, .. } = addresses;
         let member = Member { peer_address, client_address };
         let changing = self.begin_change_when_current(deadline).await?;
-        // The level may have risen since the first check. It cannot while the guard is held.
+        // Check again, because the level may have risen since the first check. It cannot rise any
+        // more while the guard is held.
         check_level()?;
         self.propose_members(
             changing,

@@ -58,8 +58,8 @@ where
         let found = invalid.clone();
         let unanswered_ms = Arc::new(AtomicU64::new(0));
         let last_unanswered_ms = unanswered_ms.clone();
-        // Use the first request's match index: a later one may be newer than the response that it
-        // would be compared with.
+        // Conflicts are compared with the match index in the stream's first request. A later
+        // request's index may be newer than the conflict, and would falsely suggest lost entries.
         let match_index = Arc::new(OnceLock::new());
         let first_match_index = match_index.clone();
         let node = self.clone();
@@ -87,8 +87,8 @@ where
         let time = self.inner.time.clone();
         let low_disks = self.inner.low_disks.clone();
         let draining = self.inner.draining.clone();
-        // Read the repair phase once, when the stream starts. A response that was computed during a
-        // repair may be sent after the repair has finished.
+        // Read the repair phase once, when the stream starts. A conflict that was found during a
+        // repair may be sent after the repair has finished, and must not start another repair.
         let gate = self.inner.gate.clone();
         let is_in_repair = self.inner.gate.phase() != Phase::Trusted;
         let replay = self.inner.replay.clone();
@@ -293,7 +293,7 @@ where
             propose_response::Result::NotLeader(NotLeader { leader_id: leader.unwrap_or(0) })
         };
         if self.ledger_differs() || self.inner.gate.is_closed() {
-            // The replies would come from a ledger that is in doubt.
+            // This node's ledger is in doubt, so respond as if this node were not the leader.
             return Ok(ProposeResponse { result: Some(not_leader(None)) });
         }
         let submitted = match self.require_level_of(&commands, within).await {

@@ -24,8 +24,8 @@ pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     Ok((log, gate))
 }
 
-/// Returns what to replay in the background. The replay is empty if the node is in repair and so
-/// cannot vote anyway, or if openraft first has to install a snapshot.
+/// Returns the entries to replay in the background. There are none if the node is in repair,
+/// because it cannot vote anyway. There are also none if openraft first has to install a snapshot.
 pub(super) fn background_replay<L: LogStore, S: LedgerStore>(
     log: &RaftLog<L>,
     ledger: &S,
@@ -54,10 +54,12 @@ fn check_no_gap<L: LogStore, S: LedgerStore>(
 
 /// Builds a snapshot if the newest one ends before the log begins.
 ///
-/// Otherwise a follower that needs purged entries would be sent that stale snapshot endlessly. A
-/// crash causes this when the ledger kept entries that the log lost (applies may run ahead of the
-/// local log sync), or when it falls between switching to an installed snapshot and adopting it.
-/// openraft then restarts the log after the ledger's position, but accepts any snapshot.
+/// Otherwise a follower that needs purged entries would be sent the stale snapshot endlessly.
+///
+/// Two kinds of crash leave such a snapshot. In the first, the ledger keeps entries that the log
+/// loses, because applies may run ahead of the local log sync. The second falls between switching
+/// to an installed snapshot and adopting it. In both cases, openraft restarts the log after the
+/// ledger's position, and does not check that the snapshot reaches that far.
 async fn ensure_snapshot_covers_purged_log<L: LogStore, S: LedgerStore>(
     log: &RaftLog<L>,
     ledger: &S,

@@ -71,8 +71,8 @@ where
             leader: metrics.current_leader,
             hears_leader: self.has_leader_contact(&metrics),
             last_log_index: metrics.last_log_index.max(last.map(|last| last.index)),
-            // After a restart openraft knows more than the log store: applied entries are
-            // committed.
+            // After a restart, openraft's commit position may be ahead of the saved position,
+            // because it counts all applied entries as committed. So take the higher of the two.
             committed: metrics.local_committed.max(committed).as_ref().map(wire::position),
             leader_committed: metrics.cluster_committed.as_ref().map(wire::position),
             applied: ledger.applied,
@@ -121,9 +121,10 @@ where
 
     /// Whether this node is in contact with a working leader.
     ///
-    /// A leader must be in contact with a quorum. A follower must have heard from the leader, and
-    /// the leader from it and from a quorum, within the time after which the follower would start
-    /// an election. After a partition, its hold-down must also have ended.
+    /// A leader must be in contact with a quorum. On a follower, three things must have happened
+    /// recently: it has heard from the leader, the leader has heard from it, and the leader has
+    /// heard from a quorum. "Recently" means within the time after which the follower would start
+    /// an election. After a partition, the follower's hold-down must also have ended.
     #[must_use]
     pub fn hears_leader(&self) -> bool {
         self.has_leader_contact(&self.inner.raft.metrics().borrow_watched())
@@ -161,7 +162,8 @@ where
             Some(leader) if leader == metrics.id => {
                 has_quorum_contact(metrics, election_timeout_max)
             }
-            // The leader's lease plus the maximum election timeout.
+            // A follower campaigns after the leader's lease and then its own election timeout. Each
+            // lasts at most `election_timeout_max`.
             Some(_) => {
                 self.inner.leader_contact.is_within(2 * election_timeout_max)
                     && !self.inner.isolation.is_held_down()

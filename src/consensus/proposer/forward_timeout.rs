@@ -45,8 +45,8 @@ impl ForwardTimeout {
         *estimate = Estimate { smoothed: Some(smoothed), variation, doublings: 0 };
     }
 
-    /// Records that a batch sent with `timeout` timed out. Batches that were sent with the same
-    /// timeout double it only once.
+    /// Records that a batch sent with `timeout` timed out, and doubles the lane's timeout. If
+    /// several batches were sent with the same `timeout`, only the first of them doubles it.
     pub(crate) fn record_timeout(&self, timeout: Duration) {
         let mut estimate = self.estimate();
         if timeout == estimate.timeout() && timeout < limits::CALL_DEADLINE_MAX {

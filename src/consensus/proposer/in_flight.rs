@@ -22,8 +22,8 @@ pub(crate) struct InFlightBatch {
 #[derive(Default)]
 pub(crate) struct InFlightBatches {
     count: usize,
-    /// Forwarded batches in flight, per lane, so that low-priority batches waiting at the leader do
-    /// not block high-priority ones here.
+    /// Forwarded batches in flight. Each lane has its own count, so that low-priority batches that
+    /// wait at the leader do not keep this node from forwarding high-priority batches.
     forwards: [usize; PriorityClass::ALL.len()],
     /// Batches in flight that contain stream requests.
     stream_batches: usize,

@@ -106,7 +106,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         };
         let answer = self.enqueue_and_wait(commands, class, within, sender).await;
         count_outcome(&self.metrics, &answer);
-        // A peer counts its own clients' requests.
+        // Do not count forwarded requests here, because the follower counts them itself.
         if let (Err(SubmitError::Retry { reason, .. }), false) = (&answer, from_peer) {
             match reason {
                 RetryReason::Overloaded => self.metrics.shed.of(class).add(1),
@@ -393,7 +393,8 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             let forward_timeout = &self.forward_timeouts[in_flight.lane as usize];
             let timeout = forward_timeout.timeout();
             let attempt = self.target.forward(leader, term, &commands, within.min(timeout)).await;
-            // The leader gives up slightly before the timeout, and reports that.
+            // The leader gives up and responds up to `CALL_DEADLINE_RESERVE` before the timeout.
+            // Count such a response as a timeout too.
             let timed_out = started.elapsed() + limits::CALL_DEADLINE_RESERVE >= timeout;
             match &attempt {
                 Attempt::Done { .. } => forward_timeout.record_response(started.elapsed()),
@@ -445,8 +446,9 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         }
     }
 
-    /// Rejects a batch that the leader shed; retrying it would reward the most frequent sender.
-    /// Only requests that may already have taken effect are retried.
+    /// Rejects the requests of a batch that the leader shed. With retries, the node that sends most
+    /// often would get the most capacity. So a request is retried only if an earlier attempt may
+    /// have taken effect.
     fn shed(&self, batch: RequestBatch<RT>, in_flight: InFlightBatch) {
         let (unknown, not_done): (Vec<_>, Vec<_>) =
             batch.requests.into_iter().partition(|request| request.may_have_taken_effect);

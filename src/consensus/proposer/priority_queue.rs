@@ -1,10 +1,12 @@
 //! Priority queue of pending proposals.
 //!
-//! Payments have one FIFO lane, which is served first. Each portal has a lane for each other class,
-//! and its lanes are served in strict priority order. A low lane can therefore starve. Admission
-//! control bounds its length, and a request that is still queued at its deadline fails with
-//! `NOT_IN_TIME`. Portals take turns, command for command, so none waits behind another's backlog.
-//! This is start-time fair queueing: Goyal, Vin and Cheng, 1996.
+//! Payments have one FIFO lane, which is served first. For every other class, each portal has its
+//! own lane. A portal's lanes are served in strict priority order, so a low lane can starve.
+//! Admission control bounds that lane's length, and a request that is still queued at its deadline
+//! fails with `NOT_IN_TIME`.
+//!
+//! Portals take turns so that each gets the same number of commands, and none waits behind
+//! another's backlog. This is start-time fair queueing: Goyal, Vin and Cheng, 1996.
 //!
 //! A unary client already has the responses that its request depends on, so a payment may safely
 //! overtake an order. On a stream, a batch may depend on an earlier one that is still pending: a
@@ -152,7 +154,8 @@ pub(crate) struct PriorityQueue<RT: AsyncRuntime> {
     shares: Shares<PortalName>,
     /// Number of queued commands in each lane.
     waiting: [usize; LANES],
-    /// Number of requests from peers. It is kept because it is checked before each batch.
+    /// Number of queued requests from peers. This count avoids a scan of the queue before each
+    /// batch.
     from_peers: usize,
     arrivals: u64,
 }

@@ -120,7 +120,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         if let Some(replies) = early.flatten() {
             return (Attempt::Done { term, replies }, None);
         }
-        // A write in flight has no timeout of its own, and can hang on a leader without a quorum.
+        // A write has no timeout of its own, and can hang on a leader without a quorum. So also
+        // stop waiting when this node loses leadership.
         let lost = self.leadership().wait_until_lost(*self.raft.node_id(), term);
         let attempt = match TypeConfig::<RT>::select2(outcome, lost).await {
             Select2::First(Ok(Ok(written))) => {

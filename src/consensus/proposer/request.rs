@@ -29,7 +29,8 @@ const QUEUED: u8 = 0;
 const PROPOSED: u8 = 1;
 const GIVEN_UP: u8 = 2;
 
-/// Resolves the race between the request's deadline and the batch that proposes it.
+/// Whether a request is queued, proposed or abandoned. The state is atomic, because the caller may
+/// give up at the same moment as the proposer puts the request into a batch.
 pub(crate) struct RequestState(AtomicU8);
 
 impl RequestState {
@@ -144,9 +145,10 @@ pub(crate) fn count_outcome(metrics: &Metrics, answer: &SubmitResult) {
     }
 }
 
-/// Whether the reply is a refusal that a later ledger state could lift. An earlier attempt at the
-/// same command may still be in flight and succeed then, and a client may be told *refused* only if
-/// the command never takes effect.
+/// Whether the reply refuses a command that could succeed in a later ledger state.
+///
+/// *Refused* promises the client that the command never takes effect. So if an earlier attempt at
+/// the command might still succeed, the proposer reports *unknown* instead of such a refusal.
 pub(crate) fn is_transient_refusal(reply: &Reply) -> bool {
     matches!(reply.outcome, Outcome::Refused(refusal) if refusal.may_pass())
 }

@@ -20,8 +20,8 @@ use crate::types::TypeConfig;
 pub(super) type Responses = BoxStream<'static, Result<AppendResponse, LinkError>>;
 
 /// Delays a request without entries, and drops it if another request follows in time. Such a
-/// request carries only the commit position, which the next request carries too. openraft does not
-/// miss the response, because it matches responses by log id.
+/// request carries only the commit position, which the next request carries too. openraft needs no
+/// response to the dropped request, because it matches responses by log id.
 pub(super) fn delay_commit_notices<RT: AsyncRuntime>(
     requests: impl Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + Send + Unpin,
 ) -> impl Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + Send {

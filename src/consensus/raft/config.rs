@@ -35,16 +35,18 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
         // `leader_restore_makes_replicas_diverge`.
         enable_leader_restore: Some(false),
         enable_pre_vote: Some(true),
-        // A leader that receives no responses stops its heartbeats, so that a quorum that still
-        // hears it can elect another. This is openraft's minimum: a lease plus an election timeout.
+        // A leader that receives no responses for this long stops its heartbeats. Followers that
+        // still hear it can then elect another leader. The value is openraft's minimum: a lease
+        // plus an election timeout.
         quorum_loss_probe_interval: Some(2 * election_timeout_max),
-        // Only a follower in repair reports that it lacks entries which it had acknowledged. Any
-        // other stops instead (`health::log_reversion`).
+        // Allowing reversion is safe, because only a follower in repair reports that it lost
+        // acknowledged entries. Any other follower stops instead (`health::log_reversion`).
         allow_log_reversion: Some(true),
         // The node turns elections on once it has inspected its peers.
         enable_elect: false,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(settings.snapshot_after_entries),
-        // The compaction task triggers all purges, and the snapshots that are due earlier.
+        // Keep openraft from purging by itself. The compaction task triggers all purges, and any
+        // snapshot that is due before `snapshot_policy` asks for one.
         max_in_snapshot_log_to_keep: u64::MAX,
         max_payload_entries: settings.append_entries_max,
         max_append_entries: Some(limits::APPEND_ENTRIES_MERGED_MAX),

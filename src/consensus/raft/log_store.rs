@@ -35,7 +35,8 @@ use crate::types::{Entry, LogId, TypeConfig, Vote, wire};
 pub(crate) struct RaftLog<L> {
     store: L,
     tail: Arc<Mutex<Tail>>,
-    /// Held while a write is built and queued, so that writes reach the disk in decision order.
+    /// Held while a write is built and queued, so that writes reach the disk in the order in which
+    /// they were built.
     order: Arc<Mutex<()>>,
     failure: FirstFailure,
 }
@@ -159,7 +160,8 @@ impl<L: LogStore> RaftLog<L> {
     pub(crate) async fn estimate_stored_sizes(&self) -> Result<(), StorageError> {
         let first = self.first_index();
         let mut end = self.with_sizes(LogSizes::known_from);
-        // An odd stride samples both kinds of entry where orders and payments alternate.
+        // Make the stride odd. If entries of orders and of payments alternate, an even stride would
+        // sample only one kind.
         let stride = end.saturating_sub(first).div_ceil(limits::LOG_SIZE_SAMPLES) | 1;
         while end > first {
             let start = end.saturating_sub(stride).max(first);
@@ -331,10 +333,10 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
         end: u64,
     ) -> Result<Vec<Entry>, io::Error> {
         match self.read_some(start..end, limits::APPEND_BYTES_MAX).await {
-            // openraft never purges what a live replication task needs, but it does not wait for a
-            // closed one, which may still ask. The trait allows no empty result, yet openraft
-            // treats one as a heartbeat, and no other answer is safe: an error would stop a healthy
-            // node, and later entries would be sent as if they followed `start - 1`.
+            // The entries were purged. Only a replication task that openraft has already closed can
+            // still ask for them. Return no entries: the trait forbids that, but openraft treats it
+            // as a heartbeat. No other result is safe. An error would stop a healthy node, and
+            // later entries would be sent as if they followed `start - 1`.
             Err(_) if start < self.first_index() => Ok(Vec::new()),
             result => result.map_err(|error| self.failure.record(error)),
         }

@@ -151,7 +151,7 @@ pub(crate) struct Network<RT: AsyncRuntime, P: Peers> {
     /// Records a failure to read this node's own snapshot for sending.
     failure: FirstFailure,
     health: Arc<PeerHealth<RT>>,
-    /// A snapshot is logged once, however many attempts it takes.
+    /// The snapshot whose transfer was last logged, so that retries are not logged again.
     logged_snapshot: Option<LogId>,
     snapshot_retry: SnapshotRetry,
 }
@@ -413,7 +413,8 @@ impl<RT: AsyncRuntime, P: Peers> NetTransferLeader<TypeConfig<RT>> for Network<R
         if response.accepted {
             return Ok(Ok(()));
         }
-        // openraft only logs this error. The real reason is in the peer's log.
+        // The response gives no reason, so this error is a placeholder, which openraft only logs.
+        // The real reason is in the peer's log.
         Ok(Err(TransferLeaderError::LogNotFlushed {
             expected: req.last_log_id().copied(),
             actual: None,

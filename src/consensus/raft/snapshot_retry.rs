@@ -1,7 +1,8 @@
 //! Retry policy for sending snapshots to one peer.
 //!
-//! openraft retries after a short, fixed backoff. That suits a peer that is down, because nothing
-//! is read for it. A refusal lasts longer, and each attempt may cost a whole transfer.
+//! openraft retries after a short, fixed backoff. That is cheap if the peer is down, because the
+//! snapshot is not even read. But a peer that refuses a snapshot keeps refusing for a while, and
+//! each attempt may cost a whole transfer. So this policy adds a longer backoff.
 
 use std::time::Duration;
 

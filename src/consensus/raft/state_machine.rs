@@ -207,8 +207,8 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
-        // Wait for the replay. An earlier snapshot would be valid, but the next one would be due
-        // right after it.
+        // Wait for the replay. A snapshot taken during the replay would be valid, but the remaining
+        // entries would make another snapshot due at once.
         self.replay.completes(&self.ledger).await;
         let ledger = self.ledger.clone();
         let mut building: Building<S> = async move { ledger.build_snapshot().await }.boxed();

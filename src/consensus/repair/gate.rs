@@ -54,8 +54,8 @@ pub(crate) struct Gate {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Phase {
     Waiting,
-    /// The node has its minimum vote. This is the position, and the term is in the node's saved
-    /// vote.
+    /// The node has received its minimum vote, and is catching up to that vote's log position. The
+    /// term of the minimum vote is in the node's saved vote.
     CatchingUp(LogId),
     Trusted,
 }

@@ -52,8 +52,8 @@ pub enum GiveUpError {
     Storage(String),
 }
 
-/// Checks that the survey would give a minimum vote without the members in its `given_up`. `silent`
-/// has all members that did not respond.
+/// Checks that the repairs can go on without the members in `survey.given_up`: the survey must
+/// yield a minimum vote. `silent` has all members that did not respond.
 pub(crate) fn check(
     survey: &Survey<'_>,
     silent: &BTreeSet<u64>,

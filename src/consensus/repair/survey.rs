@@ -82,9 +82,10 @@ impl Survey<'_> {
             let given_up = voters.intersection(self.given_up).count();
             2 * (repairing + given_up) > voters.len()
         };
-        // A node in repair may have lost more than this node's log holds, in two cases. Either it
-        // had synced a later entry, or it followed a later leader while the logs have branches.
-        // That leader may have committed another branch with an entry that is now lost.
+        // A node in repair may have lost entries that this node's log lacks. That is possible if it
+        // had synced a later entry than this node's last. It is also possible if the logs have
+        // branches and it followed a later leader, which may have committed another branch with an
+        // entry that is now lost.
         let may_have_more = |state: &NodeState| {
             rank(state.had_synced) > Some(own.rank())
                 || has_branches && state.leader_term > own.term

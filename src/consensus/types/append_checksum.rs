@@ -1,7 +1,7 @@
 //! Checksums of AppendEntries requests.
 //!
-//! A flipped bit in the vote or in a position would look like a fork, just as one in an entry
-//! would. So the checksum covers those fields too, and the entries through their own checksums.
+//! A flipped bit would look like a fork, whether it is in an entry, in the vote or in a log
+//! position. So the checksum covers the vote, the positions, and the checksum of each entry.
 
 use stampede_domain::FeatureLevel;
 use stampede_storage::LogPosition;
@@ -21,8 +21,8 @@ pub(crate) fn is_intact(request: &AppendRequest, level: impl FnOnce() -> Feature
         Some(checksum) => {
             checksum == compute(request) && request.entries.iter().all(matches_checksum)
         }
-        // Only a leader of an older release sends no checksum. If the feature level or the entries
-        // show a newer leader, a flipped bit has hidden the checksum.
+        // Accept a missing checksum only if the leader may run an older release. If the feature
+        // level or the entries show a newer leader, the checksum was lost to a flipped bit.
         None => {
             level() < FeatureLevel::THREE
                 && request.entries.iter().all(|entry| entry.checksum.is_none())

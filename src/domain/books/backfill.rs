@@ -1,8 +1,9 @@
 //! Backfill of the movements that an earlier release did not measure.
 //!
-//! A replay would measure them, but needs a second ledger and hours for a large one. The backfill
-//! instead follows the outcomes in the audit trail, and takes from the present ledger only facts
-//! that never change. It keeps a [`Position`] for each payment that a later command touched.
+//! A replay would measure them, but it needs a second ledger, and takes hours if the ledger is
+//! large. The backfill instead follows the outcomes in the audit trail. From the present ledger it
+//! takes only facts that never change. It keeps a [`Position`] for each payment that a later
+//! command touched.
 //!
 //! Those releases ran only the frozen feature levels, so new rules need nothing here.
 //! `tests/storage/ledger/books.rs` compares the result with the measured movements.
@@ -154,7 +155,8 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         self.update(movement, &name, |position| position.settle(amount, reference))
     }
 
-    /// Returns the name of the payment that a settlement at `place` meant by `id`.
+    /// Returns the recorded name of the payment that was settled at `place`. The settlement named
+    /// the payment by `id`, which may be an alias.
     fn settled_payment(
         &self,
         id: &PaymentName,
@@ -275,7 +277,8 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         Ok(())
     }
 
-    /// A receipt for a number that was still in stock retires its series.
+    /// Empties the stock of `series` if `number` is still in it, because a receipt for such a
+    /// number retires the series.
     fn retire_if_reached(&mut self, movement: &mut Movement, series: SeriesCode, number: u64) {
         movement.series = Some(series);
         if self.stock(series).contains(&number) {

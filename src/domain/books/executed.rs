@@ -52,8 +52,9 @@ impl<'a> Executed<'a> {
         Some(movement)
     }
 
-    /// Returns what the command moved besides its routine movement. `before` is the ledger without
-    /// its `changes`. A command moves the money of one payment and the stamps of one series.
+    /// Returns what the command moved besides its routine movement. `before` is the ledger before
+    /// the command's `changes`. One movement is enough, because a command affects the money of at
+    /// most one payment and the stamps of at most one series.
     ///
     /// # Errors
     /// The view could not be read.
@@ -73,7 +74,8 @@ impl<'a> Executed<'a> {
                 other => name_subject(&mut movement, other),
             }
         }
-        // The routine movement of a stamping already has its change of the totals.
+        // Skip the totals for a replacement serial. The stamping's routine movement already counts
+        // their change.
         if kind != MovementKind::Replacement
             && let Some(totals) = new_totals
         {

@@ -73,7 +73,7 @@ impl MovementKind {
         Self::ALL.into_iter().find(|kind| *kind as i32 == number)
     }
 
-    /// Whether the audit record alone gives a movement of this kind.
+    /// Whether a movement of this kind can be derived from its audit record alone.
     pub const fn is_routine(self) -> bool {
         matches!(self, Self::Sale | Self::UnappliedPayment | Self::Stamping)
     }

@@ -1,5 +1,5 @@
-//! Rights of a command's caller. They are checked before anything else, so that not even a replay
-//! shows one portal the order of another.
+//! Checks of the rights of a command's caller. They run before all other checks, so that a portal
+//! cannot see another portal's order even by repeating its request.
 
 use crate::caller::{Caller, Role};
 use crate::command::Command;

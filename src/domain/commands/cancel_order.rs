@@ -18,7 +18,8 @@ pub(super) fn decide<V: LedgerView>(
     };
     match order.state {
         OrderState::AwaitingPayment => {}
-        // This request repeats an earlier cancellation. It has no other field that could differ.
+        // The order is already cancelled. The request has only the order's id, so it cannot differ
+        // from the first request, and is always a replay.
         OrderState::Cancelled { place, .. } => {
             return Ok(Decision::replayed(place, Outcome::OrderCancelled));
         }

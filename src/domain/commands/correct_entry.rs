@@ -1,9 +1,9 @@
 //! `CorrectEntry`: undoes a wrong payment or a wrong settlement, and records why.
 //!
-//! A corrected payment leaves the ledger with its refund, so that its id is free for the true one.
-//! Stamps that it issued are voided, or are a loss if they are used. After a corrected settlement
-//! the refund is due again. The request names the entry by its position, so a late retry cannot
-//! undo a later entry for the same payment.
+//! A corrected payment is removed from the ledger together with its refund, so that the right
+//! payment can be recorded under the same id. Stamps that the wrong payment issued are voided, or
+//! are a loss if they are used. After a corrected settlement the refund is due again. The request
+//! names the entry by its position, so a late retry cannot undo a later entry for the same payment.
 
 use super::paid_records::PaidRecords;
 use super::{Step, first_unequal};

@@ -18,8 +18,8 @@ pub(super) fn decide<V: LedgerView>(
     step: Step,
     limit: u32,
 ) -> Result<Decision, V::Error> {
-    // `expiring` includes orders whose expiry is `now` itself: the buyer was told that the order
-    // does not expire *before* it.
+    // `expiring` includes orders whose expiry is exactly `now`. That keeps the promise to the
+    // buyer, which is only that an order does not expire *before* that time.
     let due = view.expiring(step.now, usize::try_from(limit).expect("32 bits fit"))?;
     let count = u32::try_from(due.len()).expect("at most `limit` orders");
     if count == 0 {

@@ -1,9 +1,8 @@
 //! Command handlers, one file per command. [`apply_at_level`] dispatches to them.
 //!
-//! Once its caller's rights are checked, every command checks whether its id already exists. If it
-//! does, the reply is the original one when the request is the same, and a refusal when it differs,
-//! whatever else would apply. The other refusals follow in the order of [`Refusal`]. A refusal
-//! changes nothing.
+//! Once its caller's rights are checked, every command checks whether its id already exists. If so,
+//! an identical request gets the original reply, and a different request is refused. All other
+//! refusals are checked after that, in the order of [`Refusal`]. A refusal changes nothing.
 //!
 //! A panic here stops every replica, and again at each replay. So an assertion states only what the
 //! same command has already checked or computed. It never trusts a request or a stored record:

@@ -34,8 +34,9 @@ pub(super) fn decide<V: LedgerView>(
         }
         None => {}
     }
-    // Two cases need no new key. A later restore reopens the lost series under their old keys,
-    // before its own recovery begins. And a ledger without a series has no key to replace.
+    // A restore may require a new serial key for new series, with two exceptions. A later restore
+    // reopens the lost series under their old keys, before its own recovery begins. And a ledger
+    // without a series has no key to replace.
     let is_restoring = totals.restored_at_index > recovery.began_at_index;
     if awaits_new_key(&totals) && !is_restoring && view.first_series()?.is_some() {
         return Ok(Decision::refused(step.place, Refusal::NewKeyRequired));

@@ -76,8 +76,8 @@ impl PaidRecords {
         self.refund = Some(refund);
     }
 
-    /// Voids unused stamps, last first, until the order has as many revoked stamps as `money` pays
-    /// for in full. Stamps that were revoked earlier count towards that number.
+    /// Voids unused stamps, last first, until the order's revoked stamps are worth `money`, rounded
+    /// down to whole stamps. Stamps that were revoked earlier count too.
     pub(super) fn revoke<V: LedgerView>(
         &mut self,
         view: &V,

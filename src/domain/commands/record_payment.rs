@@ -151,7 +151,7 @@ pub(super) fn find_recorded<V: LedgerView>(
     Ok(None)
 }
 
-/// Returns the further ids of a new payment that do not name a payment yet.
+/// Returns the aliases for a new payment: its other ids, except those that already name a payment.
 fn unused_ids<V: LedgerView>(
     view: &V,
     step: Step,
@@ -220,7 +220,8 @@ fn classify<V: LedgerView>(
     let mut series = series_of_order(view, order.series)?;
     let mut needed = u64::from(order.quantity.get());
     if order.is_awaiting_payment() {
-        // Its stamps are reserved, so they remain unless a restore put them into a gap.
+        // Release the order's reservation, which the issue replaces. The stock is still checked
+        // below, because a restore may have put the reserved stamps into a gap.
         series.release(order.quantity);
     } else {
         needed += series.reserved;
@@ -236,8 +237,8 @@ fn classify<V: LedgerView>(
 
 /// Returns the first field in which a repeated report differs from the recorded payment.
 ///
-/// A report that states no fee may give either amount: a gateway's statement includes the fee, and
-/// a clerk leaves it out.
+/// If either report states no fee, the amounts may match with or without the fee. A gateway's
+/// statement includes the fee in the amount, whereas a clerk leaves it out.
 fn first_difference(
     recorded: &Payment,
     order: OrderId,

@@ -79,7 +79,8 @@ fn decide_transfer<V: LedgerView>(
     Ok(Decision::done(step.place, outcome, records.into_changes()))
 }
 
-/// Returns the amount of a new transfer, if the payment has room for it.
+/// Returns the amount of a new transfer. Refuses it if the payment's reversals would then be too
+/// large or too many.
 fn checked_amount(payment: &Payment, transfer: Transfer<'_>) -> Result<Rupiah, Refusal> {
     let reversed = payment.reversed_at_gateway();
     let left = payment.amount.minus(reversed);
@@ -91,17 +92,20 @@ fn checked_amount(payment: &Payment, transfer: Transfer<'_>) -> Result<Rupiah, R
     if amount == Rupiah::ZERO || amount > payment.amount {
         return Err(Refusal::ReversalTooLarge);
     }
-    // A link is paid from the seller's balance, so earlier reversals do not bound it.
+    // A payout link is paid from the seller's balance, not from the payment. So the limits below do
+    // not apply to it.
     if payment.paid_links.contains(transfer.reference) {
         return Ok(amount);
     }
-    // Each kind has its own bound, because a bank can take back money that was already refunded.
+    // Refunds and chargebacks may each add up to the whole payment, because a bank can charge back
+    // money that was already refunded.
     let same_kind = payment.gateway_reversals().filter(|reversal| reversal.kind == transfer.kind);
     let reversed_of_kind: Rupiah = same_kind.map(|reversal| reversal.amount).sum();
     if reversed_of_kind.plus(amount) > payment.amount {
         return Err(Refusal::ReversalTooLarge);
     }
-    // A full list still takes the reversal that returns the rest of the payment.
+    // Even if the list of reversals is full, accept a reversal that returns the rest of the
+    // payment.
     let is_full = payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX;
     let returns_the_rest = left > Rupiah::ZERO && amount >= left;
     if is_full && !returns_the_rest {
@@ -110,7 +114,8 @@ fn checked_amount(payment: &Payment, transfer: Transfer<'_>) -> Result<Rupiah, R
     Ok(amount)
 }
 
-/// Takes `amount` back in the order of the module's header, and records the reversal.
+/// Takes `amount` back in the three steps that the module's header describes, and records the
+/// reversal.
 fn reverse<V: LedgerView>(
     view: &V,
     step: Step,
@@ -217,7 +222,8 @@ fn may_be_settlement(records: &PaidRecords, settled: &Settlement, transfer: Tran
     if settled.reference == *transfer.reference {
         return true;
     }
-    // A recovery records the attempts of the lost history as settlements.
+    // A recovery records the attempts of the lost history as settlements, so this transfer may be
+    // such an attempt.
     if is_in_recovery(settled, &records.totals.recovery) {
         return true;
     }
@@ -263,7 +269,8 @@ fn repeated_total(payment: &Payment, transfer: Transfer<'_>) -> Option<Decision>
         ReversedAmount::Total(total) => total,
         ReversedAmount::Whole => payment.amount,
     };
-    // A first chargeback is a new reversal, even if refunds have reached its total.
+    // The payment's first chargeback is never a repeat, even if earlier refunds already add up to
+    // the stated total.
     let is_first_of_kind = payment.reversals.iter().all(|known| known.kind != transfer.kind);
     if transfer.kind == ReversalKind::Chargeback && is_first_of_kind {
         return None;

@@ -1,7 +1,7 @@
 //! `SkipSerials`: makes a gap of the numbers that a lost history may have issued.
 //!
-//! Unpaid orders keep their reservations, because there may be millions of them. One whose stamps
-//! fell into the gap gets a refund if it is paid.
+//! Unpaid orders keep their reservations, because there may be millions of orders to update. If an
+//! order is paid and the gap has left too few stamps for it, the payment becomes a refund due.
 
 use super::Step;
 use crate::decision::{Change, Decision, Outcome, Refusal};

@@ -1,9 +1,9 @@
 //! `VoidOrder` and `VoidForSellerFault`: return a whole issued order, before any of its stamps is
 //! used. The serial numbers are void permanently.
 //!
-//! A buyer's void must be within the policy's window. It owes the policy's share of the price, and
-//! the rest is held. A void for the seller's fault has no window, and owes the whole payment with
-//! its fee. What the gateway has already returned is not owed again.
+//! A buyer's void must be within the policy's window. The policy's share of the price becomes a
+//! refund due, and the rest is held. A void for the seller's fault has no window, and refunds the
+//! whole payment with its fee. Money that the gateway has already returned is deducted.
 //!
 //! After a restore, no buyer can void until the portals have had time to put the lost stampings
 //! back. That holds for new orders too, because a lost order that was sold again looks like a new
@@ -154,8 +154,9 @@ fn raised(
     raised
 }
 
-/// Returns the payment that issued `order`. If its record is missing, the order's own facts stand
-/// in for it: the invariants report that, whereas a panic here would stop every node.
+/// Returns the payment that issued `order`. If the record is missing, this function builds a
+/// substitute from the order, because a panic would stop every node. The invariants report the
+/// missing record.
 fn payment_of<V: LedgerView>(view: &V, order: &Order, issue: &Issue) -> Result<Payment, V::Error> {
     Ok(view.payment(&issue.paid_by)?.unwrap_or_else(|| Payment {
         name: issue.paid_by.clone(),

@@ -1,6 +1,7 @@
-//! Invariants of the indexes by account: they give the answers that the records give.
+//! Invariants of the indexes by account: each look-up must agree with the records.
 //!
-//! The state digest does not cover indexes, but `StampFromAccount` decides by them.
+//! The state digest does not cover indexes, yet the result of `StampFromAccount` depends on them.
+//! So they need this separate check.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use super::Violation;
 use crate::ledger::{LedgerView, MemoryLedger};
 use crate::{AccountId, DocumentDigest, OrderId, Place, Stamping};
 
-/// Compares the look-ups of `indexed` with `records`, which are those of the same state.
+/// Compares the look-ups of `indexed` with `records`. Both must show the same state of the ledger.
 ///
 /// # Errors
 /// `indexed` could not be read.
@@ -35,7 +36,7 @@ pub fn account_indexes_match_records<V: LedgerView>(
 
     let mut found = Vec::new();
     for (account, orders) in unused {
-        // Each order must follow the one before it, and nothing may follow the last.
+        // `next_unused` must return the account's orders one after another, and then `None`.
         let starts = [None].into_iter().chain(orders.keys().copied().map(Some));
         for (after, expected) in starts.zip(orders.values().copied().map(Some).chain([None])) {
             if indexed.next_unused(account, after)?.map(|order| order.id) != expected {

@@ -63,7 +63,7 @@ impl MoneySums {
         let void = idr(order.amount).saturating_sub(valid);
         self.issued_value += valid;
         self.voided_value += void;
-        // The seller keeps the fee and the price of void stamps, as far as they did not go back.
+        // The seller keeps the fee and the price of void stamps, less what is returned or owed.
         let Some(payment) = issuing else { return };
         let refund = refund.map_or(0, |refund| idr(refund.total()));
         let returned_or_owed = refund + idr(payment.withdrawn());
@@ -136,7 +136,8 @@ pub(super) fn check_issue(
     (!is_paid).then_some(Violation::IssuedWithoutPayment { order: order.id })
 }
 
-/// `last_applied` is the previous payment that was applied to the same order, and is updated.
+/// Checks that an applied payment's order has stamps, and has no other applied payment.
+/// `last_applied` remembers the order's applied payment between calls.
 pub(super) fn check_applied(
     payment: &Payment,
     order: Option<&Order>,

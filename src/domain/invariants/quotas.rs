@@ -14,7 +14,8 @@ pub(super) fn find_wrong_quotas<T: Tables>(
 ) -> Result<(), T::Error> {
     let mut unpaid = tables.unpaid_by_holder();
     let mut next = unpaid.next().transpose()?;
-    // Returns the next holder with the sum of its unpaid stamps, unless it sorts after `through`.
+    // Returns the next holder with the sum of its unpaid stamps. Returns `None` if that holder
+    // sorts after `through`.
     let mut take = |through: Option<&QuotaHolder>| {
         let Some((holder, mut stamps)) =
             next.take_if(|(holder, _)| through.is_none_or(|through| &*holder <= through))

@@ -1,6 +1,6 @@
-//! Refund and policy invariants. Every payment has either the stamps of an issued order or a
-//! refund, and neither only if it was reversed. It has both only after a reversal was undone. A
-//! refund changes only by being paid, or by a failed transfer.
+//! Refund and policy invariants. A payment normally has either the stamps of an issued order or a
+//! refund. It may have neither if it was reversed, and both if a reversal was undone. A refund
+//! changes only by being paid, or by a failed transfer.
 
 use super::findings::Predicate;
 use super::money::idr;

@@ -118,7 +118,7 @@ fn revocation_conflict(
         return (revoked != stamps || is_short)
             .then_some("has not as many revoked stamps as its reversals paid for");
     }
-    // Reversals after a void have no stamps left to revoke.
+    // Ignore the reversals after a void, because they had no stamps left to revoke.
     let voided = order.settled().filter(|_| !order.is_issued()).map(|(place, _)| place);
     let reversals =
         issuing.reversals.iter().filter(|reversal| voided.is_none_or(|at| reversal.place <= at));

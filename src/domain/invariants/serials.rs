@@ -15,7 +15,8 @@ pub fn no_serial_twice(ledger: &MemoryLedger) -> Vec<Violation> {
 }
 
 pub(super) fn find_overlaps<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
-    // The range so far that reaches furthest: an overlap need not be with the direct neighbour.
+    // Compare each range with the earlier range that ends last, which need not be its direct
+    // neighbour.
     let mut furthest: Option<(SeriesCode, u64, OrderId)> = None;
     for row in tables.serial_ranges() {
         let (range, order) = row?;
@@ -99,8 +100,8 @@ mod tests {
 
     #[test]
     fn overlap_with_non_adjacent_range_is_detected() {
-        // In the order of their first stamps: 100..110, 103..106, 106..109, 107..110. The first
-        // shares with each of the others.
+        // The ranges are 100..110, 103..106, 106..109 and 107..110. The first range overlaps each
+        // of the others.
         let mut ledger = with_first(103);
         ledger.damage_order(ISSUED, |order| order.quantity = Quantity::new(10).expect("valid"));
         let issued = ledger.peek_order(ISSUED).expect("in the fixture").state.clone();

@@ -40,7 +40,7 @@ impl Contradiction {
                     totals.reversed,
                 ];
                 let sum: u128 = parts.iter().map(|part| u128::from(part.as_idr())).sum();
-                // A saturated sum can no longer be compared.
+                // Skip the check once `received` has saturated, because it is no longer exact.
                 received != u64::MAX
                     && sum != u128::from(received) + u128::from(totals.lost.as_idr())
             }

@@ -64,7 +64,7 @@ struct Sweep<'a, T> {
 }
 
 impl<T: Tables> Sweep<'_, T> {
-    /// Visits every order id that a record has, also if no such order exists.
+    /// Visits every order id that appears in a record, even if the order itself does not exist.
     fn join_orders(&mut self) -> Result<(), T::Error> {
         let mut orders = ByOrder::new(self.tables.orders_by_id(), |order| order.id)?;
         let mut payments =
@@ -147,8 +147,8 @@ impl<T: Tables> Sweep<'_, T> {
 
     fn check_order(&mut self, order: &Order, joined: Option<WithRefund>) -> Result<(), T::Error> {
         let correction = order.issue().and_then(|issue| self.corrections.get(&issue.place));
-        // A correction frees the payment's id, which may since have been used for a different
-        // payment.
+        // Do not look up a corrected payment. The correction freed its id, which may now name a
+        // different payment.
         let (payment, refund) = match (order.issue().filter(|_| correction.is_none()), joined) {
             (None, _) => (None, None),
             (Some(_), Some((payment, refund))) => (Some(payment), refund),

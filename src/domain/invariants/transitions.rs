@@ -81,8 +81,8 @@ mod tests {
             OrderState::Voided { issue: issue.clone(), place, at },
             OrderState::Issued { issue, stamped: 1 },
         ];
-        // Rows: from; columns: to, by any number of transitions; in the order of `states`. A state
-        // may stay.
+        // A cell says whether any number of transitions, including none, leads from the row's state
+        // to the column's state. Rows and columns are in the order of `states`.
         let drawn = [
             [1, 1, 1, 1, 1, 1],
             [0, 1, 0, 0, 1, 1],

@@ -1,8 +1,8 @@
 //! Map that keeps its entries in the order of their insertion, and finds them by fingerprint.
 //!
-//! A search among a batch's accounts or payment ids would compare dozens of strings. This map
-//! compares integers, and then one key. No result depends on a fingerprint, and keys that were
-//! chosen to share one still take logarithmic time.
+//! A search in a tree of a batch's accounts or payment ids would compare dozens of strings. This
+//! map is faster, because it compares integer fingerprints and then a single key. Collisions change
+//! no result, and a look-up takes logarithmic time even if a caller chooses colliding keys.
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};

@@ -19,8 +19,8 @@ use crate::series::Series;
 use crate::stamping::{Seals, Stamping};
 use crate::totals::Totals;
 
-/// Implements every look-up of [`LedgerView`] except `drill` by that of `$target`, and converts its
-/// error with `$convert`.
+/// Implements every look-up of [`LedgerView`] except `drill` by calling the same method on
+/// `$target`. `$convert` converts the errors.
 macro_rules! forward_look_ups {
     ($this:ident => $target:expr, $convert:expr) => {
         forward_look_ups! { @each $this => $target, $convert;

@@ -138,7 +138,8 @@ impl MemoryLedger {
 
     fn remove_payment(&mut self, name: &PaymentName) {
         for alias in self.payments.remove(name).iter().flat_map(Payment::alias_names) {
-            // An edit of the same entry may already have given the alias to another payment.
+            // Remove the alias only if it still names this payment. Another change in the same log
+            // entry may have given it to a different payment.
             if self.aliases.get(&alias) == Some(&name.payment_id) {
                 self.aliases.remove(&alias);
             }

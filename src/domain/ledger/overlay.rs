@@ -55,8 +55,8 @@ struct Tables {
     /// The earliest stamping in this overlay for each account's documents and references.
     first_stampings: FingerprintMap<(AccountId, DocumentDigest), Stamping>,
     /// For each account, the order in the base at which the search for an unused stamp resumes. All
-    /// earlier orders are used up. Without this, every command of a batch would search the base
-    /// from the start.
+    /// earlier orders have no stamps left. Without this cursor, every command of a batch would
+    /// search the base from the start.
     search_from: RefCell<FingerprintMap<AccountId, OrderId>>,
 }
 
@@ -345,7 +345,8 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     /// Scans every order in the batch. Only `ExpireOrders` calls this, twice a second.
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, V::Error> {
         let orders = self.tables.orders.borrow();
-        // An order's expiry never changes: only orders that expire by `until` can be listed.
+        // An order's expiry never changes, so a changed order that expires after `until` is not in
+        // the base's list either, and can be ignored.
         let changed: Vec<_> =
             orders.differing().filter(|order| order.expires_at <= until).collect();
         // The base may still list the changed orders, which are dropped below. Ask for that many

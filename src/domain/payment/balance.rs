@@ -8,7 +8,7 @@ use crate::refund::Refund;
 /// fees + held.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Balance {
-    /// Taken back at the gateway, without having been owed.
+    /// Money that reversals took back, apart from what paid the refund.
     pub reversed: Rupiah,
     /// The part of the fee that was not returned.
     pub fees: Rupiah,
@@ -20,7 +20,7 @@ pub struct Balance {
 }
 
 impl Balance {
-    /// `stamps` is the value of the payment's stamps that are not void.
+    /// Returns the balance of `payment`. `stamps` is the value of its stamps that are not void.
     #[must_use]
     pub fn of(payment: &Payment, stamps: Rupiah, refund: Option<&Refund>) -> Self {
         Self::with_withdrawn(payment, payment.withdrawn(), stamps, refund)

@@ -42,7 +42,8 @@ impl CorrectionReason {
     /// # Errors
     /// Names the limit that `text` breaks.
     pub fn new(text: &str) -> Result<Self, InvalidValue> {
-        // Fixed ranges, because the Unicode tables of two nodes may differ.
+        // List the characters explicitly instead of using Unicode categories, because two nodes may
+        // have different Unicode tables and must still agree.
         let changes_layout = |c| matches!(c, '\0'..='\x1f' | '\x7f'..='\u{9f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
         if text.chars().any(changes_layout) {
             return Err(InvalidValue::Characters { allowed: "printable characters on one line" });

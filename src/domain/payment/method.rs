@@ -31,7 +31,7 @@ pub enum PaymentMethod {
 pub enum RefundSupport {
     Never,
     WholeOnly,
-    /// It refunds any part, or its documents do not say.
+    /// The API refunds any part of a payment. This is also assumed if the gateway does not say.
     AnyPart,
 }
 

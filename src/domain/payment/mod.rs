@@ -30,11 +30,12 @@ pub struct Payment {
     pub recorded_at: LedgerTime,
     /// The part of `amount` that was paid on top of the price.
     pub fee: Rupiah,
-    /// Further ids by which the gateway names this payment. Each names only this one.
+    /// Further ids by which the gateway names this payment. No other payment has the same alias.
     pub aliases: Vec<PaymentId>,
     /// Oldest first, without those that were undone.
     pub reversals: Vec<Reversal>,
-    /// What the buyer has in stamps and returned money beyond `amount` ([`Balance::lost`]).
+    /// The seller's loss: the amount by which the buyer's stamps and returned money exceed `amount`
+    /// ([`Balance::lost`]).
     pub lost: Rupiah,
     /// `None` if its report named no method.
     pub method: Option<PaymentMethod>,

@@ -10,7 +10,7 @@ use crate::level::FeatureLevel;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PortalCommand {
-    /// Sets the limits of one portal, or else the default ones.
+    /// Sets the limits of one portal, or the default limits if `portal` is `None`.
     SetQuota { portal: Option<PortalName>, terms: QuotaTerms },
     /// Changes a webhook endpoint. `version` is the endpoint's version after the change. `request`
     /// is a hash of what the admin sent. A repeat is recognised by this hash, because `change` may

@@ -1,8 +1,9 @@
 //! Webhook endpoints: the address to which a portal's events are sent, and the progress of
 //! delivery.
 //!
-//! An admin's changes are ordered by the version, and all changes by the revision. So the leader's
-//! record of its deliveries never undoes a change that it has not seen.
+//! An admin's change raises the endpoint's `version`, and every change raises its `revision`. The
+//! leader names the revision when it records deliveries, so it never undoes a change that it has
+//! not seen.
 
 use std::fmt;
 
@@ -15,7 +16,7 @@ use crate::series::KeyCheck;
 pub struct Endpoint {
     pub portal: PortalName,
     pub version: u32,
-    /// The hash of the request that made this version, and its position.
+    /// The hash of the request that made this version. `changed` is that request's log position.
     pub request: [u8; 16],
     pub changed: Place,
     pub revision: u64,
@@ -106,7 +107,7 @@ impl FeedPosition {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeliveryProgress {
-    /// Every earlier event is delivered, among the failures, or in their overflow.
+    /// Every event before this position was delivered, or is in `failures` or `overflow`.
     pub cursor: FeedPosition,
     /// The failed events, sorted by position.
     pub failures: Vec<FailedDelivery>,
@@ -153,10 +154,10 @@ pub enum DeliveryProblem {
     /// An HTTP status other than 2xx.
     Status(u16),
     TimedOut,
-    /// The name, the connection or the TLS handshake failed.
+    /// The DNS look-up, the connection or the TLS handshake failed.
     Unreachable,
     AddressNotAllowed,
-    /// The leader lacks the serial key of the secret, or CAs to trust.
+    /// The leader lacks the serial key from which the secret is derived, or has no CAs to trust.
     NotConfigured,
 }
 

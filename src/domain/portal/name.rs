@@ -26,9 +26,9 @@ impl PortalName {
         }
     }
 
-    /// Returns the portal that orders for `account`. A portal's credentials decide, so that it
-    /// cannot evade its quota by its choice of account ids. For any other caller, and without
-    /// roles, the part of the account id before its first dot decides.
+    /// Returns the portal that an order for `account` counts against. If the caller is a portal,
+    /// this is the name in its credentials, so that it cannot evade its quota by its choice of
+    /// account ids. Otherwise it is the part of the account id before the first dot.
     #[must_use]
     pub fn for_order(caller: Option<&Caller>, account: &AccountId) -> Self {
         let name = match caller {

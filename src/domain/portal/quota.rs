@@ -14,7 +14,7 @@ use crate::names::{AccountId, InvalidValue, LedgerTime, Place, checked_range};
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum QuotaHolder {
     Account(AccountId),
-    /// Has the limits of portals without their own, and counts nothing.
+    /// Holds the limits for portals that have none of their own. No orders count against it.
     Default,
     Portal(PortalName),
 }
@@ -46,7 +46,8 @@ impl Limit {
         checked_range(stamps.into(), 0, limits::QUOTA_STAMPS_MAX).map(Self::Stamps)
     }
 
-    /// The number of stamps that applies, if any.
+    /// Returns the limit in stamps, or `None` if there is no limit. An inherited limit is taken
+    /// from `default`.
     #[must_use]
     pub const fn or(self, default: Self) -> Option<u64> {
         match (self, default) {

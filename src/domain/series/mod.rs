@@ -211,8 +211,7 @@ impl SerialRange {
 }
 
 /// The terms on which an operator opens a series. A repeated `OpenSeries` must have the same terms.
-/// The series' last number fits in a printed code, so that no issue can run out of numbers before
-/// it runs out of stamps.
+/// The constructor checks that every number of the series fits in a printed code.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SeriesTerms {
     code: SeriesCode,
@@ -251,8 +250,7 @@ impl SeriesTerms {
             checked_range(got, min, max).map_err(|limit| InvalidTerm { field, limit })
         };
         let capacity = within("capacity", capacity.into(), 1, limits::SERIES_CAPACITY_MAX)?;
-        // The last number is first + capacity - 1: without the 1 here the highest number could
-        // never be issued.
+        // Add 1, because `STAMP_NUMBER_MAX` itself may be issued.
         let numbers_left = limits::STAMP_NUMBER_MAX - first_number.get() + 1;
         within("capacity", capacity.into(), 1, numbers_left)?;
         let face_value =

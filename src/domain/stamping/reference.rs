@@ -1,8 +1,9 @@
 //! Document references: a caller's own name for one stamp on one document.
 //!
-//! The ledger finds stampings by 32-byte keys, which for a stamping without a reference is the
-//! document's digest. A reference yields keys of the same size, so both kinds share one table and
-//! one index. Derived keys begin with a marker, which no request may use as a digest.
+//! The ledger finds stampings by 32-byte keys. Without a reference, the key is the document's
+//! digest. With a reference, a key of the same size is derived, so both kinds of stamping share one
+//! table and one index. Derived keys begin with a marker, and no request may use a digest that
+//! begins with this marker.
 
 use std::fmt;
 

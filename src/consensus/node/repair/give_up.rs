@@ -74,7 +74,8 @@ where
         let mut outdated = None;
         let mut fenced = self.given_up_members();
         for (node_id, response) in self.call_others(InspectRequest::default()).await {
-            // A node that is about to restart has no state yet, but will be back.
+            // A member that responds cannot be given up, even if it reports no state. Such a member
+            // is about to restart, and will be back.
             if response.is_some() && members.contains(&node_id) {
                 return Err(GiveUpError::Responds(node_id));
             }
@@ -96,7 +97,8 @@ where
         let given_up = members | &fenced;
         let survey = Survey { me, states: &states, voter_sets: &voter_sets, given_up: &given_up };
         if let Some(unknown) = members.difference(&silent).find(|node_id| **node_id != me) {
-            // The member may have joined after this node's last entry.
+            // The unknown member may have joined after this node's last entry. So redirect the
+            // operator to a voter with a more up-to-date log, if there is one.
             let better = survey.best_voter().filter(|best| *best != me);
             return Err(better.map_or(GiveUpError::Unknown(*unknown), GiveUpError::AskOther));
         }

@@ -134,8 +134,8 @@ where
         let gate = &self.inner.gate;
         let Some(repair) = &gate.repair else { return Ok(()) };
         self.inner.log.flush().await?;
-        // A repair that only `repair.distrust_restarts` caused is left out of the list of repairs,
-        // unless the data directory turned out to be an old copy.
+        // Do not list a repair whose only cause is `repair.distrust_restarts`. If the data
+        // directory turned out to be an old copy, list the repair with that cause instead.
         let old_copy = gate
             .old_copy()
             .map(|detail| Repair::new(RepairCause::OldCopy, detail, repair.started_at_ms));

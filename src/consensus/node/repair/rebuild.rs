@@ -1,8 +1,8 @@
 //! Rebuilds: a node discards a corrupt or diverged ledger, and its log with it.
 //!
-//! That destroys copies which may be intact, so the node first stops and asks the leader. The
-//! leader commits a blank entry without that node, which proves that a quorum has synced everything
-//! that the node ever acknowledged. The leader permits one rebuild at a time.
+//! A rebuild may destroy intact copies of entries, so the node first stops and asks the leader. The
+//! leader commits a blank entry without that node. This commit proves that a quorum has synced
+//! everything that the node ever acknowledged. The leader permits one rebuild at a time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -55,7 +55,8 @@ where
         };
         let may_discard = request.asks_to_discard
             && self.permit_rebuild(request.node_id, request.committed).await;
-        // A node that is about to restart for a repair must not pass for a trusted one.
+        // A node that is about to restart for a repair reports no state, so that the caller does
+        // not count it as trusted.
         let state = gate.demanded_repair().is_none().then(|| self.node_state());
         Ok(InspectResponse {
             state,

@@ -68,8 +68,8 @@ pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     }
 }
 
-/// Returns the most up-to-date other voter that satisfies `may_lead`. A tie goes to the one that
-/// responded last, because the other may be dead.
+/// Returns the most up-to-date other voter that satisfies `may_lead`. In a tie, it prefers the
+/// voter that responded most recently, which is the least likely to be dead.
 pub(crate) fn most_up_to_date_voter<RT: AsyncRuntime>(
     metrics: &RaftMetrics<TypeConfig<RT>>,
     may_lead: impl Fn(u64) -> bool,

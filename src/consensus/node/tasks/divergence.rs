@@ -1,17 +1,20 @@
 //! Replica divergence detection (G8 in `docs/concepts/guarantees.md`).
 //!
 //! Each member periodically asks all others for their state digest at its own applied index. The
-//! digest of a majority of the voters is taken as correct. A node with a different digest takes
-//! itself out of service: it rejects reads and commands, and steps down if it is the leader. It
-//! still replicates the log and votes, which need no ledger, so divergence never costs the cluster
-//! its quorum, and at most a minority is ever out of service. If no majority agrees, the correct
-//! ledger is unknown: all nodes keep serving, and all report it. The leader then sends no snapshot
-//! and promotes no node, because a copy of its ledger would count as a second witness. From feature
-//! level 2, a diverged node then rebuilds itself (`node::repair`).
+//! digest of a majority of the voters is taken as correct, so at most a minority can differ.
 //!
-//! This check misses a corrupt record that has not been modified since (see `storage::digest`);
-//! `check invariants` reads every record. A diverged node that restarts is out of service again
-//! from its first round of responses.
+//! A node with a different digest takes itself out of service: it rejects reads and commands, and
+//! steps down if it is the leader. It still replicates the log and votes, which need no ledger, so
+//! the cluster keeps its quorum. From feature level 2, the node then rebuilds itself
+//! (`node::repair`).
+//!
+//! If no majority agrees, the correct ledger is unknown. All nodes keep serving, and report the
+//! disagreement. The leader sends no snapshot and promotes no node, because a copy would make its
+//! ledger count twice in the comparison.
+//!
+//! This check misses a corrupt record until a command modifies that record (see `storage::digest`).
+//! `check invariants`, in contrast, reads every record. A diverged node that restarts takes itself
+//! out of service again after its first comparison.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -117,7 +120,7 @@ where
     node.inner.divergence.record_round(log_index, &membership, &held, leads);
     node.rebuild_if_diverged(&others);
     if node.ledger_differs() {
-        // Requests that are already admitted would be served from the diverged ledger.
+        // Abort the admitted requests, which would otherwise be served from the diverged ledger.
         node.inner.proposer.abort_waiters();
         node.inner.reads.abort_waiters();
     }

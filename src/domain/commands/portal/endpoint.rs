@@ -31,8 +31,9 @@ pub(super) fn change<V: LedgerView>(
     let revision = revision + 1;
     let endpoint = match known.filter(Endpoint::exists) {
         Some(known) => {
-            // A restore holds the endpoint, and any change would end that hold. Disable the
-            // endpoint instead, so that an admin can make several changes before enabling it.
+            // After a restore, deliveries are on hold, and any change of the endpoint would resume
+            // them. So disable the endpoint, which lets an admin make several changes before
+            // enabling it.
             let state = if known.is_held(view.totals()?.restored_at_index) {
                 EndpointState::Disabled
             } else {

@@ -75,7 +75,8 @@ fn record<V: LedgerView>(
     reverse_payment::decide(view, step, &payment.name, reference, ReversalKind::Refund, stated)
 }
 
-/// Whether the transfer pays what is due, or has to be compared with an earlier settlement.
+/// Whether to handle the transfer as a settlement: it pays exactly what is due, the refund is
+/// already settled, or its reference has already paid a part.
 fn is_settlement(refund: &Refund, amount: Rupiah, reference: &SettlementReference) -> bool {
     let is_part = refund.payout.parts.iter().any(|part| part.settlement.reference == *reference);
     refund.amount == amount || refund.settled.is_some() || is_part

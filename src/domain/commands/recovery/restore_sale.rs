@@ -87,8 +87,8 @@ pub(super) fn decide<V: LedgerView>(
         {
             let fee = payment.amount.minus(price);
             let recorded = record_again(&mut draft, step, &payment, fee, serials, &mut effects)?;
-            // The payment issues nothing only if the order was placed again on other terms. Discard
-            // the draft then, so that the refund stays as it is.
+            // The payment still issues no stamps, which means that the order was placed again on
+            // other terms. Discard the draft, so that the refund stays as it is.
             if recorded.is_ok() && !has_issued_stamps(&effects) {
                 return Ok(Decision::replayed(payment.recorded, done()));
             }

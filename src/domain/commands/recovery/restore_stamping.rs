@@ -99,8 +99,8 @@ pub(super) fn restore_seal<V: LedgerView>(
     sealed: SealedFile,
 ) -> Result<Decision, V::Error> {
     let decision = record_seal::decide(view, step, sealed, limits::SEALS_RESTORED_MAX)?;
-    // Only a restored ledger can lack a seal that has a genuine receipt. In any other ledger, the
-    // missing seal is a conflict.
+    // Put a missing seal back only if the ledger was restored. No other ledger can have lost a
+    // seal, so there the receipt is refused as a conflict.
     let is_put_back = !decision.changes.is_empty() && view.totals()?.recovery.has_begun();
     if is_put_back && ReadBackBug::IgnoreSealReceipts.is_active() {
         return Ok(Decision { changes: Vec::new(), ..decision });

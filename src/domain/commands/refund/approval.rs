@@ -1,7 +1,7 @@
 //! `Approve`, and the rule that a large manual entry needs another clerk's approval.
 //!
-//! The rule applies to an entry that would otherwise take effect, so a repeat still gets its first
-//! result and an invalid entry still gets its own refusal.
+//! The rule is checked last, and only for an entry that would take effect. So a repeated request
+//! still gets its first result, and an invalid entry still gets its own refusal.
 
 use super::done;
 use crate::caller::{Caller, Role};
@@ -78,8 +78,9 @@ fn valid_approval<V: LedgerView>(
     Ok(approval.filter(|approval| approval.entry == *entry && approval.is_valid_at(step.now)))
 }
 
-/// Returns the amount to compare with the threshold. Reversals and failed transfers count with the
-/// payment's earlier ones, so that a large entry cannot be made in parts.
+/// Returns the amount to compare with the threshold. A reversal is added to the payment's earlier
+/// reversals, and a failed transfer to its earlier failures. So a clerk cannot avoid the approval
+/// by splitting a large entry.
 fn amount_at_stake<V: LedgerView>(
     view: &V,
     step: Step,

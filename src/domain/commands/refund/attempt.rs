@@ -139,7 +139,8 @@ impl Owed {
         }
         let mut attempt = self.open_attempt(number)?;
         stale_unless(attempt.sends == sends)?;
-        // The proposer must have seen the transfer that the gateway accepted.
+        // If the gateway has accepted a transfer, the command must name that transfer. Otherwise
+        // its proposer saw an outdated state.
         stale_unless(attempt.reference.is_none() || attempt.reference.as_ref() == reference)?;
         stale_unless(obstacle.is_stored())?;
 
@@ -192,7 +193,8 @@ impl Owed {
         }
     }
 
-    /// Checks that the refund is waiting for the payer who uses this channel.
+    /// Checks that the refund's next payer matches `channel`: the leader for the refund API, or the
+    /// portal for a payout link.
     fn check_payer(&self, channel: Channel) -> Result<(), Refusal> {
         let payer = if channel == Channel::Refund { Payer::Leader } else { Payer::Portal };
         let status = self.context().status(&self.refund, &self.payment);

@@ -22,7 +22,7 @@ pub(super) fn open_dispute(
     mut payment: Payment,
     reference: &SettlementReference,
 ) -> Decision {
-    // The notification that ends the dispute may have arrived before the one that opens it.
+    // Notifications can arrive out of order, so do not open a dispute that has already ended.
     let has_ended = payment.has_reversal(reference) || payment.failure(reference).is_some();
     if has_ended || payment.disputes.contains(reference) {
         return Decision::replayed(step.place, done());
@@ -68,7 +68,7 @@ fn check(
     let payment = &records.payment;
     let is_recorded = names_settlement(records, reference) || payment.has_reversal(reference);
     let is_from_clerk = caller.is_some_and(|caller| caller.role != Role::Gateway);
-    // Only the gateway can say how an attempt ended.
+    // A clerk may not fail an attempt's transfer, because only the gateway knows how it ended.
     if is_from_clerk && !is_recorded && names_attempt(records, reference) {
         return Err(Refusal::AttemptOpen);
     }

@@ -91,7 +91,8 @@ fn done() -> Outcome {
     RefundOutcome::Done.into()
 }
 
-/// Only the policy in force is kept, so an older version is refused even if it is a repeat.
+/// Sets the refund policy. The ledger keeps only the policy in force, so it cannot recognise a
+/// repeated request for an older version, and refuses it.
 fn set_policy(
     mut totals: Totals,
     step: Step,

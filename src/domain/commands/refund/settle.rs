@@ -35,7 +35,8 @@ pub(in crate::commands) fn decide<V: LedgerView>(
     if totals.recovery.open.is_some() && !RestoreBug::SettleWhileOpen.is_active() {
         return refused(Refusal::RecoveryOpen);
     }
-    // More may have fallen due since the clerk claimed the refund.
+    // More may have fallen due since the clerk claimed the refund. So accept the claimed amount
+    // too, as a partial settlement.
     let claimed = refund.payout.claim.as_ref().map(|claim| claim.amount);
     let is_claimed_part = claimed == Some(amount) && amount < refund.amount;
     if amount != refund.amount && !is_claimed_part {
@@ -129,7 +130,8 @@ fn repeated_or_settled<V: LedgerView>(
     Ok(Some(Decision::replayed(settled.place, Outcome::RefundSettled)))
 }
 
-/// Answers a request whose reference has failed, or has already paid this refund or a part of it.
+/// Answers a request whose reference is already known: it names a failed transfer, or an earlier
+/// payout of this refund. Returns `None` for any other reference.
 pub(super) fn repeated(
     step: Step,
     payment: &Payment,

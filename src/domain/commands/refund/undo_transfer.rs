@@ -4,8 +4,8 @@
 //! 2. Stamps that it voided stay void, so their value is added to the refund.
 //! 3. Money that other reversals gave the buyer beyond the entitlement counts as paid refund.
 //!
-//! The rest of the refund is due. What the transfer had turned into a loss, or taken from the held
-//! money or the fee, is the seller's again.
+//! The rest of the refund is due. If the transfer had caused a loss, or had reduced the held money
+//! or the fee, the seller gets that money back.
 //!
 //! For example, a buyer voids an order of Rp20,000, and a clerk pays the refund of Rp15,000. The
 //! buyer's bank then charges back Rp20,000, and the clerk's transfer bounces. Step 1 leaves
@@ -44,12 +44,13 @@ pub(super) fn undo<V: LedgerView>(
 
     // 1. Take back what the transfer had paid of the refund.
     let still_paid = still_paid(&records.payment, &by_hand, paid_before, &transfer);
-    // A failed reversal can take a settlement with it (see `still_paid`). That settlement may
-    // really have been a separate bank transfer, so a clerk must check the refund.
+    // Undoing a reversal can also undo a settlement that counted as the same payout (see
+    // `still_paid`). That settlement may really have been a separate bank transfer, so a clerk must
+    // check the refund.
     let loses_settlement = sum(&by_hand) > still_paid;
     let by_hand = trim_settlements(step, &mut records.payment, by_hand, still_paid);
 
-    // 2. Owe the value of the void stamps, as far as the money that came back pays for it.
+    // 2. Add the value of the void stamps to the refund, up to what the transfer had withdrawn.
     let granted = total_before.plus(records.payment.withdrawn());
     let shortfall = entitlement.minus(granted);
     let newly_owed = shortfall.min(transfer.withdrawn);
@@ -134,8 +135,8 @@ fn remove_first<T>(items: &mut Vec<T>, is_wanted: impl Fn(&T) -> bool) -> Option
 
 /// Returns what is paid of the refund without the `failed` transfer.
 ///
-/// A reversal that follows a settlement counts as that same payout. So the reversal keeps the
-/// refund paid if the settlement fails, and the settlement goes too if the reversal fails.
+/// A settlement and a later reversal count as two records of one payout. If the settlement fails,
+/// the reversal still pays the refund. If the reversal fails, the settlement is undone too.
 fn still_paid(
     payment: &Payment,
     by_hand: &[PaidPart],
@@ -199,7 +200,8 @@ fn refund_to_revise(step: Step, records: &PaidRecords) -> Refund {
     Refund::new(&records.payment, RefundReason::ReversalUndone, Rupiah::ZERO, step.place, step.now)
 }
 
-/// Names the last reversal that pays the refund as its settlement, in place of the failed transfer.
+/// Makes the last reversal that paid a part of the refund the refund's settlement, in place of the
+/// failed transfer.
 fn settle_by_last_reversal(refund: &mut Refund, payment: &Payment, by_hand: Vec<PaidPart>) {
     let last = payment.reversals.iter().rfind(|reversal| reversal.refund_part > Rupiah::ZERO);
     let Some(last) = last else { return };

@@ -34,8 +34,9 @@ pub(in crate::commands) fn decide<V: LedgerView>(
     if let Some(earlier) = earlier.filter(|earlier| {
         earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active()
     }) {
-        // After a restore, one reference can be on two documents: the caller used it again, and a
-        // receipt then put the lost stamping back. So also look for it on this document.
+        // After a restore, one reference can be on two documents: the caller reused it, and a
+        // receipt then put the lost stamping back. So before refusing, look for a stamping with
+        // both this reference and this document.
         let same = if earlier.document == document {
             Some(earlier)
         } else {

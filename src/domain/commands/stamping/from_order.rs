@@ -1,8 +1,9 @@
 //! `StampDocument`: puts the order's next unused stamp on a document. A retry with the same
 //! document gets the same stamp, so a broken connection cannot waste one.
 //!
-//! With a reference, the reference identifies the request within the order's account: a new one
-//! uses a stamp even on a stamped document, and a known one never does.
+//! If the request has a reference, the reference identifies it within the order's account. A new
+//! reference uses a stamp even if the document is already stamped. A known reference never uses
+//! another stamp.
 
 use stampede_base::planted::DocumentBug;
 
@@ -65,7 +66,8 @@ fn earlier_stamping<V: LedgerView>(
                 earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active()
             }))
         }
-        // A retry that omits its reference must not use a second stamp.
+        // The request may be a retry that omits its reference, and must not use a second stamp. So
+        // look for this order's stamping of the document under any reference.
         (None, None) if step.level >= FeatureLevel::TWO && order.stamped() > 0 => {
             let earliest =
                 view.account_stamping(&order.account, order_index_key(order.id, document))?;

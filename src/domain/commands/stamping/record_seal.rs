@@ -1,7 +1,7 @@
 //! `RecordSeal`: adds a sealed file to those that verify with a stamp.
 //!
-//! The ledger cannot see that the file was made from the document, so only a sealer may state it.
-//! Otherwise a portal could make one stamp verify on several documents.
+//! The ledger cannot check that the file was made from the document, so only a sealer may record a
+//! seal. Otherwise a portal could make one stamp verify on several documents.
 
 use crate::commands::Step;
 use crate::decision::{Change, Decision, Outcome, Refusal};

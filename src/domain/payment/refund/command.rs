@@ -82,8 +82,9 @@ impl RefundCommand {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PaidOut {
-    /// A refund at the payment's gateway, with the amount in the form that its notification uses.
-    /// This step and the notification record the same reversal, so the later one is a replay.
+    /// A refund at the payment's gateway. The amount is stated as the gateway's notification states
+    /// it. This step and the notification thus record the same reversal, and whichever comes second
+    /// is a replay.
     Refund(ReversedAmount),
     /// The payout link with this number paid this amount. It is recorded as a settlement.
     Link(u32, Rupiah),
@@ -100,7 +101,8 @@ impl PaidOut {
     }
 }
 
-/// `RecordPayout` has the outcome of a reversal or a settlement, unless it only ends its attempt.
+/// The outcome of a refund command. A `RecordPayout` has the outcome of a reversal or a settlement
+/// instead, unless it only ends its attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RefundOutcome {
     /// The command took effect, and there is nothing more to report.

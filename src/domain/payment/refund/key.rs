@@ -24,8 +24,8 @@ pub fn attempt_of_key(payment: &PaymentName, key: &str) -> Option<u32> {
     (refund_key(payment, number).as_str() == key).then_some(number)
 }
 
-/// The `external_id` of a payout link. It spells the payment out, because a link's notification
-/// and its row in a report name nothing else.
+/// The `external_id` of a payout link. It contains the payment's full name, because nothing else in
+/// the link's notification or report row identifies the payment.
 #[must_use]
 pub fn link_key(payment: &PaymentName, link: u32) -> String {
     format!("{LINK_PREFIX}{link}-{}_{}", payment.gateway, payment.payment_id)

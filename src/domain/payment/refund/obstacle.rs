@@ -11,7 +11,7 @@ pub enum Remedy {
     /// otherwise by a clerk.
     Destination,
     Clerk,
-    /// The obstacle follows from other records, and ends with them. It is never stored.
+    /// The obstacle is derived from other records, and ends when they change. It is never stored.
     Derived,
 }
 

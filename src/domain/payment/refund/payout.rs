@@ -67,9 +67,9 @@ impl Payout {
         }
         attempt.state = state;
         self.notes = AttemptNotes::default();
-        // If the gateway never saw this link's key, the next link reuses it. The used keys thus
-        // have no gaps, so a restored cluster finds every link of its lost history before it
-        // reaches an unused key.
+        // If the gateway never saw this link's key, the next link reuses the key. The used keys
+        // thus have no gaps. A restored cluster relies on that: it looks for the links of its lost
+        // history in order, and stops at the first unused key.
         let is_key_unused = state == AttemptState::Failed && attempt.reference.is_none();
         if !is_key_unused {
             self.links = self.links.max(attempt.channel.link());

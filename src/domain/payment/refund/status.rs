@@ -167,7 +167,8 @@ impl RefundContext {
             return (Payer::Clerk, Some(Obstacle::AboveDailyCap));
         }
         if remedy == Some(Remedy::Destination) {
-            // No portal knows the buyer of an unknown order.
+            // A payout link needs the buyer's address from a portal. If the order is unknown, no
+            // portal knows the buyer, so a clerk pays.
             let payer = if policy.payout_links && has_order { Payer::Portal } else { Payer::Clerk };
             return (payer, stored);
         }
