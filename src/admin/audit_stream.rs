@@ -40,7 +40,8 @@ pub(crate) async fn end_index(
         return Ok(end);
     }
     let message = format!("from_index is {from}, but the next log index is {end}");
-    Err(mention_restore(Failure::new(Reason::PositionAhead, message), &totals).with("next_index", end))
+    Err(mention_restore(Failure::new(Reason::PositionAhead, message), &totals)
+        .with("next_index", end))
 }
 
 /// Adds the likely cause to the refusal of a position, if the ledger was restored.
@@ -79,7 +80,8 @@ pub(crate) async fn check_same_history(
     let message = format!(
         "the ledger's history before log index {from} differs from the one that the client resumes"
     );
-    Err(mention_restore(Failure::new(Reason::PositionGone, message), &totals).with("from_index", from))
+    Err(mention_restore(Failure::new(Reason::PositionGone, message), &totals)
+        .with("from_index", from))
 }
 
 /// Streams the records in `from..end`.

@@ -58,13 +58,13 @@ impl Keys {
                 .await
                 .map_err(|error| Failure::from(&error))?;
         }
-        node.change_access(change, Rights::from_request(request).audited_caller(), within).await.map_err(
-            |error| {
+        node.change_access(change, Rights::from_request(request).audited_caller(), within)
+            .await
+            .map_err(|error| {
                 let leader =
                     if let MemberError::NotLeader { leader } = &error { *leader } else { None };
                 self.handler.with_leader(error.into(), leader)
-            },
-        )?;
+            })?;
         Ok(Response::new(A::default()))
     }
 

@@ -144,7 +144,8 @@ impl Admin {
             record: 0,
             ceilings: Vec::new(),
         };
-        let command = Rights::from_request(request).attribute(RecoveryCommand::SetLeases(change).into())?;
+        let command =
+            Rights::from_request(request).attribute(RecoveryCommand::SetLeases(change).into())?;
         let done = Outcome::Recovery(Box::new(RecoveryOutcome::Done));
         let receipt = self.execute(command, &done, ("target", named.clone()), within / 2).await?;
         tracing::warn!(

@@ -88,8 +88,10 @@ impl Paginator {
             let first = move |view: &RocksView| Ok((view.clone(), read(view, &[])?));
             let (read_position, (view, page)) =
                 handler.read(Consistency::Linearizable, within, first).await?;
-            let next =
-                page.next.map(|from| self.retain(node_id, view, read_position, filter, from)).transpose()?;
+            let next = page
+                .next
+                .map(|from| self.retain(node_id, view, read_position, filter, from))
+                .transpose()?;
             return Ok((read_position, page.records, next.unwrap_or_default()));
         }
         let (token, view, read_position) = self.resume(node_id, token, &filter)?;
@@ -182,7 +184,13 @@ impl Paginator {
             }
             kept.lists.insert(
                 list,
-                OpenList { view, read_position, filter, used_at: Instant::now(), is_fully_read: false },
+                OpenList {
+                    view,
+                    read_position,
+                    filter,
+                    used_at: Instant::now(),
+                    is_fully_read: false,
+                },
             );
         }
         tokio::spawn(self.clone().expire_when_idle(list));

@@ -39,8 +39,10 @@ impl Payments {
     ) -> Result<Response<A>, Status> {
         let command = validate(request.get_ref()).map_err(Failure::from)?;
         let within = deadline::budget(request.metadata());
-        let (receipt, outcome, present) =
-            self.handler.execute_with_state(command, &Rights::from_request(&request), within).await?;
+        let (receipt, outcome, present) = self
+            .handler
+            .execute_with_state(command, &Rights::from_request(&request), within)
+            .await?;
         if let Outcome::Refused(refusal) = outcome {
             return Err(Failure::refused(refusal, Some(receipt)).status());
         }

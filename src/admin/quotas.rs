@@ -39,9 +39,8 @@ fn limit(field: &str, limit: Option<admin::QuotaLimit>) -> Result<Limit, Failure
         Some(WireLimit::Unlimited(false)) => {
             Err(Failure::invalid(format!("{field}.unlimited"), "must be true, or left out"))
         }
-        Some(WireLimit::Stamps(stamps)) => {
-            Limit::from_stamps(stamps).map_err(|limit| Failure::invalid(format!("{field}.stamps"), limit))
-        }
+        Some(WireLimit::Stamps(stamps)) => Limit::from_stamps(stamps)
+            .map_err(|limit| Failure::invalid(format!("{field}.stamps"), limit)),
     }
 }
 
@@ -100,7 +99,8 @@ impl QuotaService for Quotas {
         request: Request<admin::SetQuotaRequest>,
     ) -> Result<Response<admin::SetQuotaResponse>, Status> {
         let set = async {
-            let command = Rights::from_request(&request).attribute(command(request.get_ref())?.into())?;
+            let command =
+                Rights::from_request(&request).attribute(command(request.get_ref())?.into())?;
             let (receipt, outcome) =
                 self.handler.execute(command, deadline::budget(request.metadata())).await?;
             if let Outcome::Refused(refusal) = outcome {

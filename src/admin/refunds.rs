@@ -138,8 +138,10 @@ impl Admin {
     ) -> Result<(v1::Receipt, RefundOutcome, Option<v1::PresentState>), Failure> {
         let command = validate(request.get_ref())?;
         let within = deadline::budget(request.metadata());
-        let (receipt, outcome, present) =
-            self.handler.execute_with_state(command, &Rights::from_request(request), within).await?;
+        let (receipt, outcome, present) = self
+            .handler
+            .execute_with_state(command, &Rights::from_request(request), within)
+            .await?;
         if let Outcome::Refused(refusal) = outcome {
             return Err(Failure::refused(refusal, Some(receipt)));
         }

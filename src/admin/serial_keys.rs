@@ -101,7 +101,8 @@ impl Admin {
         };
         let command = rights.attribute(command(key_check)?)?;
         let about = ("series", code.to_string());
-        let receipt = self.execute(command, &Outcome::SeriesOpened, about, time_left(deadline)).await?;
+        let receipt =
+            self.execute(command, &Outcome::SeriesOpened, about, time_left(deadline)).await?;
         if self.handler.drill().is_none() {
             self.wait_for_first_lease(code, time_left(deadline)).await;
         }

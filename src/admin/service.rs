@@ -123,7 +123,11 @@ impl AdminService for Admin {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let receipt = self
-                    .open_with_current_key(request.get_ref(), &Rights::from_request(&request), within)
+                    .open_with_current_key(
+                        request.get_ref(),
+                        &Rights::from_request(&request),
+                        within,
+                    )
                     .await?;
                 Ok(Response::new(admin::OpenSeriesResponse { receipt: Some(receipt) }))
             })
@@ -210,8 +214,10 @@ impl AdminService for Admin {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let command = validate::settle_refund(request.get_ref()).map_err(Failure::from)?;
-                let (receipt, outcome, present) =
-                    self.handler.execute_with_state(command, &Rights::from_request(&request), within).await?;
+                let (receipt, outcome, present) = self
+                    .handler
+                    .execute_with_state(command, &Rights::from_request(&request), within)
+                    .await?;
                 if let Outcome::Refused(refusal) = outcome {
                     return Err(Failure::refused(refusal, Some(receipt))
                         .about("payment", request.into_inner().payment_id)

@@ -202,7 +202,8 @@ impl Known {
         for point in
             self.points.iter().filter(|point| point.log_index <= backup.manifest.state.log_index)
         {
-            let hash = ledger.audit_hash(point.log_index).map_err(|error| refused(backup, error))?;
+            let hash =
+                ledger.audit_hash(point.log_index).map_err(|error| refused(backup, error))?;
             if hash != Some(point.audit_hash) {
                 return Err(two_histories(
                     target,

@@ -127,7 +127,8 @@ impl<'a> Fetched<'a> {
         let (verifier, replayed) = result?;
         if is_recorded
             && started_from.as_ref() != Some(&backup.id)
-            && let Err(failure) = verified::write_record(target, backup, started_from.as_deref()).await
+            && let Err(failure) =
+                verified::write_record(target, backup, started_from.as_deref()).await
         {
             observer.note(&format!(
                 "warning: the verification record was not written, so a restore replays this \

@@ -25,7 +25,7 @@ use super::confirm::{Handled, not_now, reversed, unavailable, unknown};
 use super::deadline::Deadline;
 use super::http::WebhookServer;
 use super::midtrans::returns::{Books, Gone, Returned, refund_reference};
-use super::midtrans::{Charge, ChargeStatus, Confirmed, ChargeSource};
+use super::midtrans::{Charge, ChargeSource, ChargeStatus, Confirmed};
 use super::response::WebhookResponse;
 use super::subject::{Recorded, Subject};
 use super::{Notification, Outcome};

@@ -58,7 +58,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         shown: &Confirmed,
         deadline: &Deadline,
     ) -> Result<(), WebhookResponse> {
-        let subject = Subject::from_notification(notification).filter(|subject| !subject.charge.is_snap());
+        let subject =
+            Subject::from_notification(notification).filter(|subject| !subject.charge.is_snap());
         let Some(subject) = subject else { return Ok(()) };
         let charge = subject.charge;
         let is_paid = subject.is_notified_as_paid();

@@ -100,7 +100,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         status: ChargeStatus,
         deadline: &Deadline,
     ) -> Handled {
-        let Some(subject) = Subject::from_notification(notification) else { return Ok(reversed(words)) };
+        let Some(subject) = Subject::from_notification(notification) else {
+            return Ok(reversed(words));
+        };
         let charge = subject.charge;
         let is_superseded = matches!(status, ChargeStatus::Superseded(_));
         let transaction = match status {

@@ -37,12 +37,9 @@ impl MetricsPage {
     /// Sums the series of this name that have all of `labels`, each written as `label="value"`.
     #[must_use]
     pub fn sum_with(&self, name: &str, labels: &[&str]) -> Option<f64> {
-        let selected = self
-            .series
-            .iter()
-            .filter(|(metric, series_labels, _)| {
-                metric == name && labels.iter().all(|label| series_labels.contains(label))
-            });
+        let selected = self.series.iter().filter(|(metric, series_labels, _)| {
+            metric == name && labels.iter().all(|label| series_labels.contains(label))
+        });
         selected.map(|(_, _, value)| *value).reduce(|sum, value| sum + value)
     }
 
@@ -51,11 +48,13 @@ impl MetricsPage {
     pub fn buckets(&self, name: &str, labels: &[&str]) -> Vec<(f64, f64)> {
         let name = format!("{name}_bucket");
         let mut buckets: Vec<(f64, f64)> = Vec::new();
-        for (_, series_labels, count) in self.series.iter().filter(|(metric, _, _)| *metric == name) {
+        for (_, series_labels, count) in self.series.iter().filter(|(metric, _, _)| *metric == name)
+        {
             let bound = series_labels
                 .rsplit_once("le=\"")
                 .and_then(|(_, rest)| rest.trim_end_matches('"').parse().ok());
-            let Some(bound) = bound.filter(|_| labels.iter().all(|label| series_labels.contains(label)))
+            let Some(bound) =
+                bound.filter(|_| labels.iter().all(|label| series_labels.contains(label)))
             else {
                 continue;
             };

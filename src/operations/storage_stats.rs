@@ -52,8 +52,10 @@ impl StorageStatsCache {
         let at_ms = clock::unix_ms();
         let answer = match asked {
             Ok(answer) => {
-                let has_paid_not_issued = answer.contradictions.contains(&Contradiction::IssuedWithoutPayment);
-                let since = has_paid_not_issued.then(|| before.paid_not_issued_since_ms.unwrap_or(at_ms));
+                let has_paid_not_issued =
+                    answer.contradictions.contains(&Contradiction::IssuedWithoutPayment);
+                let since =
+                    has_paid_not_issued.then(|| before.paid_not_issued_since_ms.unwrap_or(at_ms));
                 StorageSample { at_ms, paid_not_issued_since_ms: since, ..answer }
             }
             Err(error) => {

@@ -246,7 +246,12 @@ impl Scope {
             .find(is_partial)
             .filter(|_| order.rows.payments.is_empty() && !is_whole);
         findings.extend(partial.map(|it| {
-            Finding::new(FindingKind::MissingInLedger, Some(it), None, Some(Problem::PartlyReturned))
+            Finding::new(
+                FindingKind::MissingInLedger,
+                Some(it),
+                None,
+                Some(Problem::PartlyReturned),
+            )
         }));
         findings.extend(
             unpaired

@@ -142,8 +142,11 @@ impl UnplacedRefunds {
             let Order { entries, ledger, .. } = order?;
             let has_payment =
                 !ledger.is_empty() || entries.iter().any(|entry| !entry.movement.is_transfer());
-            let refunds =
-                if has_payment { Vec::new() } else { Rows::from_entries(&entries, &ledger).returns };
+            let refunds = if has_payment {
+                Vec::new()
+            } else {
+                Rows::from_entries(&entries, &ledger).returns
+            };
             for refund in refunds.into_iter().filter(|entry| entry.takes_money()) {
                 found.count += 1;
                 found.example = refund.location;

@@ -181,7 +181,11 @@ fn unknown_status(table: &Table) -> String {
     table.bad(STATUS, "is not one of the gateway's transaction statuses")
 }
 
-fn payment_movement(source: Source, table: &Table, status: &str) -> Result<Option<Movement>, String> {
+fn payment_movement(
+    source: Source,
+    table: &Table,
+    status: &str,
+) -> Result<Option<Movement>, String> {
     Ok(Some(match status {
         "pending" | "authorize" | "challenge" | "expire" | "expired" | "failure" | "failed" => {
             return Ok(None);
@@ -213,7 +217,12 @@ fn is_success_final(table: &Table) -> bool {
         || method(Source::Midtrans, table).is_some_and(|method| method != PaymentMethod::Card)
 }
 
-fn transfer_movement(table: &Table, status: &str, kind: &str, sign: Sign) -> Result<Movement, String> {
+fn transfer_movement(
+    table: &Table,
+    status: &str,
+    kind: &str,
+    sign: Sign,
+) -> Result<Movement, String> {
     let undoes_return = is_undoing(kind) && (kind.contains("refund") || is_chargeback(kind));
     Ok(match status {
         "pending" | "refundpending" | "requested" | "processing" | "accepted" => Movement::Sending,

@@ -121,8 +121,9 @@ impl<'a> Returns<'a, '_> {
         let is_spare = payment.reversed_idr() - self.returned_idr() >= row.amount_idr;
         let kind = if row.way == Way::Chargeback { Kind::Chargeback } else { Kind::Refund };
         let undone = payment.transfers_of(Kind::Undone).find(is_alike);
-        let reversal =
-            || payment.transfers_of(kind).filter(is_alike).find(matches_in_time).filter(|_| is_spare);
+        let reversal = || {
+            payment.transfers_of(kind).filter(is_alike).find(matches_in_time).filter(|_| is_spare)
+        };
         undone
             .or_else(reversal)
             .or_else(|| payment.transfers_of(Kind::Dispute).find(|_| kind == Kind::Chargeback))

@@ -19,7 +19,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use crate::examine::Examined;
 use crate::progress::Progress;
 use crate::records::{Records, Rules};
-use crate::schedule::{RefundFingerprint, Pace, Schedule};
+use crate::schedule::{Pace, RefundFingerprint, Schedule};
 use crate::{Refunder, limits};
 
 /// The conditions under which the leader works. If one changes, every refund is read again.
@@ -225,7 +225,8 @@ fn fingerprint_if_handled_by<V: LedgerView>(
     }
     let Some(payment) = view.payment(&refund.payment)? else { return Ok(None) };
     let Some(records) = Records::read(view, payment, rules)? else { return Ok(None) };
-    Ok((records.gateway_to_ask() == Some(source)).then(|| RefundFingerprint::from_records(&records)))
+    Ok((records.gateway_to_ask() == Some(source))
+        .then(|| RefundFingerprint::from_records(&records)))
 }
 
 /// Returns `None` if no refund can need the leader.

@@ -63,7 +63,12 @@ impl Schedule {
     /// A full schedule drops the refund whose examination is furthest away, and a later pass finds
     /// that refund again. Returns false if the schedule is full and no examination lies in the
     /// future.
-    pub(super) fn offer(&mut self, name: &PaymentName, fingerprint: RefundFingerprint, now: Instant) -> bool {
+    pub(super) fn offer(
+        &mut self,
+        name: &PaymentName,
+        fingerprint: RefundFingerprint,
+        now: Instant,
+    ) -> bool {
         if let Some(entry) = self.entries.get_mut(name) {
             let waiting = entry.queued.filter(|(at, _)| *at > now);
             let Some(key) = waiting else { return true };
@@ -193,7 +198,8 @@ mod tests {
 
     use super::*;
 
-    const FINGERPRINT: RefundFingerprint = RefundFingerprint { attempts: 0, is_open: false, is_disputed: false, obstacle: None };
+    const FINGERPRINT: RefundFingerprint =
+        RefundFingerprint { attempts: 0, is_open: false, is_disputed: false, obstacle: None };
     const MINUTE: Duration = Duration::from_secs(60);
 
     fn name(id: &str) -> PaymentName {
@@ -220,7 +226,11 @@ mod tests {
 
         schedule.put(name("a"), Progress::default(), now + MINUTE);
         for _ in 0..2 {
-            schedule.offer(&name("a"), RefundFingerprint { obstacle: Some(Obstacle::LowBalance), ..FINGERPRINT }, now);
+            schedule.offer(
+                &name("a"),
+                RefundFingerprint { obstacle: Some(Obstacle::LowBalance), ..FINGERPRINT },
+                now,
+            );
             assert_eq!(next(&mut schedule, now), None);
         }
         schedule.offer(&name("a"), FINGERPRINT, now);

@@ -162,7 +162,13 @@ impl Evidence {
         Ok(())
     }
 
-    fn note(&mut self, record: &AuditRecord, bytes: &[u8], hash: AuditHash, source: RecordSource<'_>) {
+    fn note(
+        &mut self,
+        record: &AuditRecord,
+        bytes: &[u8],
+        hash: AuditHash,
+        source: RecordSource<'_>,
+    ) {
         let is_own = source.cluster_id == self.cluster_id;
         let is_committed = record.position.index <= source.committed_index;
         let executed = || record.body.commands().iter().filter(|audited| is_executed(audited));
@@ -267,12 +273,13 @@ impl Evidence {
 
     fn note_money_returned(&mut self, audited: &AuditedCommand) {
         let (None, command) = audited.command.in_ledger() else { return };
-        let returned = |payment: &PaymentName, reference: &SettlementReference, amount| DiscardedTransfer {
-            payment: payment.clone(),
-            reference: reference.clone(),
-            amount,
-            command: command.clone(),
-        };
+        let returned =
+            |payment: &PaymentName, reference: &SettlementReference, amount| DiscardedTransfer {
+                payment: payment.clone(),
+                reference: reference.clone(),
+                amount,
+                command: command.clone(),
+            };
         let outcome = &audited.reply.outcome;
         if let Outcome::Refund(outcome) = outcome
             && let RefundOutcome::TransferFailed(failed) = &**outcome

@@ -70,7 +70,8 @@ impl<'a> Inquiry<'a> {
         self.survivors.push(dir.to_owned());
         match survivor_restores::read(dir) {
             Ok(restores) => {
-                self.given.extend(restores.iter().filter_map(RestoreRecord::backup_location).cloned());
+                self.given
+                    .extend(restores.iter().filter_map(RestoreRecord::backup_location).cloned());
                 self.survivor_restores.extend(restores);
             }
             Err(cause) => {
@@ -81,7 +82,8 @@ impl<'a> Inquiry<'a> {
     }
 
     pub(super) fn record_in_survivors(&self, restore: &RestoreRecord) {
-        for problem in self.survivors.iter().filter_map(|dir| survivor_restores::add(dir, restore).err())
+        for problem in
+            self.survivors.iter().filter_map(|dir| survivor_restores::add(dir, restore).err())
         {
             self.observer.note(&format!("warning: {problem}"));
         }

@@ -104,8 +104,10 @@ impl Loss {
         }
         // Without floors, each gap reaches the end of its series.
         let full_gaps = restore::gaps(&series, &discarded, &Floors::new()).map_err(wrong_floor)?;
-        leases.doubt =
-            leases.doubt.take().or_else(|| sale_above_ceiling(&full_gaps, &kept, evidence, &leases));
+        leases.doubt = leases
+            .doubt
+            .take()
+            .or_else(|| sale_above_ceiling(&full_gaps, &kept, evidence, &leases));
         let floors = match leases.doubt {
             None => leased_floors(&full_gaps, &discarded, &leases, &options.floors)?,
             Some(_) => promised_floors(&full_gaps, evidence, &leases, &options.floors)?,
@@ -250,7 +252,8 @@ fn promised_floors(
             .iter()
             .filter_map(|restore| Some((*restore.floors.get(series.as_str())?, restore)));
         // An equal floor is too low as well: it is the first number that the earlier cluster sold.
-        if let Some((earlier_floor, restore)) = earlier_floors.max_by_key(|(earlier_floor, _)| *earlier_floor)
+        if let Some((earlier_floor, restore)) =
+            earlier_floors.max_by_key(|(earlier_floor, _)| *earlier_floor)
             && *floor <= earlier_floor
         {
             let id = &restore.cluster_id;

@@ -26,7 +26,7 @@ use stampede_storage::{
 use uuid::Uuid;
 
 use super::discarded::DiscardedWrites;
-use super::evidence::{Evidence, DiscardedTransfer};
+use super::evidence::{DiscardedTransfer, Evidence};
 use super::inquiry::Inquiry;
 use super::old_members::OldMember;
 use super::trail::Trail;

@@ -33,5 +33,7 @@ pub(super) fn add(dir: &Path, restore: &RestoreRecord) -> Result<(), String> {
         file.persist(dir.join(RECOVERED))?;
         File::open(dir)?.sync_all()
     };
-    write().map_err(|error| format!("the restore record was not written to {}: {error}", dir.display()))
+    write().map_err(|error| {
+        format!("the restore record was not written to {}: {error}", dir.display())
+    })
 }

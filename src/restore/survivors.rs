@@ -487,7 +487,10 @@ impl Survivors {
     ) -> Result<(), Failure> {
         let kept = log.trail();
         inquiry.evidence.keep_newest_leases(log.state.totals.recovery.leases.clone());
-        self.directories.all.iter().for_each(|survivor| inquiry.read_restore_records(&survivor.dir));
+        self.directories
+            .all
+            .iter()
+            .for_each(|survivor| inquiry.read_restore_records(&survivor.dir));
         for location in sources.targets {
             inquiry.read_given(&inquiry.open(location)?, &kept, sources.work_dir).await?;
         }

@@ -107,8 +107,8 @@ fn read_signer(pair: &PairFiles) -> Result<Signer, String> {
             pair.key.display()
         )
     };
-    let signer =
-        Signer::from_pem(chain.as_bytes(), key.as_bytes()).map_err(|problem| cannot_sign(&problem))?;
+    let signer = Signer::from_pem(chain.as_bytes(), key.as_bytes())
+        .map_err(|problem| cannot_sign(&problem))?;
     match (signer.valid_ms(), clock::unix_ms()) {
         (valid, now) if now < valid.start => {
             Err(cannot_sign("the certificate is not valid yet: check this machine's clock"))

@@ -144,7 +144,11 @@ fn classify(status: &Status) -> (AttemptFailure, Option<Reason>) {
         status.get_details_error_info().and_then(|info| Reason::from_name(&info.reason))
     else {
         return (
-            if is_connect_error(status) { AttemptFailure::Unreachable } else { AttemptFailure::Uncertain },
+            if is_connect_error(status) {
+                AttemptFailure::Unreachable
+            } else {
+                AttemptFailure::Uncertain
+            },
             None,
         );
     };
@@ -155,7 +159,9 @@ fn classify(status: &Status) -> (AttemptFailure, Option<Reason>) {
             return (AttemptFailure::Unreachable, None);
         }
         (Some(refusal), _) => AttemptFailure::Refused { is_final: !refusal.may_pass() },
-        (None, Effect::None) => AttemptFailure::Refused { is_final: reason == Reason::InvalidField },
+        (None, Effect::None) => {
+            AttemptFailure::Refused { is_final: reason == Reason::InvalidField }
+        }
         (None, Effect::Retry) => AttemptFailure::NotDone,
         (None, Effect::Unknown) => AttemptFailure::Uncertain,
     };

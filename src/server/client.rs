@@ -143,7 +143,11 @@ fn event_service<N: LedgerNode>(
     let drills = per_drill(handler.clone(), calls, service_of);
     let drills = LoadShed::new(drills, Arc::default(), calls.of_drills().clone(), callbacks());
     move |request| {
-        if drill_ledger::drill_id(&request).is_some() { drills.call(request) } else { real.call(request) }
+        if drill_ledger::drill_id(&request).is_some() {
+            drills.call(request)
+        } else {
+            real.call(request)
+        }
     }
 }
 
@@ -246,7 +250,9 @@ fn grpc_services<N: LedgerNode>(
             path if path.starts_with(PAYOUT_LINKS) => links.call(request),
             path if path.starts_with(RECEIPTS) => receipts.call(request),
             path if path.starts_with(STAMPS) => {
-                if let Some(url) = public_url.clone().or_else(|| PublicUrl::from_request(&request, remote)) {
+                if let Some(url) =
+                    public_url.clone().or_else(|| PublicUrl::from_request(&request, remote))
+                {
                     request.extensions_mut().insert(url);
                 }
                 stamps.call(request)

@@ -411,7 +411,8 @@ mod tests {
         state.apply(&issue(1), Some(&two), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&two), NOW), admitted(4));
         assert!(!state.was_removed(4, Some(&two)), "it is still joining");
-        let with_learner = Membership { nodes: with_voters(&[1, 2, 4]).nodes, ..with_voters(&[1, 2]) };
+        let with_learner =
+            Membership { nodes: with_voters(&[1, 2, 4]).nodes, ..with_voters(&[1, 2]) };
         state.on_membership_change(Some(&two), &with_learner);
         state.on_membership_change(Some(&applied(&[1, 2, 4])), &with_voters(&[1, 2]));
         assert!(state.was_removed(4, Some(&two)));
@@ -429,13 +430,16 @@ mod tests {
         let three = applied(&[1, 2, 3]);
         state.apply(&issue(1), Some(&three), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&three), NOW), admitted(4));
-        let with_learner = Membership { nodes: with_voters(&[1, 2, 3, 4]).nodes, ..with_voters(&[1, 2, 3]) };
+        let with_learner =
+            Membership { nodes: with_voters(&[1, 2, 3, 4]).nodes, ..with_voters(&[1, 2, 3]) };
         state.on_membership_change(Some(&three), &with_learner);
         let four = AppliedMembership { position: None, membership: Some(with_learner) };
         assert_eq!(state.apply(&admit(1, 1), Some(&four), NOW), admitted(4), "a learner");
         // The token becomes invalid as soon as node 4 is a voter, even in a joint configuration.
         let joint = Membership {
-            voter_sets: [with_voters(&[1, 2, 3]), with_voters(&[1, 2, 4])].map(|config| config.voter_sets[0].clone()).into(),
+            voter_sets: [with_voters(&[1, 2, 3]), with_voters(&[1, 2, 4])]
+                .map(|config| config.voter_sets[0].clone())
+                .into(),
             ..with_voters(&[1, 2, 3, 4])
         };
         state.on_membership_change(Some(&four), &joint);

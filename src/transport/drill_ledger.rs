@@ -62,6 +62,7 @@ impl<B, S: Service<Request<B>>> Service<Request<B>> for PerDrill<S> {
     }
 
     fn call(&mut self, request: Request<B>) -> S::Future {
-        (self.0)(drill_id(&request).expect("only the calls of a drill are routed here")).call(request)
+        (self.0)(drill_id(&request).expect("only the calls of a drill are routed here"))
+            .call(request)
     }
 }

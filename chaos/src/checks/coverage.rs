@@ -75,7 +75,8 @@ fn effective_faults(evidence: &Evidence) -> Vec<EffectiveFault> {
         faults.entry(fault).or_insert_with(new).nodes.insert(event.node);
     }
     let all_node_kinds = [FaultKind::KillAll, FaultKind::PowerCutAll, FaultKind::TearPageAll];
-    let wants_all = |fault: &EffectiveFault| all_node_kinds.iter().any(|all| *fault.kind == *all.name());
+    let wants_all =
+        |fault: &EffectiveFault| all_node_kinds.iter().any(|all| *fault.kind == *all.name());
     let is_whole =
         |fault: &EffectiveFault| evidence.facts.nodes.iter().all(|node| fault.nodes.contains(node));
     faults.into_values().filter(|fault| !wants_all(fault) || is_whole(fault)).collect()

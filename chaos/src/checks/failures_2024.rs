@@ -174,7 +174,9 @@ pub fn failures_2024(
         (unknown, &[Invariant::UnknownsResolve, Invariant::Linearizability]),
     ];
     failures
-        .map(|(finding, shown_by)| Failure2024::from_finding(finding, shown_by, &evidence.facts.provoked))
+        .map(|(finding, shown_by)| {
+            Failure2024::from_finding(finding, shown_by, &evidence.facts.provoked)
+        })
         .into()
 }
 

@@ -41,8 +41,11 @@ pub fn narrowed(evidence: &Evidence, findings: &[Finding]) -> Vec<Narrowed> {
     let checks_records = |it: &Invariant| {
         *it <= UnknownsResolve || matches!(it, Notifications | Expiry | WatchStream)
     };
-    let record_checks: Vec<Invariant> =
-        findings.iter().filter_map(|it| Invariant::from_id(&it.id)).filter(checks_records).collect();
+    let record_checks: Vec<Invariant> = findings
+        .iter()
+        .filter_map(|it| Invariant::from_id(&it.id))
+        .filter(checks_records)
+        .collect();
     let others: u64 =
         evidence.log.outlines().iter().map(|entry| u64::from(entry.other_commands)).sum();
     let mut narrowed = vec![
@@ -70,7 +73,10 @@ pub fn narrowed(evidence: &Evidence, findings: &[Finding]) -> Vec<Narrowed> {
         ),
     ];
     if live.skips_webhooks {
-        narrowed.push(limitation(&[Notifications], "no notification was sent to the webhook port".into()));
+        narrowed.push(limitation(
+            &[Notifications],
+            "no notification was sent to the webhook port".into(),
+        ));
     }
     if others > 0 {
         let why = format!(

@@ -31,7 +31,12 @@ pub struct Slices {
 
 impl Slices {
     #[must_use]
-    pub fn from_evidence(evidence: &Evidence, writes: &[Acknowledged], width_ms: u64, length_ms: u64) -> Self {
+    pub fn from_evidence(
+        evidence: &Evidence,
+        writes: &[Acknowledged],
+        width_ms: u64,
+        length_ms: u64,
+    ) -> Self {
         let count = usize::try_from(length_ms.div_ceil(width_ms)).unwrap_or(usize::MAX);
         let mut slices = vec![Slice::default(); count];
         let width_ns = width_ms * MS;

@@ -105,7 +105,8 @@ impl Receipts {
             self.document_receipts.lock().insert(at.place, receipt.into());
         }
         if let (Some(kept), false) = (self.kept.get(), receipt.is_empty()) {
-            kept.lock().extend(Subject::from_outcome(&outcome).map(|subject| (subject, receipt.into())));
+            kept.lock()
+                .extend(Subject::from_outcome(&outcome).map(|subject| (subject, receipt.into())));
         }
         outcome
     }

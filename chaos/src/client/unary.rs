@@ -179,6 +179,8 @@ pub(crate) async fn call_unary(
         Request::Query(query) => accounts.query((**query).clone(), deadline).await,
         clerk_requests!() => operators::call_payments(clerks, request, deadline, &receipts).await,
         refund_requests!() => refunds.call(request, deadline).await,
-        operator_requests!() => operators::call_admin(operators, request, deadline, &receipts).await,
+        operator_requests!() => {
+            operators::call_admin(operators, request, deadline, &receipts).await
+        }
     }
 }

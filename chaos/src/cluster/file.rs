@@ -403,7 +403,8 @@ fn read_tls(folder: &Path) -> anyhow::Result<Arc<ClientConfig>> {
     let file = folder.join("ca.crt");
     let authorities =
         std::fs::read_to_string(&file).with_context(|| format!("reading {}", file.display()))?;
-    let has_client_certificate = ["tls.crt", "tls.key"].iter().any(|name| folder.join(name).exists());
+    let has_client_certificate =
+        ["tls.crt", "tls.key"].iter().any(|name| folder.join(name).exists());
     client_config(&authorities, has_client_certificate.then_some(folder))
         .with_context(|| folder.display().to_string())
 }

@@ -198,7 +198,9 @@ fn ensure_unused(
 ) -> anyhow::Result<()> {
     const WHY: &str = "the checker needs the whole history, so use a cluster with an empty \
                        ledger, or upgrade it for a live drill";
-    if let Some(existing) = scenario.traffic.series.iter().find(|wanted| series.contains(&wanted.code)) {
+    if let Some(existing) =
+        scenario.traffic.series.iter().find(|wanted| series.contains(&wanted.code))
+    {
         bail!("series {} of the scenario already exists: {WHY}", existing.code);
     }
     ensure!(series.is_empty(), "the ledger already has series ({}): {WHY}", series.join(", "));

@@ -10,8 +10,8 @@ use anyhow::Context;
 use stampede_chaos_cluster::limits::READY_DEADLINE;
 use stampede_chaos_cluster::{Exit, Node};
 use stampede_chaos_collect as collect;
-use stampede_chaos_history::cluster::STORAGE_CORRUPT;
 use stampede_chaos_history::FaultStage;
+use stampede_chaos_history::cluster::STORAGE_CORRUPT;
 use stampede_chaos_history::cluster::repair::{ListedRepair, RepairSample};
 use stampede_chaos_host::bit_flip::{BitFlips, tear};
 use stampede_chaos_scenario::FaultKind;
@@ -129,7 +129,8 @@ impl Injection<'_> {
             let Some(status) = collect::recorded_status(node, self.recorder).await? else {
                 continue;
             };
-            if RepairSample::from_status(&status).since(known).any(|repair| !repair.is_torn_write()) {
+            if RepairSample::from_status(&status).since(known).any(|repair| !repair.is_torn_write())
+            {
                 return Ok(Reaction::Repair);
             }
             if reaction.has_passed() {

@@ -115,14 +115,15 @@ pub async fn inject_until(
         if injected.refused.is_some() {
             return Ok(injected);
         }
-        let injections = aimed.iter().filter(|targeted| !targeted.targets.is_empty()).map(|targeted| async {
-            let mut problems = Vec::new();
-            sleep(targeted.fires_after).await;
-            if injection(targeted.fault).execute(&targeted.targets, &mut problems).await? {
-                on_effect(targeted.fault.kind);
-            }
-            anyhow::Ok(problems)
-        });
+        let injections =
+            aimed.iter().filter(|targeted| !targeted.targets.is_empty()).map(|targeted| async {
+                let mut problems = Vec::new();
+                sleep(targeted.fires_after).await;
+                if injection(targeted.fault).execute(&targeted.targets, &mut problems).await? {
+                    on_effect(targeted.fault.kind);
+                }
+                anyhow::Ok(problems)
+            });
         injected.problems.extend(try_join_all(injections).await?.concat());
         schedule.undone(Instant::now());
     }
@@ -378,7 +379,8 @@ impl Injection<'_> {
 
     /// Takes effect when a notification is due and not sent.
     async fn withhold_notifications(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let record = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
+        let record =
+            |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         let begun = Instant::now();
         let lasts = self.fault.lasts();
         let trouble =

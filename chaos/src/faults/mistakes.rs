@@ -121,7 +121,11 @@ impl Injection<'_> {
         Ok(())
     }
 
-    async fn start_with(&self, mistake: Mistake, target: Target) -> anyhow::Result<ActiveMistake<'_>> {
+    async fn start_with(
+        &self,
+        mistake: Mistake,
+        target: Target,
+    ) -> anyhow::Result<ActiveMistake<'_>> {
         let (node, disk) = self.node_and_disk(target)?;
         let data = node.data()?;
         let choice = self.fault.choice.wrapping_add(target.node.into());
@@ -154,7 +158,11 @@ impl Injection<'_> {
         Ok(active)
     }
 
-    async fn correct_mistake(&self, target: Target, active: &ActiveMistake<'_>) -> anyhow::Result<()> {
+    async fn correct_mistake(
+        &self,
+        target: Target,
+        active: &ActiveMistake<'_>,
+    ) -> anyhow::Result<()> {
         let node = self.cluster.node(target.node);
         // If the node may rebuild its store, wait for the rebuild first. The old store must not
         // reappear in the middle of a rebuild, or replace the rebuilt store.
@@ -164,7 +172,9 @@ impl Injection<'_> {
             self.supervise(node).await?;
         }
         node.will_go_on();
-        if let ActiveMistake::MissingFolder { folder, .. } | ActiveMistake::LateMount(folder) = active {
+        if let ActiveMistake::MissingFolder { folder, .. } | ActiveMistake::LateMount(folder) =
+            active
+        {
             folder.remove_leftover()?;
         }
         self.wait_healed(target).await

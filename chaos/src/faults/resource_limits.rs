@@ -6,8 +6,8 @@ use anyhow::{Context, bail, ensure};
 use futures_util::future::join_all;
 use stampede_chaos_cluster::limits::READY_DEADLINE;
 use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
-use stampede_chaos_history::cluster::{SIGKILL, STORAGE_IO};
 use stampede_chaos_history::FaultStage;
+use stampede_chaos_history::cluster::{SIGKILL, STORAGE_IO};
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_host::resources::ControlGroup;
 use stampede_chaos_scenario::Limit;
@@ -73,7 +73,8 @@ impl Injection<'_> {
         let mut took_effect = false;
         for target in targets {
             let (node, group) = self.node_and_group(*target)?;
-            let limit_hits = || anyhow::Ok(group.times_short_of_memory()? + group.killed_for_memory()?);
+            let limit_hits =
+                || anyhow::Ok(group.times_short_of_memory()? + group.killed_for_memory()?);
             let before = limit_hits()?;
             node.will_end();
             group.limit_memory(Some(limit.bytes()))?;

@@ -12,7 +12,8 @@ impl Injection<'_> {
     /// Takes effect when the kill has broken a request's connection. The seed chooses the sealer,
     /// and how far the request has come.
     pub(crate) async fn kill_sealer(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let record = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
+        let record =
+            |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         let sealers = self.cluster.sealers();
         let choice = self.fault.choice;
         let index =

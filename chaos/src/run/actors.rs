@@ -52,8 +52,8 @@ impl BackgroundActors {
             operator::set_policy(&operators_workload, &policy).await
         });
         let share = scenario.traffic.shares.settle_refund;
-        let clerk =
-            Clerk::new(workload, seed, share).with_mistakes(scenario.traffic.shares.wrong_settlement);
+        let clerk = Clerk::new(workload, seed, share)
+            .with_mistakes(scenario.traffic.shares.wrong_settlement);
         let clerk_stopped = stopped.clone();
         // Approvals are not tested in three cases. A prefill makes the ledger too large, because
         // the model copies its ledger to check an entry that lacks approval. Automatic refunds set

@@ -55,7 +55,8 @@ impl Load {
         let with_documents =
             OptionFuture::from(documents.cloned().map(DocumentTraffic::run_arrivals));
         let arrivals = tokio::spawn(async move {
-            let with_accounts = accounts::run_arrivals(&arrivals_workload, &scenario, seed, epoch_ms);
+            let with_accounts =
+                accounts::run_arrivals(&arrivals_workload, &scenario, seed, epoch_ms);
             join3(
                 traffic::run_arrivals(&arrivals_workload, &scenario, seed, epoch_ms),
                 with_documents,

@@ -143,7 +143,10 @@ pub(crate) async fn run_phases(
     aftermath.problems.extend(cluster.nodes().iter().flat_map(Node::unexpected_exit_reports));
     aftermath.problems.extend(workload.client.oddities());
     aftermath.problems.extend(
-        scenario.bounds.failed_calls.and_then(|allowed| workload.client.failed_calls.above(allowed)),
+        scenario
+            .bounds
+            .failed_calls
+            .and_then(|allowed| workload.client.failed_calls.above(allowed)),
     );
     aftermath.problems.extend(describe_shed_arrivals(gauges, scenario));
     facts.problems.clone_from(&aftermath.problems);

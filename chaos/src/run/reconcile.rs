@@ -34,8 +34,9 @@ pub(crate) async fn reconcile(
         return Ok(());
     }
     let lost = statement.lost_notices();
-    let expect =
-        |notice: &_| workload.client.expect_indirect(workload.provider.session(), Clone::clone(notice));
+    let expect = |notice: &_| {
+        workload.client.expect_indirect(workload.provider.session(), Clone::clone(notice))
+    };
     let _recorded_by_command = lost.iter().map(expect).collect::<Result<Vec<_>, _>>()?;
     workload.left_unknown.lock().extend(lost);
     for nth in 1..=2 {

@@ -27,7 +27,10 @@ const WINDOW_AWAITED_MAX: Duration = Duration::from_secs(30);
 /// Describes why the cluster accepts no write until an operator recovers it, if a node says so.
 pub(crate) async fn dead_end(cluster: &Cluster) -> Option<String> {
     let statuses = join_all(cluster.nodes().iter().map(Node::status_patiently)).await;
-    let why = statuses.iter().flatten().find_map(|status| RepairSample::from_status(status).dead_end())?;
+    let why = statuses
+        .iter()
+        .flatten()
+        .find_map(|status| RepairSample::from_status(status).dead_end())?;
     Some(format!(
         "the cluster has stopped, so unknown outcomes were not looked up: a node reports {why}"
     ))
@@ -35,7 +38,10 @@ pub(crate) async fn dead_end(cluster: &Cluster) -> Option<String> {
 
 /// Rotates to the second serial key, if every node has restarted with it. The fresh orders and the
 /// scans then show whether the open series still use the first key.
-pub(crate) async fn rotate_serial_key(workload: &Workload, cluster: &Cluster) -> anyhow::Result<()> {
+pub(crate) async fn rotate_serial_key(
+    workload: &Workload,
+    cluster: &Cluster,
+) -> anyhow::Result<()> {
     let listed = patiently(|| serial_keys(cluster)).await?;
     let Some(GetSerialKeysResponse { keys, members, .. }) = listed else {
         return Ok(());

@@ -335,7 +335,8 @@ mod tests {
             through_stream: false,
             ..plan::buyer(&scenario, 1, 1, 0)
         };
-        let mut visit = BuyerSession { workload: &workload, plan: &plan, calls: 0, has_left: false };
+        let mut visit =
+            BuyerSession { workload: &workload, plan: &plan, calls: 0, has_left: false };
         let outcome = visit.write(Purpose::Traffic, plan.place(), None).await;
         assert!(matches!(outcome, Ok(Some(Outcome::NotDone { .. }))), "{outcome:?}");
         assert_eq!(visit.write(Purpose::Traffic, plan.place(), None).await, Ok(None));

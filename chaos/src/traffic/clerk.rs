@@ -262,7 +262,11 @@ impl Clerk {
     /// Reports that the payout bounced, and then repeats its settlement. The repeat must not make
     /// the refund count as paid again.
     async fn bounce(&self, refund: &RefundSeen, reference: Text) -> Result<(), HistoryClosed> {
-        book(&self.workload, refund, ProviderStep::TransferFailed { reference: reference.clone() })?;
+        book(
+            &self.workload,
+            refund,
+            ProviderStep::TransferFailed { reference: reference.clone() },
+        )?;
         self.workload
             .insist_twice(Request::refund_step(
                 &refund.payment,

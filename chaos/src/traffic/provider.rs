@@ -321,9 +321,10 @@ mod tests {
         // Accepts connections and never responds, so every attempt times out.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = stampede_chaos_scenario::Span::from_millis(5);
-        let (workload, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |clients| {
-            clients.attempt_deadline = attempt
-        });
+        let (workload, recorded) =
+            test_workload(&[silent.local_addr().unwrap().port()], |clients| {
+                clients.attempt_deadline = attempt
+            });
         let payment = PaymentName { gateway: "gateway-a".into(), payment_id: "p-1".into() };
         let charge = Charge { notice_delay_ms: 7, ..Charge::plain(payment, [1; 16], 10_000) };
         drop(workload.provider.charge(&workload, charge));

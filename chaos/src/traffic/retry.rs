@@ -38,7 +38,10 @@ impl Workload {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_known(&self, retryable: RetryableCall) -> Result<Option<Outcome>, HistoryClosed> {
+    pub async fn until_known(
+        &self,
+        retryable: RetryableCall,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
         self.retry_until(
             retryable,
             self.client.node_ids().collect(),
@@ -77,9 +80,12 @@ impl Workload {
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes: Vec<u16> = self.client.node_ids().collect();
         let first = nodes[retryable.first_node % nodes.len()];
-        tokio::time::timeout(within, self.retry_until(retryable, vec![first], ATTEMPTS_MAX, is_known))
-            .await
-            .unwrap_or(Ok(None))
+        tokio::time::timeout(
+            within,
+            self.retry_until(retryable, vec![first], ATTEMPTS_MAX, is_known),
+        )
+        .await
+        .unwrap_or(Ok(None))
     }
 
     /// Like [`Self::until_known`], but *not done* is final too.
@@ -104,15 +110,19 @@ impl Workload {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub(crate) async fn until_final(&self, retryable: RetryableCall) -> Result<Outcome, HistoryClosed> {
+    pub(crate) async fn until_final(
+        &self,
+        retryable: RetryableCall,
+    ) -> Result<Outcome, HistoryClosed> {
         let is_mistake = retryable.purpose == Purpose::Mistake;
         let was_unknown = AtomicBool::new(false);
         let is_last = |outcome: &Outcome| {
             was_unknown.fetch_or(matches!(outcome, Outcome::Unknown { .. }), Ordering::Relaxed);
             is_known(outcome)
         };
-        let outcome =
-            self.retry_until(retryable, self.client.node_ids().collect(), u32::MAX, is_last).await?;
+        let outcome = self
+            .retry_until(retryable, self.client.node_ids().collect(), u32::MAX, is_last)
+            .await?;
         // Wait until the unanswered attempts have expired. Otherwise a node could apply one of them
         // late, and so make the wrong entry again after its correction.
         if is_mistake && was_unknown.into_inner() {
@@ -144,7 +154,10 @@ impl Workload {
         let mut pause = Backoff::new(&self.clients, nodes.len(), retryable.session);
         let mut purpose = retryable.purpose;
         for attempt in 0..attempts_max as usize {
-            if self.records.as_ref().is_some_and(|records| records.forbids(purpose, &retryable.request))
+            if self
+                .records
+                .as_ref()
+                .is_some_and(|records| records.forbids(purpose, &retryable.request))
             {
                 break;
             }
@@ -270,7 +283,11 @@ impl<'a> PendingRequest<'a> {
         if let (Some(records), Some(request), Ok(CallResult::Sent(_, outcome))) =
             (&self.workload.records, &self.request, &answer)
         {
-            records.note_response(request, outcome, self.workload.client.receipts.for_outcome(outcome));
+            records.note_response(
+                request,
+                outcome,
+                self.workload.client.receipts.for_outcome(outcome),
+            );
         }
         if let (Some(old), Some(request), Ok(CallResult::Sent(_, outcome))) =
             (&self.workload.old_requests, &self.request, &answer)
@@ -389,7 +406,8 @@ mod tests {
     #[tokio::test]
     async fn every_attempt_counts_from_intended_time() {
         // Nothing listens there, so each attempt is known not to have been sent.
-        let (workload, recorded) = test_workload(&[UNUSED_PORT], |clients| clients.attempts_max = 4);
+        let (workload, recorded) =
+            test_workload(&[UNUSED_PORT], |clients| clients.attempts_max = 4);
         let retryable = cancel_call(123);
         assert_eq!(workload.until_known(retryable).await, Ok(None));
         let Recorded { invokes: calls, .. } = recorded.read(workload).await;
@@ -491,7 +509,10 @@ mod tests {
         });
         let call = RetryableCall { session: operator::SESSION, ..cancel_call(1) };
         assert!(!workload.retry_budget.is_exhausted());
-        workload.retry_budget.for_request(&call.request).forget_permits(limits::RETRIES_IN_FLIGHT_MAX);
+        workload
+            .retry_budget
+            .for_request(&call.request)
+            .forget_permits(limits::RETRIES_IN_FLIGHT_MAX);
         assert!(workload.retry_budget.is_exhausted());
         let sent = tokio::time::timeout(Duration::from_secs(60), workload.until_known(call)).await;
         assert_eq!(sent.unwrap(), Ok(None));

@@ -121,8 +121,12 @@ pub async fn place_fresh_orders(
     let mut turns: VecDeque<usize> = (0..nodes).collect();
     for number in (scenario.buyers() + 1..).take(limits::FRESH_ORDERS as usize) {
         let elapsed_ms = workload.client.recorder().now_ns() / 1_000_000;
-        let buyer =
-            workload.with_current_series(plan::buyer(scenario, seed, number, epoch_ms + elapsed_ms));
+        let buyer = workload.with_current_series(plan::buyer(
+            scenario,
+            seed,
+            number,
+            epoch_ms + elapsed_ms,
+        ));
         let place = RetryableCall {
             session: number,
             intended_ns: workload.client.recorder().now_ns(),
@@ -171,8 +175,9 @@ async fn place_in_turn(
     within: Duration,
 ) -> anyhow::Result<Outcome> {
     while let Some(first_node) = turns.pop_front() {
-        if let Some(outcome) =
-            workload.until_known_there(RetryableCall { first_node, ..place.clone() }, within).await?
+        if let Some(outcome) = workload
+            .until_known_there(RetryableCall { first_node, ..place.clone() }, within)
+            .await?
         {
             turns.push_back(first_node);
             return Ok(outcome);

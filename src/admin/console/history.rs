@@ -56,7 +56,9 @@ pub(super) fn read(
     events.extend(seals.into_iter().take(limits::SEARCH_SEALS_MAX));
     for (payment, refund) in &paid.payments {
         events.extend(payment_events(payment));
-        events.extend(refund.iter().flat_map(|refund| refund_events(refund, payment, order.as_ref())));
+        events.extend(
+            refund.iter().flat_map(|refund| refund_events(refund, payment, order.as_ref())),
+        );
         refunds.extend(
             refund.iter().map(|refund| wire::refund_with_status(refund, payment, &context)),
         );
@@ -225,7 +227,10 @@ fn refund_events(refund: &Refund, payment: &Payment, order: Option<&Order>) -> V
 
 /// Returns two events: the wrong entry and its correction. The correction removed the wrong entry
 /// from the ledger, so that entry's time comes from the audit trail.
-fn correction_events(view: &RocksView, correction: &Correction) -> Result<[TimedEvent; 2], StorageError> {
+fn correction_events(
+    view: &RocksView,
+    correction: &Correction,
+) -> Result<[TimedEvent; 2], StorageError> {
     let entered_at = view.ledger_time_at(correction.entry.log_index)?;
     let shown = wire::correction(correction);
     Ok([

@@ -65,8 +65,10 @@ impl ConsoleService for Console {
         &self,
         request: Request<admin::GetClusterRequest>,
     ) -> Result<Response<admin::GetClusterResponse>, Status> {
-        let caller =
-            Rights::from_request(&request).caller().map(|caller| caller.to_string()).unwrap_or_default();
+        let caller = Rights::from_request(&request)
+            .caller()
+            .map(|caller| caller.to_string())
+            .unwrap_or_default();
         let respond = async {
             let (cluster, _) = self.surveyed().await;
             Ok(Response::new(admin::GetClusterResponse { caller, ..cluster }))

@@ -59,10 +59,14 @@ pub enum Doubt {
     Damaged(String),
     #[error("{target} lacks lease records that the surviving history knows")]
     Lost { target: String },
-    #[error("the restore record cannot be written to {target}, so the old cluster could renew its \
-         lease: {cause}")]
+    #[error(
+        "the restore record cannot be written to {target}, so the old cluster could renew its \
+         lease: {cause}"
+    )]
     ReadOnly { target: String, cause: String },
-    #[error("{target} has no conditional writes, so the old cluster could overwrite the restore record")]
+    #[error(
+        "{target} has no conditional writes, so the old cluster could overwrite the restore record"
+    )]
     NoConditionalWrites { target: String },
 }
 
@@ -161,8 +165,7 @@ impl Chain {
         let starts = self.links.iter().filter(|link| link.log.newest.is_some());
         let ends: Vec<_> = starts.map(|link| self.end_from(link)).collect::<Result<_, _>>()?;
         if ends.is_empty() {
-            let known =
-                self.search.known_address();
+            let known = self.search.known_address();
             return Err(known.map_or(Doubt::NoLease, |known| Doubt::Unreachable {
                 target: known.location.to_string(),
             }));
@@ -240,8 +243,7 @@ impl Chain {
 
     /// Returns the highest record number of `log` that the surviving history knows, or 0.
     pub(super) fn known_number(&self, log: &Log) -> u64 {
-        let known =
-            self.search.known_address();
+        let known = self.search.known_address();
         if known.is_some_and(|known| known.is_same(&log.address)) {
             self.search.known.record
         } else {

@@ -131,7 +131,8 @@ impl Keeper<'_> {
         // lease here but the log has lost its records. Only the owner file is then left, and after
         // a restore that file may name this cluster's predecessor.
         if (log.newest.is_some() || known == 0)
-            && let Some(other) = unrelated_owner(log, &BTreeSet::from([self.task.cluster_id()])).await
+            && let Some(other) =
+                unrelated_owner(log, &BTreeSet::from([self.task.cluster_id()])).await
         {
             let message = format!("{} belongs to cluster {other}", log.address.location);
             return Err(Failure::new(Code::RefusedForSafety, message, OTHER_CLUSTER_ADVICE));

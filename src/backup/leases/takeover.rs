@@ -122,7 +122,9 @@ impl Chain {
                 match link.writes.clone().unwrap_or_else(|| Err("it was not probed".to_owned())) {
                     Ok(writes) => log.append(record, self.known_number(log), writes).await,
                     Err(cause) => {
-                        takeover.notes.push(format!("the restore record was not written to {location}: {cause}"));
+                        takeover.notes.push(format!(
+                            "the restore record was not written to {location}: {cause}"
+                        ));
                         continue;
                     }
                 };
@@ -136,9 +138,10 @@ impl Chain {
                 }
                 Ok(None) => return Err(overtaken(log)),
                 Err(failure) if is_bounded || is_proven => return Err(failure),
-                Err(failure) => {
-                    takeover.notes.push(format!("the restore record was not written to {location}: {}", failure.message))
-                }
+                Err(failure) => takeover.notes.push(format!(
+                    "the restore record was not written to {location}: {}",
+                    failure.message
+                )),
             }
         }
         Ok(takeover)

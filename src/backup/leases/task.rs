@@ -86,8 +86,10 @@ impl Task {
         let Some(record) = record.filter(|_| !RestoreBug::IgnoreRestoreMark.is_active()) else {
             return Ok(());
         };
-        let message =
-            format!("a restore is recorded in {location}: cluster {} continues this one", record.holder);
+        let message = format!(
+            "a restore is recorded in {location}: cluster {} continues this one",
+            record.holder
+        );
         self.halt(HaltCause::RestoredElsewhere, &message);
         Err(Failure::new(Code::RefusedForSafety, message, "see `stampede status`"))
     }

@@ -291,17 +291,17 @@ impl Tasks<'_> {
         let lag_max = 2 * self.stats.archive_interval + BACKUP_FOLDER_LAG_MAX;
         let is_stalled = is_behind && since.elapsed() > lag_max;
         let problem = is_stalled.then(|| {
-                let message = format!(
-                    "what the leader backs up does not arrive in {} on this node",
-                    folder.display()
-                );
-                Failure::new(
-                    Code::Failed,
-                    message,
-                    "mount the same shared volume on all nodes, and give all the same \
+            let message = format!(
+                "what the leader backs up does not arrive in {} on this node",
+                folder.display()
+            );
+            Failure::new(
+                Code::Failed,
+                message,
+                "mount the same shared volume on all nodes, and give all the same \
                      backup.target",
-                )
-            });
+            )
+        });
         Ok(Finding { problem, ..Finding::default() })
     }
 

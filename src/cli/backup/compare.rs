@@ -51,8 +51,7 @@ pub(super) async fn run(format: Format, args: &CompareArgs) -> Result<(), Failur
     recover::warn_of_damage(&comparison.directories);
     print(format, &comparison).await?;
     output::check_written()?;
-    if let Some((dir, fork)) =
-        comparison.directories.recorded_fork()
+    if let Some((dir, fork)) = comparison.directories.recorded_fork()
         && comparison.relation != Relation::Fork
     {
         let dir = dir.display();

@@ -117,8 +117,7 @@ async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
 async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
     let survivors = Survivors::open_discarding(&args.dirs, &args.discarded).await?;
     warn_of_damage(survivors.directories());
-    if let Some((dir, _)) =
-        survivors.directories().recorded_fork()
+    if let Some((dir, _)) = survivors.directories().recorded_fork()
         && survivors.discarded().is_empty()
     {
         note!(

@@ -51,7 +51,8 @@ pub(crate) async fn run(global: &Global, args: InitArgs) -> Result<(), Failure> 
             Err(failure) => failure,
         };
         // These failures had no effect, and may only mean that a member is not running yet.
-        let is_transient = matches!(failure.code, Code::Unreachable | Code::Failed | Code::TimedOut);
+        let is_transient =
+            matches!(failure.code, Code::Unreachable | Code::Failed | Code::TimedOut);
         if !args.wait || !is_transient || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
             return Err(failure);
         }

@@ -8,7 +8,7 @@ use serde_json::json;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_operations::health::assessment::{
-    assess, backup_warning, is_uninitialized, prefix_health_word, health_word, voters,
+    assess, backup_warning, health_word, is_uninitialized, prefix_health_word, voters,
 };
 use stampede_operations::health::{diagnosis, waiting};
 use stampede_operations::peer_watch::TIMING;
@@ -261,7 +261,11 @@ fn describe(
         ("drained", json!(status.draining)),
         (
             "timing",
-            json!((status.round_trip_us > 0).then_some(if has_timing_problem { "too_short" } else { "ok" })),
+            json!((status.round_trip_us > 0).then_some(if has_timing_problem {
+                "too_short"
+            } else {
+                "ok"
+            })),
         ),
         ("repair", json!(repair_state(status))),
     ]

@@ -292,7 +292,8 @@ mod tests {
     #[test]
     fn rules_merge_into_one_list_and_use_the_runbook_url() {
         let plain = rules(None);
-        let count = |text: &str, line: &str| text.lines().filter(|found| found.starts_with(line)).count();
+        let count =
+            |text: &str, line: &str| text.lines().filter(|found| found.starts_with(line)).count();
         assert_eq!(count(&plain, "groups:"), 1);
         assert_eq!(
             count(&plain, "  - name: "),

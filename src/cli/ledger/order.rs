@@ -163,8 +163,7 @@ async fn place(global: &Global, args: PlaceArgs) -> Result<Record, Failure> {
     record.extend(describe_commit_info(placed.receipt));
     record.extend(super::describe_present(placed.present));
     let present_order = placed.present.and_then(|present| present.order);
-    if present_order.is_some_and(|order| order.state() != OrderState::AwaitingPayment)
-    {
+    if present_order.is_some_and(|order| order.state() != OrderState::AwaitingPayment) {
         note!(
             "this order was placed earlier and is no longer awaiting payment: do not charge for it"
         );

@@ -76,12 +76,15 @@ impl LogSizes {
         if bytes == 0 {
             return end;
         }
-        self.interpolate(self.offset(end).saturating_sub(bytes), |sample| (sample.offset, sample.index))
-            .unwrap_or(0)
+        self.interpolate(self.offset(end).saturating_sub(bytes), |sample| {
+            (sample.offset, sample.index)
+        })
+        .unwrap_or(0)
     }
 
     fn offset(&self, index: u64) -> u64 {
-        self.interpolate(index, |sample| (sample.index, sample.offset)).unwrap_or(self.sample(0).offset)
+        self.interpolate(index, |sample| (sample.index, sample.offset))
+            .unwrap_or(self.sample(0).offset)
     }
 
     /// Interpolates linearly between the two samples around `x`. `point` maps a sample to its (x,

@@ -112,11 +112,7 @@ where
 
     /// Checks that the other voters are a quorum, and that the member has stopped. It calls every
     /// member, because a node that died a moment ago still looks alive by its heartbeats.
-    async fn check_may_move(
-        &self,
-        node_id: u64,
-        member: &Member,
-    ) -> Result<(), MemberError> {
+    async fn check_may_move(&self, node_id: u64, member: &Member) -> Result<(), MemberError> {
         let members = self.survey_levels().await.members;
         let voters = members.iter().filter(|asked| asked.voter);
         let others =

@@ -41,8 +41,12 @@ where
         change: LeaseChange,
         within: Duration,
     ) -> Result<Submitted, SubmitError> {
-        self.submit_from(RequestSource::Peer, vec![RecoveryCommand::SetLeases(change).into()], within)
-            .await
+        self.submit_from(
+            RequestSource::Peer,
+            vec![RecoveryCommand::SetLeases(change).into()],
+            within,
+        )
+        .await
     }
 
     /// Returns the commands that this leader proposed since the last call, and that were refused

@@ -31,7 +31,8 @@ use openraft::{AsyncRuntime, Instant};
 use parking_lot::{Mutex, MutexGuard};
 use priority_queue::StreamOrder;
 use request::{
-    RequestSource, Request, RequestBatch, RequestState, SubmitResult, count_outcome, is_transient_refusal,
+    Request, RequestBatch, RequestSource, RequestState, SubmitResult, count_outcome,
+    is_transient_refusal,
 };
 use stampede_domain::{Command, Reply};
 use target::{Attempt, Target};

@@ -31,7 +31,7 @@ use crate::limits;
 
 const LANES: usize = PriorityClass::ALL.len();
 /// The lanes that each portal has for itself. The first lane, for payments, is common to all.
-const SHARED_LANES: std::ops::RangeFrom<usize> = 1..;
+const PORTAL_LANES: std::ops::RangeFrom<usize> = 1..;
 
 /// Ordering state of one stream: its admitted batches that have no response yet. Clones refer to
 /// the same stream.
@@ -108,7 +108,7 @@ struct Lane<RT: AsyncRuntime> {
 
 struct PortalLanes<RT: AsyncRuntime> {
     portal: PortalName,
-    /// The lanes of [`SHARED_LANES`].
+    /// The lanes of [`PORTAL_LANES`].
     lanes: [Lane<RT>; LANES - 1],
     /// The virtual time, in commands, at which this portal's next request is due.
     turn: u64,
@@ -260,14 +260,15 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
     }
 
     fn lanes_of(&mut self, portal: PortalName) -> &mut PortalLanes<RT> {
-        let at = self.portals.iter().position(|queued| queued.portal == portal).unwrap_or_else(|| {
-            self.portals.push(PortalLanes {
-                portal,
-                lanes: std::array::from_fn(|_| Lane::new()),
-                turn: self.turn,
+        let at =
+            self.portals.iter().position(|queued| queued.portal == portal).unwrap_or_else(|| {
+                self.portals.push(PortalLanes {
+                    portal,
+                    lanes: std::array::from_fn(|_| Lane::new()),
+                    turn: self.turn,
+                });
+                self.portals.len() - 1
             });
-            self.portals.len() - 1
-        });
         &mut self.portals[at]
     }
 
@@ -304,7 +305,7 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
     }
 
     fn queue_of(&mut self, request: &Request<RT>) -> &mut VecDeque<Request<RT>> {
-        let lane = match (request.lane() as usize).checked_sub(SHARED_LANES.start) {
+        let lane = match (request.lane() as usize).checked_sub(PORTAL_LANES.start) {
             None => &mut self.confirmations,
             Some(lane) => &mut self.lanes_of(request.portal).lanes[lane],
         };
@@ -319,7 +320,7 @@ fn shared_commands<RT: AsyncRuntime>(request: &Request<RT>) -> usize {
 impl<RT: AsyncRuntime> PortalLanes<RT> {
     /// Returns the lane and the position of the highest-priority eligible request.
     fn first(&self, eligible: Eligibility) -> Option<(usize, Position)> {
-        let open_lanes = self.lanes.iter().enumerate().zip(&eligible.lanes[SHARED_LANES]);
+        let open_lanes = self.lanes.iter().enumerate().zip(&eligible.lanes[PORTAL_LANES]);
         open_lanes
             .filter(|(_, is_open)| **is_open)
             .find_map(|((at, lane), _)| Some((at, lane.first(eligible.streams)?)))

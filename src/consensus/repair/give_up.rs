@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::survey::{Survey, RepairDecision};
+use super::survey::{RepairDecision, Survey};
 use crate::members::format_ids;
 use crate::proto::RepairPhase;
 

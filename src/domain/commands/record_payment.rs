@@ -208,8 +208,12 @@ fn classify<V: LedgerView>(
         OrderState::Cancelled { .. } => {
             return Ok(PaymentDecision::RefundDue(PaymentOutcome::OrderCancelled));
         }
-        OrderState::Voided { .. } => return Ok(PaymentDecision::RefundDue(PaymentOutcome::OrderVoided)),
-        OrderState::Issued { .. } => return Ok(PaymentDecision::RefundDue(PaymentOutcome::AlreadyPaid)),
+        OrderState::Voided { .. } => {
+            return Ok(PaymentDecision::RefundDue(PaymentOutcome::OrderVoided));
+        }
+        OrderState::Issued { .. } => {
+            return Ok(PaymentDecision::RefundDue(PaymentOutcome::AlreadyPaid));
+        }
         OrderState::AwaitingPayment | OrderState::Expired { .. } => {}
     }
     // An overpayment is wrong too: an order is paid exactly or not at all, and the whole payment is

@@ -126,7 +126,8 @@ pub(super) fn check_issue(
     correction: Option<&Correction>,
 ) -> Option<Violation> {
     let applied = PaymentOutcome::Applied(order.serials()?);
-    let matches_order = |paid: OrderId, outcome: &PaymentOutcome| paid == order.id && *outcome == applied;
+    let matches_order =
+        |paid: OrderId, outcome: &PaymentOutcome| paid == order.id && *outcome == applied;
     let is_paid = match correction {
         Some(correction) => {
             matches!(&correction.undone, Undone::Payment(outcome) if matches_order(correction.order, outcome))

@@ -45,7 +45,8 @@ pub(super) fn find_reused_references<T: Tables>(
     for row in tables.stampings_by_reference() {
         let (account, stamping) = row?;
         let name = Some((account, stamping.reference));
-        if previous == name && matches!(stamping.recovery.origin, SerialOrigin::Own | SerialOrigin::Replacement)
+        if previous == name
+            && matches!(stamping.recovery.origin, SerialOrigin::Own | SerialOrigin::Replacement)
         {
             found.add(
                 Predicate::Stampings,

@@ -296,8 +296,14 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
 
     fn first_series(&self) -> Result<Option<Series>, V::Error> {
         let first_in_base = self.base.first_series()?.map(|series| series.code);
-        let first =
-            self.tables.series.borrow().differing().map(|series| series.code).chain(first_in_base).min();
+        let first = self
+            .tables
+            .series
+            .borrow()
+            .differing()
+            .map(|series| series.code)
+            .chain(first_in_base)
+            .min();
         first.map_or(Ok(None), |code| self.series(code))
     }
 

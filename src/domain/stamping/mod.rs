@@ -39,7 +39,8 @@ impl Stamping {
             .map(|it| [it.index_key(), reference::order_index_key(self.order, self.document)]);
         // A stamping that a receipt put back may share its reference with an earlier stamping, so
         // it is also listed under its own key.
-        let is_put_back = matches!(self.recovery.origin, SerialOrigin::Restored | SerialOrigin::Surplus);
+        let is_put_back =
+            matches!(self.recovery.origin, SerialOrigin::Restored | SerialOrigin::Surplus);
         let own = self.reference.filter(|_| is_put_back).map(|_| self.key());
         std::iter::once(self.document).chain(reference_keys.into_iter().flatten()).chain(own)
     }

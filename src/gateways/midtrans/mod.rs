@@ -226,7 +226,8 @@ pub fn read(
     if matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200" {
         charge.returned = status.returned(amount);
     }
-    let reversal = charge.returned.as_ref().map(|returned| returned.as_reversal(about.payment.clone()));
+    let reversal =
+        charge.returned.as_ref().map(|returned| returned.as_reversal(about.payment.clone()));
     let fee = amount.and_then(|gross| status.fee(gross)).unwrap_or_default();
     let details = PaymentDetails { fee, method: status.method(), ..PaymentDetails::default() };
     let extends = parse_extended_order(&signed.order_id);

@@ -305,7 +305,9 @@ impl Returned {
             // A refund that the leader requested needs no hold, because its open attempt already
             // blocks other payouts.
             if reference.as_str().starts_with(LISTED_PREFIX) {
-                commands.push(RefundStep::OpenDispute { reference }.into_command(books.address.clone()));
+                commands.push(
+                    RefundStep::OpenDispute { reference }.into_command(books.address.clone()),
+                );
             }
         }
         let last = known

@@ -33,7 +33,7 @@ use x509_parser::public_key::PublicKey;
 
 use super::returns::{Listed, Returned};
 use super::{
-    Charge, ChargeStatus, Confirmed, EVERY_METHOD, ChargeSource, amount_of, has_transaction_form,
+    Charge, ChargeSource, ChargeStatus, Confirmed, EVERY_METHOD, amount_of, has_transaction_form,
     record_charge, rupiah,
 };
 use crate::fields::{Field, charge_of, check_currency, order_of, parse};

@@ -198,15 +198,17 @@ fn read_payment(body: &[u8], json: &Value, foreign: &ForeignIds) -> Result<Recei
         ),
         Stage::Other(reported) => reported,
     };
-    let details = if let ReportedStatus::Paid(Command::RecordPayment { payment, amount, .. }) =
-        &reported
-    {
-        let method =
-            details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
-        PaymentDetails { method, ..details::payment_details(fields, payment, *amount, order, foreign) }
-    } else {
-        PaymentDetails::default()
-    };
+    let details =
+        if let ReportedStatus::Paid(Command::RecordPayment { payment, amount, .. }) = &reported {
+            let method =
+                details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
+            PaymentDetails {
+                method,
+                ..details::payment_details(fields, payment, *amount, order, foreign)
+            }
+        } else {
+            PaymentDetails::default()
+        };
     let reversal = if let ReportedStatus::Reversed(_) = reported {
         event.and_then(|event| details::reversal(event, fields, order, foreign))
     } else {
@@ -514,7 +516,8 @@ mod tests {
 
     #[test]
     fn paid_and_settled_invoice_is_one_payment() {
-        let invoice_payment = ("xendit/579c8d61f23fa4ca35e52da4".to_owned(), ORDER.to_owned(), 20_000);
+        let invoice_payment =
+            ("xendit/579c8d61f23fa4ca35e52da4".to_owned(), ORDER.to_owned(), 20_000);
         for status in ["PAID", "SETTLED"] {
             let invoice =
                 with(with(invoice(status), "paid_amount", json!(20_000)), "currency", json!("IDR"));

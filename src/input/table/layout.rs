@@ -72,8 +72,12 @@ impl Header {
     /// duplicate.
     pub(super) fn places(&self, column: Column) -> Option<(usize, Option<usize>)> {
         let find = |is_match: &dyn Fn(&Heading) -> bool| {
-            let mut places =
-                self.0.iter().enumerate().filter(|(_, heading)| is_match(heading)).map(|(at, _)| at);
+            let mut places = self
+                .0
+                .iter()
+                .enumerate()
+                .filter(|(_, heading)| is_match(heading))
+                .map(|(at, _)| at);
             Some((places.next()?, places.next()))
         };
         let known =

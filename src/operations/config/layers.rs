@@ -223,8 +223,8 @@ fn read_variable(
     let Some(rest) = input::trim(variable).strip_prefix(ENVIRONMENT_PREFIX) else { return };
     let is_empty = input::unquote(text).is_empty();
     let Some((section, field)) = rest.split_once(ENVIRONMENT_SEPARATOR) else {
-        let is_from_kubernetes =
-            rest.ends_with("PORT") || KUBERNETES_FRAGMENTS.iter().any(|fragment| rest.contains(fragment));
+        let is_from_kubernetes = rest.ends_with("PORT")
+            || KUBERNETES_FRAGMENTS.iter().any(|fragment| rest.contains(fragment));
         if !is_empty && !OTHER_VARIABLES.contains(&rest) && !is_from_kubernetes {
             warnings.push(format!(
                 "ignoring unknown variable {variable}; the closest match is {}",

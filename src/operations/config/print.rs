@@ -49,8 +49,9 @@ fn print(mut print_key: impl FnMut(&Key, &mut String)) -> String {
             let _ = writeln!(text, "#{line}");
         }
         let _ = writeln!(text, "[{section}]");
-        for key in
-            KEYS.iter().filter(|key| key.name.split_once('.').is_some_and(|(prefix, _)| prefix == *section))
+        for key in KEYS
+            .iter()
+            .filter(|key| key.name.split_once('.').is_some_and(|(prefix, _)| prefix == *section))
         {
             print_key(key, &mut text);
         }

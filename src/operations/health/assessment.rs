@@ -183,8 +183,7 @@ pub fn health_word(health: &Result<(), Failure>) -> &'static str {
 /// Prefixes a failure's message with its [`health_word`].
 pub fn prefix_health_word(health: Result<(), Failure>) -> Result<(), Failure> {
     let word = health_word(&health);
-    health
-        .map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
+    health.map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
 }
 
 /// Checks that the cluster would keep its quorum without `node`.
@@ -445,8 +444,9 @@ mod tests {
 
     #[test]
     fn degraded_message_names_the_unhealthy_node() {
-        let failure = prefix_health_word(assess(&numbered(&[node(true), node(true), node(false)]), 3))
-            .unwrap_err();
+        let failure =
+            prefix_health_word(assess(&numbered(&[node(true), node(true), node(false)]), 3))
+                .unwrap_err();
         assert_eq!(
             failure.message,
             "degraded: node 3 is not in contact with a leader; one more failure stops the cluster"

@@ -46,7 +46,9 @@ pub(super) fn fork_failure(code: Code, fork: &Fork) -> Failure {
              `stampede backup restore`",
         ),
         HaltCause::RestoredElsewhere => (
-            halted("a restore is recorded in the backup target, so another cluster continues this one"),
+            halted(
+                "a restore is recorded in the backup target, so another cluster continues this one",
+            ),
             "stop these nodes and keep their data; if the restored cluster was never used, go on \
              with `stampede recover`, and pass its id to --unused-restore",
         ),
@@ -311,8 +313,10 @@ mod tests {
 
     #[test]
     fn node_that_needs_an_operator_decides_the_next_step() {
-        let failure =
-            assessed_failure(&[rebuilding(1), follower(2), Status { disk_low: true, ..follower(3) }], 3);
+        let failure = assessed_failure(
+            &[rebuilding(1), follower(2), Status { disk_low: true, ..follower(3) }],
+            3,
+        );
         assert!(
             failure.message.contains("node 1 is in repair") && failure.next.contains("free space"),
             "{failure}"
@@ -463,8 +467,10 @@ mod tests {
 
     #[test]
     fn diverged_node_rebuilds_itself_or_is_replaced() {
-        let failure =
-            assessed_failure(&[follower(1), follower(2), Status { ledger_differs: true, ..follower(3) }], 3);
+        let failure = assessed_failure(
+            &[follower(1), follower(2), Status { ledger_differs: true, ..follower(3) }],
+            3,
+        );
         for part in
             ["level 2 it rebuilds itself", "`repair.automatic`", "`stampede member replace 3`"]
         {

@@ -218,7 +218,8 @@ pub(super) fn advertised_addresses(config: &Config) -> Result<AdvertisedAddresse
     if let Some(me) = config.cluster.members.iter().find(|member| member.id == config.node.id) {
         return Ok(AdvertisedAddresses { peer: me.peer.clone(), client: me.client.clone() });
     }
-    let address_for = |name: &str, advertised: &str, listens: std::net::SocketAddr| match advertised {
+    let address_for = |name: &str, advertised: &str, listens: std::net::SocketAddr| match advertised
+    {
         "" if listens.ip().is_unspecified() => {
             let message = format!(
                 "listen.{name} is {listens}, which is not an address that others can connect to"

@@ -43,7 +43,8 @@ pub fn check_certificates(config: &Config) -> Result<(SecurityStats, Findings), 
         config.security.tls_dir.as_deref().map(|folder| check::node(folder, &client_hosts(config)));
     let (node, node_findings) = node.transpose().map_err(refused("security.tls_dir"))?.unzip();
     let webhook = config.gateways.tls_dir.as_deref().map(check::https);
-    let (webhook, webhook_findings) = webhook.transpose().map_err(refused("gateways.tls_dir"))?.unzip();
+    let (webhook, webhook_findings) =
+        webhook.transpose().map_err(refused("gateways.tls_dir"))?.unzip();
     let mut findings = node_findings.unwrap_or_default();
     findings.add(webhook_findings.unwrap_or_default());
     let webhook =

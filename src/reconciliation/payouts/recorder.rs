@@ -186,7 +186,11 @@ impl<L: Ledger> Recorder<L> {
         Ok(outcome)
     }
 
-    async fn record_or_refuse(&self, payout: &Payout, is_at_gateway: bool) -> Result<RowOutcome, Failure> {
+    async fn record_or_refuse(
+        &self,
+        payout: &Payout,
+        is_at_gateway: bool,
+    ) -> Result<RowOutcome, Failure> {
         match self.record(payout, is_at_gateway).await {
             Err(failure)
                 if has_reason(&failure, "PAYMENT_UNKNOWN") && payout.status == Status::Failed =>

@@ -149,8 +149,11 @@ fn merge(
 
     let inner = charges.iter().find(|charge| is_refunded_for(primary, charge, payment.order));
     let refunded = &inner.unwrap_or(primary).resource;
-    let route =
-        if refunds.unlisted.contains(refunded) { Route::NoApi } else { Route::for_resource(refunded) };
+    let route = if refunds.unlisted.contains(refunded) {
+        Route::NoApi
+    } else {
+        Route::for_resource(refunded)
+    };
 
     let statement = Statement {
         id: primary.resource.id.clone(),

@@ -115,8 +115,10 @@ impl Charge {
     /// each have such an id, and the payment may carry either. The method's id is preferred if it
     /// names `order`.
     pub(super) fn merchant_id(&self, order: OrderId) -> &str {
-        let method_reference = text(&self.body["payment_method"]["reference_id"]).unwrap_or_default();
-        let order_of_method = parse_own_order(method_reference).or(parse_extended_order(method_reference));
+        let method_reference =
+            text(&self.body["payment_method"]["reference_id"]).unwrap_or_default();
+        let order_of_method =
+            parse_own_order(method_reference).or(parse_extended_order(method_reference));
         if self.has_one_time_method() && order_of_method == Some(order) {
             return method_reference;
         }

@@ -395,7 +395,11 @@ impl PeerService for Peers {
             .summary
             .count(async {
                 self.check_member(request.metadata())?;
-                Ok(Response::new(summary::node_summary(&self.node, &self.calls, self.diagnostics.as_deref())))
+                Ok(Response::new(summary::node_summary(
+                    &self.node,
+                    &self.calls,
+                    self.diagnostics.as_deref(),
+                )))
             })
             .await
     }

@@ -3,7 +3,8 @@
 
 use prost::Message;
 use stampede_domain::stamping::{
-    DocumentCommand, DocumentRef, SerialOrigin, Seal, SealedFile, Seals, StampSource, StampingRecovery,
+    DocumentCommand, DocumentRef, Seal, SealedFile, Seals, SerialOrigin, StampSource,
+    StampingRecovery,
 };
 use stampede_domain::{AccountId, LedgerTime, SeriesCode, StampNumber, Stamping};
 

@@ -302,7 +302,8 @@ impl Worker {
         prefetch(&self.store, entries)?;
         for entry in entries {
             check_contiguous(&self.meta, entry)?;
-            let base = WriterView { records: Records::real(&self.store), watermarks: Some(&watermarks) };
+            let base =
+                WriterView { records: Records::real(&self.store), watermarks: Some(&watermarks) };
             let mut overlay = Overlay::new(&base);
             let decided = decide_entry(&mut overlay, &mut self.meta, entry)?;
             write_entry(

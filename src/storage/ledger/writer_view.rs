@@ -195,6 +195,9 @@ impl LedgerView for WriterView<'_> {
     }
 
     fn drill(&self, drill: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {
-        Ok(Box::new(Self { records: Records { drill: Some(drill), ..self.records }, watermarks: None }))
+        Ok(Box::new(Self {
+            records: Records { drill: Some(drill), ..self.records },
+            watermarks: None,
+        }))
     }
 }

@@ -16,7 +16,8 @@ use tokio::sync::oneshot;
 
 use crate::data_dir::{self, DataDir, RESTORING};
 use crate::files::{
-    create_dir, create_dir_durably, exists, io, list_dir, read_file, remove_dir, remove_file, sync_dir,
+    create_dir, create_dir_durably, exists, io, list_dir, read_file, remove_dir, remove_file,
+    sync_dir,
 };
 use crate::ledger::snapshot::backup::adopt_checkpoint;
 use crate::ledger::{IndexFault, index_faults_of_checkpoint};

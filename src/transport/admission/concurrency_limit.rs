@@ -241,9 +241,9 @@ pub(crate) struct OrdersPermit<'a> {
 
 impl Drop for OrdersPermit<'_> {
     fn drop(&mut self) {
-        let rest = self
-            .contested
-            .map_or(Duration::ZERO, |(share, admitted_at)| rest_after(self.orders, share, admitted_at.elapsed()));
+        let rest = self.contested.map_or(Duration::ZERO, |(share, admitted_at)| {
+            rest_after(self.orders, share, admitted_at.elapsed())
+        });
         self.limiter.in_flight.lock().end_orders(self.sharer, self.orders, rest);
     }
 }

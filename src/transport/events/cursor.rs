@@ -93,9 +93,7 @@ impl Reader {
         // history. Any such restore happened after the cursor's time.
         let restored = FeedPosition::start_of(totals.restored_at_index.max(FIRST_INDEX));
         let resume_at = restored.min(self.position_at(cursor.time)?);
-        let resume = self.cursor(resume_at)?
-            .map(|it| it.to_string())
-            .unwrap_or_default();
+        let resume = self.cursor(resume_at)?.map(|it| it.to_string()).unwrap_or_default();
         let message = format!(
             "the cluster was restored, and has lost the history that the cursor is in: continue \
              with the cursor {resume}, and check the orders of the events that you have from log \

@@ -103,7 +103,10 @@ impl<N: LedgerNode> Handler<N> {
         request: &tonic::Request<T>,
         calls: &Arc<CallMetrics>,
     ) -> Self {
-        Self { caller: Some((Sharer::from_extensions(request.extensions()), calls.clone())), ..self.clone() }
+        Self {
+            caller: Some((Sharer::from_extensions(request.extensions()), calls.clone())),
+            ..self.clone()
+        }
     }
 
     pub const fn drill(&self) -> Option<DrillId> {
@@ -232,7 +235,8 @@ impl<N: LedgerNode> Handler<N> {
         })?;
         // This does not block, because a view keeps the real ledger's totals in memory.
         let ledger_time = read.view.totals().map_err(|error| self.stop_for(error))?.ledger_time;
-        let read_position = v1::ReadMark { read_index: read.index, ledger_time_ms: wire::ms(ledger_time.0) };
+        let read_position =
+            v1::ReadMark { read_index: read.index, ledger_time_ms: wire::ms(ledger_time.0) };
         Ok((read_position, self.own_ledger(read.view)?))
     }
 

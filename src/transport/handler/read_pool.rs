@@ -164,7 +164,8 @@ impl ReadPool {
     fn gate(&self, key: (usize, Sharer)) -> Arc<Semaphore> {
         let mut gates = self.gates.lock();
         gates.retain(|(_, gate)| gate.strong_count() > 0);
-        let open = gates.iter().filter(|(owner, _)| *owner == key).find_map(|(_, gate)| gate.upgrade());
+        let open =
+            gates.iter().filter(|(owner, _)| *owner == key).find_map(|(_, gate)| gate.upgrade());
         open.unwrap_or_else(|| {
             let gate = Arc::new(Semaphore::new(1));
             gates.push((key, Arc::downgrade(&gate)));

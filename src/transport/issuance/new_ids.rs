@@ -123,7 +123,10 @@ impl<N: LedgerNode> Handler<N> {
         deadline: Instant,
     ) -> Result<(), Failure> {
         let Some(rule) = BrokenRule::find(command, rights) else { return Ok(()) };
-        self.excuse_known_ids(vec![rule], deadline).await?.remove(0).map_or(Ok(()), |bad| Err(bad.into()))
+        self.excuse_known_ids(vec![rule], deadline)
+            .await?
+            .remove(0)
+            .map_or(Ok(()), |bad| Err(bad.into()))
     }
 
     /// Returns the error for each broken rule, or `None` where the ledger already has the id.
@@ -132,7 +135,8 @@ impl<N: LedgerNode> Handler<N> {
         broken_rules: Vec<BrokenRule>,
         deadline: Instant,
     ) -> Result<Vec<Option<BadField>>, Failure> {
-        let mut unknown: BTreeSet<_> = broken_rules.iter().filter_map(|rule| rule.id.clone()).collect();
+        let mut unknown: BTreeSet<_> =
+            broken_rules.iter().filter_map(|rule| rule.id.clone()).collect();
         // Ids are never removed, so a stale read can prove that an id exists. Only ids that seem to
         // be missing need a linearizable read.
         for consistency in [Consistency::Stale, Consistency::Linearizable] {

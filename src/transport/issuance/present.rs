@@ -115,8 +115,9 @@ impl Subject {
         let is_same_payment = |payment: &Payment| {
             self.recorded.is_none_or(|position| position == wire::position(payment.recorded))
         };
-        let find =
-            |name| payment_ids::find(view, name).map(|found| found.filter(is_same_payment)).transpose();
+        let find = |name| {
+            payment_ids::find(view, name).map(|found| found.filter(is_same_payment)).transpose()
+        };
         self.payment.iter().find_map(find).transpose()
     }
 

@@ -165,7 +165,8 @@ impl<N: LedgerNode> Handler<N> {
         };
         let (_, (keys_match, account)) =
             self.read(Consistency::Linearizable, within, look_up).await?;
-        let keys_match = keys_match.ok_or_else(|| Failure::refused(Refusal::SeriesUnknown, None))?;
+        let keys_match =
+            keys_match.ok_or_else(|| Failure::refused(Refusal::SeriesUnknown, None))?;
         if keys_match.contains(&false) {
             return Err(Failure::invalid(FIELD, "was not made with the key of its series"));
         }
@@ -220,7 +221,8 @@ impl<N: LedgerNode> Handler<N> {
         let submitted = self
             .submit(commands.clone(), deadline.saturating_duration_since(Instant::now()))
             .await?;
-        let commit_info_of = |reply: &Reply| wire::receipt(reply.place, reply.replayed, submitted.term);
+        let commit_info_of =
+            |reply: &Reply| wire::receipt(reply.place, reply.replayed, submitted.term);
         for reply in &submitted.replies {
             if let Outcome::Refused(refusal) = reply.outcome {
                 if refusal == Refusal::ReceiptConflict {

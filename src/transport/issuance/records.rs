@@ -58,7 +58,9 @@ impl Query {
     fn read<V: LedgerView>(&self, view: &V) -> Result<Option<Records>, V::Error> {
         Ok(match self {
             Self::Stamp(order, series, number) => {
-                StampRecords::read(view, *order, *series, *number)?.map(Box::new).map(Records::Stamp)
+                StampRecords::read(view, *order, *series, *number)?
+                    .map(Box::new)
+                    .map(Records::Stamp)
             }
             Self::Sale(order) => {
                 let Some(order) = view.order(*order)? else { return Ok(None) };
@@ -97,7 +99,11 @@ impl<N: LedgerNode> Handler<N> {
         })
     }
 
-    fn query(&self, (command, commit_info, outcome): Executed<'_>, rights: &Rights) -> Option<Query> {
+    fn query(
+        &self,
+        (command, commit_info, outcome): Executed<'_>,
+        rights: &Rights,
+    ) -> Option<Query> {
         let is_real = self.drill().is_none();
         if let Outcome::StampedFromAccount { order, series, number } = *outcome {
             return Some(Query::Stamp(order, series, number));

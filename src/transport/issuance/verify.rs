@@ -157,8 +157,9 @@ fn compare<V: LedgerView>(
     if view.seals(series, number)?.is_some_and(|seals| seals.contains(digest)) {
         return Ok(Match::Seal);
     }
-    let is_put_back = matches!(stamping.recovery.origin, SerialOrigin::Restored | SerialOrigin::Surplus)
-        || (series, number) != (stamping.series, stamping.number);
+    let is_put_back =
+        matches!(stamping.recovery.origin, SerialOrigin::Restored | SerialOrigin::Surplus)
+            || (series, number) != (stamping.series, stamping.number);
     let is_from_before = stamping.place.log_index < view.totals()?.restored_at_index;
     Ok(if is_put_back || is_from_before { Match::NoneSinceRestore } else { Match::None })
 }

@@ -181,8 +181,9 @@ mod tests {
 
     #[test]
     fn refusal_is_a_wrong_peer_only_if_it_is_about_identity() {
-        let cause =
-            |reason, message: &str| Fault::from_status(&Failure::new(reason, message).status()).cause;
+        let cause = |reason, message: &str| {
+            Fault::from_status(&Failure::new(reason, message).status()).cause
+        };
         assert_eq!(
             cause(Reason::PeerRefused, "node 1 called node 2 at the address of node 3"),
             Cause::WrongPeer

@@ -132,8 +132,8 @@ impl Encoder {
                         None => Ok(has_value),
                     }
                 });
-            let has_value =
-                has_value.inspect_err(|_| self.prepend_to_path(format_args!(".{}", field.name())))?;
+            let has_value = has_value
+                .inspect_err(|_| self.prepend_to_path(format_args!(".{}", field.name())))?;
             given.push((field, has_value));
         }
         Ok(())

@@ -72,7 +72,10 @@ impl Serialize for Json<'_> {
         let mut object = serializer.serialize_map(None)?;
         for field in self.0.fields() {
             let number = field.number();
-            let mut own = values.iter().filter(|(field_number, _)| *field_number == number).map(|(_, value)| *value);
+            let mut own = values
+                .iter()
+                .filter(|(field_number, _)| *field_number == number)
+                .map(|(_, value)| *value);
             if field.is_list() {
                 let kind = field.kind();
                 let items = items(&field, own).ok_or_else(malformed)?;

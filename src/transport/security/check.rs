@@ -138,8 +138,9 @@ impl Findings {
             let client = key_pair::client(Servers::Itself(pair.chain()[0].clone()), Some(pair));
             let server =
                 pair.server(Arc::new(Clients { authorities, need_certificate: true }), &[]);
-            let explain =
-                |error| diagnosis::explain_refusal(&error, pair.chain(), encoded, &[Purpose::Client]);
+            let explain = |error| {
+                diagnosis::explain_refusal(&error, pair.chain(), encoded, &[Purpose::Client])
+            };
             handshake(client, server, any_host()).map_err(explain)?;
         } else if warnings.len() == encoded.len() {
             return Err(warnings.join("; "));

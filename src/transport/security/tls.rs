@@ -162,7 +162,8 @@ impl NodeCertificates {
     /// Returns the first time, at or after `since`, at which a CA or a certificate in `chain`
     /// expires. Times are Unix seconds.
     pub fn next_expiry(&self, chain: &[CertificateDer<'_>], since: u64) -> u64 {
-        let chain_expiries = chain.iter().filter_map(|der| Some(Certificate::parse(der).ok()?.not_after));
+        let chain_expiries =
+            chain.iter().filter_map(|der| Some(Certificate::parse(der).ok()?.not_after));
         let expiries = chain_expiries.chain(self.authorities.parsed.iter().map(|ca| ca.not_after));
         expiries.filter(|expiry| *expiry >= since).min().unwrap_or(u64::MAX)
     }

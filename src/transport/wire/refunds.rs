@@ -56,7 +56,11 @@ pub fn refund_context(totals: &Totals) -> RefundContext {
     totals.refund_context(totals.ledger_time.max(LedgerTime(clock::unix_ms())))
 }
 
-pub fn refund_with_status(record: &Refund, payment: &Payment, context: &RefundContext) -> v1::Refund {
+pub fn refund_with_status(
+    record: &Refund,
+    payment: &Payment,
+    context: &RefundContext,
+) -> v1::Refund {
     let status = context.status(record, payment);
     let deadline = payment
         .method

@@ -83,7 +83,8 @@ pub fn retry(request: &admin::RetryRefundRequest) -> Result<Command, BadField> {
 
 pub fn abandon(request: &admin::AbandonAttemptRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    Ok(RefundStep::Abandon { number: attempt_number(request.number, "number")? }.into_command(payment))
+    Ok(RefundStep::Abandon { number: attempt_number(request.number, "number")? }
+        .into_command(payment))
 }
 
 pub fn open_dispute(request: &admin::TransferRequest) -> Result<Command, BadField> {

@@ -62,6 +62,10 @@ fn target_that_takes_no_mark_still_verifies() {
     let id = id_of(&target.json(&cluster, "create", &[])).to_owned();
     // A folder in the mark's place fails the write, for root too.
     fs::create_dir_all(target.path(&format!("verified/{id}.json/blocked"))).unwrap();
-    assert_refused(&target.run(&cluster, "verify", &[]), 0, &["verification record was not written"]);
+    assert_refused(
+        &target.run(&cluster, "verify", &[]),
+        0,
+        &["verification record was not written"],
+    );
     assert_eq!(target.json(&cluster, "list", &[])[0]["verified"], false);
 }

@@ -287,7 +287,9 @@ fn inspect_validate_and_the_node_agree_on_every_folder() {
         let (codes, said) = match verdict {
             ExpectedOutcome::Works => ([0, 0], ""),
             ExpectedOutcome::Warns(said) => ([0, 0], said),
-            ExpectedOutcome::UnfitForClients(said) | ExpectedOutcome::Refused(said) => ([12, 9], said),
+            ExpectedOutcome::UnfitForClients(said) | ExpectedOutcome::Refused(said) => {
+                ([12, 9], said)
+            }
         };
         let outputs = [
             cluster.stampede(&["cert", "inspect", &folder]),

@@ -218,11 +218,15 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
         paid: PaidOut::Link(number, idr(amount)),
         reference: reference(id),
     };
-    story.one(link(1, 9, "l1").into_command(payment_name("alias")), &["refund.paid a 1 va 9"]).await;
+    story
+        .one(link(1, 9, "l1").into_command(payment_name("alias")), &["refund.paid a 1 va 9"])
+        .await;
     story.one(bounce("alias", "l1"), &["refund.due a 1 va 9"]).await;
     story.one(correct("va", recorded), &["refund.updated a 1 va 0"]).await;
     story.one(pay("alias", 2, 9), &["refund.due b 2 alias 9"]).await;
-    story.one(link(1, 4, "l2").into_command(payment_name("alias")), &["refund.paid b 2 alias 4"]).await;
+    story
+        .one(link(1, 4, "l2").into_command(payment_name("alias")), &["refund.paid b 2 alias 4"])
+        .await;
 }
 
 #[tokio::test]

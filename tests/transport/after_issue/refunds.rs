@@ -106,8 +106,8 @@ async fn start_with_every_kind() -> (TestNode, Refunds) {
     let (mut node, mut refunds) = start(&EVERY_KIND).await;
     refunds.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap();
     let defer = |id, obstacle| RefundStep::Defer { attempts: 0, obstacle }.into_command(name(id));
-    let start =
-        RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }.into_command(name("sent"));
+    let start = RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }
+        .into_command(name("sent"));
     node.execute(vec![
         start,
         defer("no-api", Obstacle::MethodNotRefundable),
@@ -129,10 +129,13 @@ async fn refunds_in_doubt_are_not_offered_once_automatic_refunds_are_off() {
     service.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap();
     let note = AttemptNote::Obstacle(Some(Obstacle::OutcomeUnknown));
     node.execute(vec![
-        RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }.into_command(name("sent")),
+        RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }
+            .into_command(name("sent")),
         RefundStep::Note { number: 1, note }.into_command(name("sent")),
-        RefundStep::Defer { attempts: 0, obstacle: Obstacle::StatusLagging }.into_command(name("lagging")),
-        RefundStep::Defer { attempts: 0, obstacle: Obstacle::NotTraceable }.into_command(name("untraceable")),
+        RefundStep::Defer { attempts: 0, obstacle: Obstacle::StatusLagging }
+            .into_command(name("lagging")),
+        RefundStep::Defer { attempts: 0, obstacle: Obstacle::NotTraceable }
+            .into_command(name("untraceable")),
     ])
     .await;
     let off = RefundPolicy { version: 2, ..RefundPolicy::default() };

@@ -125,8 +125,10 @@ async fn entries_of_a_clerk_are_not_overruled() {
 
     let mut shop = paid().await;
     assert_eq!(shop.change(&status("chargeback")).await, "200 reversal");
-    shop.enter(RefundStep::FailTransfer { reference: reference("chargeback-all") }.into_command(payment))
-        .await;
+    shop.enter(
+        RefundStep::FailTransfer { reference: reference("chargeback-all") }.into_command(payment),
+    )
+    .await;
     assert_eq!(shop.notify(&status("chargeback")).await, "409 conflict");
     assert_eq!(shop.books().await, [0, 20_000, 0, 0]);
     shop.stop().await;

@@ -11,8 +11,8 @@ pub use commit_progress::CommitProgress;
 pub use mistakes::Mistakes;
 pub use natural_id::{Groups, NaturalId, groups};
 pub use revocations::revocations;
-pub(super) use sightings::{IN_A_SCAN, op_ids};
 pub use sightings::Sighting;
+pub(super) use sightings::{IN_A_SCAN, op_ids};
 pub(crate) use transfers::Transfers;
 
 use stampede_chaos_history::OrderId;

@@ -78,44 +78,44 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
                         found.push(Sighting::for_one_serial(*series, *number, *order, op.id()));
                     }
                 }
-                (_, Outcome::Read(read)) => match (&op.invoke.request, &read.answer) {
-                    (_, ReadAnswer::Order(seen)) => {
-                        found.extend(
-                            seen.serials
-                                .iter()
-                                .map(|serials| Sighting::from_serials(serials, seen.order, op.id())),
-                        );
+                (_, Outcome::Read(read)) => {
+                    match (&op.invoke.request, &read.answer) {
+                        (_, ReadAnswer::Order(seen)) => {
+                            found.extend(seen.serials.iter().map(|serials| {
+                                Sighting::from_serials(serials, seen.order, op.id())
+                            }));
+                        }
+                        (
+                            Request::VerifySerial { code, .. },
+                            ReadAnswer::SerialIssued { order, .. }
+                            | ReadAnswer::SerialUnconfirmed { order, .. }
+                            | ReadAnswer::SerialStamped { order, .. }
+                            | ReadAnswer::SerialVoided { order, .. },
+                        ) => {
+                            let stamp = case.codes.read(code);
+                            found.extend(stamp.map(|(series, number)| {
+                                Sighting::for_one_serial(series, number, *order, op.id())
+                            }));
+                        }
+                        (
+                            _,
+                            ReadAnswer::Absent
+                            | ReadAnswer::Payment(..)
+                            | ReadAnswer::SerialForged
+                            | ReadAnswer::SerialUnknown
+                            | ReadAnswer::SerialInGap
+                            | ReadAnswer::SerialIssued { .. }
+                            | ReadAnswer::SerialUnconfirmed { .. }
+                            | ReadAnswer::SerialStamped { .. }
+                            | ReadAnswer::SerialVoided { .. }
+                            | ReadAnswer::Policy(..)
+                            | ReadAnswer::RefundsDue { .. }
+                            | ReadAnswer::Orders { .. }
+                            | ReadAnswer::Payments { .. }
+                            | ReadAnswer::Report(..),
+                        ) => {}
                     }
-                    (
-                        Request::VerifySerial { code, .. },
-                        ReadAnswer::SerialIssued { order, .. }
-                        | ReadAnswer::SerialUnconfirmed { order, .. }
-                        | ReadAnswer::SerialStamped { order, .. }
-                        | ReadAnswer::SerialVoided { order, .. },
-                    ) => {
-                        let stamp = case.codes.read(code);
-                        found.extend(stamp.map(|(series, number)| {
-                            Sighting::for_one_serial(series, number, *order, op.id())
-                        }));
-                    }
-                    (
-                        _,
-                        ReadAnswer::Absent
-                        | ReadAnswer::Payment(..)
-                        | ReadAnswer::SerialForged
-                        | ReadAnswer::SerialUnknown
-                        | ReadAnswer::SerialInGap
-                        | ReadAnswer::SerialIssued { .. }
-                        | ReadAnswer::SerialUnconfirmed { .. }
-                        | ReadAnswer::SerialStamped { .. }
-                        | ReadAnswer::SerialVoided { .. }
-                        | ReadAnswer::Policy(..)
-                        | ReadAnswer::RefundsDue { .. }
-                        | ReadAnswer::Orders { .. }
-                        | ReadAnswer::Payments { .. }
-                        | ReadAnswer::Report(..),
-                    ) => {}
-                },
+                }
                 _ => {}
             }
         }

@@ -125,9 +125,7 @@ fn select_orders(ops: &[Op]) -> Map<OrderId, Vec<&Op>> {
     let in_sample =
         |order: OrderId| u16::from_be_bytes([order[14], order[15]]).is_multiple_of(SAMPLE_ONE_IN);
     let account_order = |op: &Op| match &op.invoke.request {
-        Request::PlaceOrder { order, account, .. } if account.contains(ACCOUNT_TAG) => {
-            Some(*order)
-        }
+        Request::PlaceOrder { order, account, .. } if account.contains(ACCOUNT_TAG) => Some(*order),
         _ => None,
     };
     let account_orders: Set<OrderId> = ops.iter().filter_map(account_order).collect();

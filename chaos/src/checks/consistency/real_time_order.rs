@@ -62,7 +62,11 @@ fn is_linearizable_read(summary: &CallSummary) -> bool {
         && matches!(summary.asked, RequestKind::Read | RequestKind::RefundsDue)
 }
 
-fn follows_completed_calls(call: &CallSummary, lower_bound: IndexLowerBound, finding: &mut Finding) {
+fn follows_completed_calls(
+    call: &CallSummary,
+    lower_bound: IndexLowerBound,
+    finding: &mut Finding,
+) {
     let (index, op) = lower_bound;
     let is_first = matches!(call.known, Known::Executed | Known::Issued | Known::RefusedThere);
     // A replay or a read that is not linearizable may name an old index, so the bound does not
@@ -136,7 +140,10 @@ mod tests {
         let summaries = ops.iter().map(CallSummary::of).collect();
         let [sessions_finding, run_finding] =
             check_real_time_order(&Evidence { moments: summaries, ..Evidence::default() });
-        ([sessions_finding.checked, sessions_finding.violations], [run_finding.checked, run_finding.violations])
+        (
+            [sessions_finding.checked, sessions_finding.violations],
+            [run_finding.checked, run_finding.violations],
+        )
     }
 
     fn in_another_session(mut op: Op) -> Op {

@@ -68,8 +68,9 @@ pub(super) fn responses_match_the_log(case: &Case, finding: &mut Finding) {
                 | Outcome::Unknown { .. } => continue,
             };
             finding.checked += 1;
-            let is_source =
-                |command: &Command| sends(asked, command) && explains(case, command, asked, outcome);
+            let is_source = |command: &Command| {
+                sends(asked, command) && explains(case, command, asked, outcome)
+            };
             if case.lot.receipts.iter().any(is_source) {
                 continue;
             }

@@ -291,7 +291,11 @@ fn wrong_file(seen: &Observed, account: &Account, attempt: &Attempt) -> Option<S
     }
 }
 
-fn wrong_verification_result(seen: &Observed, attempt: &Attempt, finding: &mut Finding) -> Option<String> {
+fn wrong_verification_result(
+    seen: &Observed,
+    attempt: &Attempt,
+    finding: &mut Finding,
+) -> Option<String> {
     if !attempt.has_stamped_file() {
         return None;
     }

@@ -30,8 +30,11 @@ impl Citations {
             shown().flat_map(|shown| shown.ops.iter().copied()).take(READ_MAX).collect();
         let ops = if wanted.is_empty() { BTreeMap::new() } else { read_ops(folder, &wanted)? };
         let call_indexes = ops.values().flat_map(places).map(|place| place.log_index);
-        let indexes: BTreeSet<u64> =
-            shown().filter_map(|shown| shown.log_index).chain(call_indexes).take(READ_MAX).collect();
+        let indexes: BTreeSet<u64> = shown()
+            .filter_map(|shown| shown.log_index)
+            .chain(call_indexes)
+            .take(READ_MAX)
+            .collect();
         Ok(Self { ops, entries: log.read_some(&indexes)? })
     }
 }

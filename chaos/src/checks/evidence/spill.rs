@@ -199,7 +199,10 @@ impl<T: Coded> Sorted<T> {
                 .read_exact_at(&mut bytes, run.at_byte + at.start as u64)
                 .map(|()| (at.start, bytes))
         };
-        Ok(Loaded { sorted: self, parts: self.runs.iter().map(read_run).collect::<io::Result<_>>()? })
+        Ok(Loaded {
+            sorted: self,
+            parts: self.runs.iter().map(read_run).collect::<io::Result<_>>()?,
+        })
     }
 }
 

@@ -357,7 +357,9 @@ fn replayed_response_counts_as_accepted() {
 
 #[test]
 fn untried_failure_is_inconclusive_only_if_provoked() {
-    let of = |provoked: &[String]| Failure2024::from_finding(new(FailureOf2024::BurnedStamp), &[], provoked);
+    let of = |provoked: &[String]| {
+        Failure2024::from_finding(new(FailureOf2024::BurnedStamp), &[], provoked)
+    };
     assert_eq!(of(&[]).state(), "not provoked");
     assert_eq!(of(&["unknown".to_owned()]).state(), "not provoked");
     let provoked = of(&["burned-stamp".to_owned()]);
@@ -368,7 +370,10 @@ fn untried_failure_is_inconclusive_only_if_provoked() {
     );
     let mut finding = new(FailureOf2024::BurnedStamp);
     finding.checked = 3;
-    assert_eq!(Failure2024::from_finding(finding, &[], &["burned-stamp".to_owned()]).state(), "held");
+    assert_eq!(
+        Failure2024::from_finding(finding, &[], &["burned-stamp".to_owned()]).state(),
+        "held"
+    );
 }
 
 #[test]

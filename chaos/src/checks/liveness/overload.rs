@@ -75,9 +75,16 @@ pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
         times.sort_unstable();
         times
     };
-    let issues = sorted_times(RequestKind::Payment, |call| call.known_ns, |call| call.known == Known::Issued);
-    let offered =
-        sorted_times(RequestKind::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
+    let issues = sorted_times(
+        RequestKind::Payment,
+        |call| call.known_ns,
+        |call| call.known == Known::Issued,
+    );
+    let offered = sorted_times(
+        RequestKind::NewOrder,
+        |call| call.intended_ns,
+        |call| call.purpose == Purpose::Traffic,
+    );
     Some(Goodput {
         peak_per_s: tenths(
             peak(&issues, &arrivals, warm_up_ns).max(probed_capacity(&issues, arrivals.start)),
@@ -281,7 +288,9 @@ mod tests {
                 at_ns: at_ms * MS,
                 took_ns: took_ms * MS,
             };
-            check_half_goodput(|evidence| evidence.machine_syncs = times_ms.iter().map(sync).collect())
+            check_half_goodput(|evidence| {
+                evidence.machine_syncs = times_ms.iter().map(sync).collect()
+            })
         };
         assert_eq!(
             [7_499, 7_500].map(|took_ms| syncs(&[(20_000, took_ms)])),

@@ -109,7 +109,12 @@ struct Served {
 impl Served {
     const LATE_SHOWN_MAX: usize = 10;
 
-    fn from_evidence(evidence: &Evidence, asked: RequestKind, came: Range<u64>, quick_ns: u64) -> Self {
+    fn from_evidence(
+        evidence: &Evidence,
+        asked: RequestKind,
+        came: Range<u64>,
+        quick_ns: u64,
+    ) -> Self {
         let is_wanted = |call: &&CallSummary| {
             call.asked == asked
                 && matches!(call.purpose, Purpose::Traffic | Purpose::Retry)

@@ -156,7 +156,8 @@ pub(crate) fn check_portals(
                     "the count of `{name}` is {}, but the scenario needs at least {least}",
                     results.count(name)
                 );
-                let finding = if is_quota_refusal(name) { &mut shares_finding } else { &mut events_finding };
+                let finding =
+                    if is_quota_refusal(name) { &mut shares_finding } else { &mut events_finding };
                 finding.mark_inconclusive(why);
             }
         }
@@ -167,7 +168,11 @@ pub(crate) fn check_portals(
         }
     }
     findings.extend(
-        has_webhooks.then_some(events_finding).into_iter().chain([shares_finding]).map(Finding::conclude),
+        has_webhooks
+            .then_some(events_finding)
+            .into_iter()
+            .chain([shares_finding])
+            .map(Finding::conclude),
     );
     Some(results)
 }

@@ -1,7 +1,9 @@
 //! Tests of V32 and V33: a clean record holds, and each alteration of it is reported by name.
 
 use serde_json::json;
-use stampede_chaos_history::wire::portals::{Delivery, PortalFeedPage, Progress, QuotaSet, Reaction, Secret};
+use stampede_chaos_history::wire::portals::{
+    Delivery, PortalFeedPage, Progress, QuotaSet, Reaction, Secret,
+};
 use stampede_chaos_history::{Outcome, Phase, Purpose, Request, WriteAnswer};
 use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
 use stampede_chaos_proto::admin::quota_limit::Limit;

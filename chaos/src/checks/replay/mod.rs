@@ -182,7 +182,9 @@ impl Replay {
                 replay.check_read(&mut ledger, &read, codes);
             }
             let from_restore = entry.commands.iter().filter(|command| command.is_of_restore());
-            replay.restore_commands.extend(from_restore.map(|command| (log_index, command.clone())));
+            replay
+                .restore_commands
+                .extend(from_restore.map(|command| (log_index, command.clone())));
             let starts = entry.commands.iter().filter(|command| command.is_of_recovery_start());
             replay.recovery_starts.extend(starts.map(|command| (log_index, command.clone())));
             let term = entry.term;

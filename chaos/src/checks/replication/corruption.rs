@@ -10,8 +10,8 @@
 //! A node that is started with another node's id or data also exits with a dedicated code, and so
 //! does a node whose disk fails.
 
-use stampede_chaos_history::cluster::{SIGKILL, STORAGE_CORRUPT, STORAGE_IO};
 use stampede_chaos_history::cluster::repair::ListedRepair;
+use stampede_chaos_history::cluster::{SIGKILL, STORAGE_CORRUPT, STORAGE_IO};
 use stampede_chaos_history::{Phase, ProcessEvent, ProcessStep, StatusSample};
 use stampede_chaos_scenario::{FaultEffect, Mistake};
 use stampede_chaos_util::plain::plain;
@@ -441,9 +441,13 @@ mod tests {
     #[test]
     fn failed_or_full_disk_exits_with_the_io_code() {
         for kind in ["fail-disk-follower", "fill-disk-follower"] {
-            for (code, violations) in
-                [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(STORAGE_CORRUPT), 1)]
-            {
+            for (code, violations) in [
+                (Some(STORAGE_IO), 0),
+                (None, 0),
+                (Some(0), 0),
+                (Some(101), 1),
+                (Some(STORAGE_CORRUPT), 1),
+            ] {
                 let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
                 let processes = vec![ProcessEvent {
                     at_ns: 15,

@@ -3,7 +3,9 @@
 //!
 //! A mistake destroys nothing that the node needs, so the other checks excuse no loss.
 
-use stampede_chaos_history::cluster::{INVALID_CONFIGURATION, SIGKILL, STORAGE_CORRUPT, STORAGE_IO};
+use stampede_chaos_history::cluster::{
+    INVALID_CONFIGURATION, SIGKILL, STORAGE_CORRUPT, STORAGE_IO,
+};
 use stampede_chaos_history::{Phase, ProcessStep};
 use stampede_chaos_scenario::{FaultKind, Mistake};
 

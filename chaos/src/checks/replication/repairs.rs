@@ -147,7 +147,8 @@ fn loss_is_reported(
     // A repair whose only cause is the restart is not listed.
     if is_listed
         || kind.reverts_disk()
-            && node_samples().any(|sample| sample.repair.is_in_progress() || sample.repair.is_logged)
+            && node_samples()
+                .any(|sample| sample.repair.is_in_progress() || sample.repair.is_logged)
     {
         return;
     }

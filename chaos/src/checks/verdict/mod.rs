@@ -328,9 +328,9 @@ impl Verdict {
             goodput: goodput(evidence),
             footprints: growths(evidence),
             calls: Calls::from_summaries(evidence.moments.iter()),
-            rest_calls: facts
-                .requires_rest
-                .then(|| Calls::from_summaries(evidence.moments.iter().filter(|call| call.through_rest))),
+            rest_calls: facts.requires_rest.then(|| {
+                Calls::from_summaries(evidence.moments.iter().filter(|call| call.through_rest))
+            }),
             latency_ms: latency(writes, timeline::arrivals_start(evidence)),
             machine_sync_ms: Spread::of(evidence.machine_syncs.iter().map(|sync| ms(sync.took_ns))),
             fault_times: fault_times(evidence, writes),

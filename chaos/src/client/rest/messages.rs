@@ -79,7 +79,10 @@ pub(super) fn recorded(json: Object) -> Parsed<v1::RecordPaymentResponse> {
 }
 
 pub(super) fn cancelled(json: Object) -> Parsed<v1::CancelOrderResponse> {
-    Ok(v1::CancelOrderResponse { receipt: json.message("receipt", commit_info)?, ..Default::default() })
+    Ok(v1::CancelOrderResponse {
+        receipt: json.message("receipt", commit_info)?,
+        ..Default::default()
+    })
 }
 
 pub(super) fn voided(json: Object) -> Parsed<v1::VoidOrderResponse> {

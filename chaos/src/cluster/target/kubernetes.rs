@@ -141,8 +141,9 @@ fn nodes(set: &Value) -> anyhow::Result<Vec<NodeEntry>> {
                 .map(|port| format!("{pod}.{}.{namespace}.svc:{port}", text(&spec["serviceName"])))
         };
         let required = |port_name: &str| {
-            address(port_name)
-                .with_context(|| format!("the StatefulSet {name} has no container port named {port_name}"))
+            address(port_name).with_context(|| {
+                format!("the StatefulSet {name} has no container port named {port_name}")
+            })
         };
         Ok(NodeEntry {
             id: u16::try_from(ordinal + 1)?,

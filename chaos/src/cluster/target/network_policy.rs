@@ -55,12 +55,17 @@ impl Link {
 
     fn attempt(&self) -> anyhow::Result<()> {
         let name = format!("{PREFIX}{}", self.to);
-        let found = kubectl(&self.scope, &["get", "networkpolicy", &name, "--ignore-not-found", "--output=json"], "")?;
+        let found = kubectl(
+            &self.scope,
+            &["get", "networkpolicy", &name, "--ignore-not-found", "--output=json"],
+            "",
+        )?;
         if found.trim().is_empty() {
             let policy = policy(&name, &self.to, &[&self.from]).to_string();
             return match self.action {
                 Action::Cut => {
-                    kubectl(&self.scope, &["create", "--validate=false", "--filename=-"], &policy).map(drop)
+                    kubectl(&self.scope, &["create", "--validate=false", "--filename=-"], &policy)
+                        .map(drop)
                 }
                 Action::Heal => Ok(()),
             };
@@ -77,15 +82,17 @@ impl Link {
         // The delete cannot lose a sender that was added after the read, because a run never cuts
         // and heals links at the same time.
         if senders.is_empty() {
-            return kubectl(&self.scope,
-                    &["delete", "networkpolicy", &name, "--ignore-not-found", "--wait=false"],
-                    "",
-                )
-                .map(drop);
+            return kubectl(
+                &self.scope,
+                &["delete", "networkpolicy", &name, "--ignore-not-found", "--wait=false"],
+                "",
+            )
+            .map(drop);
         }
         let mut patch = policy(&name, &self.to, &senders);
         patch["metadata"]["resourceVersion"] = found["metadata"]["resourceVersion"].clone();
-        kubectl(&self.scope,
+        kubectl(
+            &self.scope,
             &["patch", "networkpolicy", &name, "--type=merge", "--patch", &patch.to_string()],
             "",
         )

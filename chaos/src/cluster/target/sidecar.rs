@@ -158,7 +158,11 @@ impl PodLink {
             container["name"] = json!(name);
             containers.push(container.clone());
             pod["spec"]["ephemeralContainers"] = json!(containers);
-            match kubectl(&self.scope, &["replace", "--raw", &path, "--filename=-"], &pod.to_string()) {
+            match kubectl(
+                &self.scope,
+                &["replace", "--raw", &path, "--filename=-"],
+                &pod.to_string(),
+            ) {
                 Err(error) if error.to_string().contains("(Conflict)") => Ok(None),
                 result => result.map(|_| Some(name)),
             }

@@ -197,7 +197,11 @@ impl Reader {
         IssuanceServiceClient::new(self.client.clone())
     }
 
-    async fn account_orders(&self, account_id: String, page_token: String) -> Result<RowPage, Status> {
+    async fn account_orders(
+        &self,
+        account_id: String,
+        page_token: String,
+    ) -> Result<RowPage, Status> {
         let request = v1::ListAccountOrdersRequest {
             account_id,
             states: Vec::new(),

@@ -52,7 +52,11 @@ pub(super) fn parents() -> anyhow::Result<Parents> {
 }
 
 /// `enabled_controllers` returns the controllers that a version 2 group enables for its children.
-fn find(trees: &[Tree], own: &str, enabled_controllers: impl Fn(&Path) -> String) -> anyhow::Result<Parents> {
+fn find(
+    trees: &[Tree],
+    own: &str,
+    enabled_controllers: impl Fn(&Path) -> String,
+) -> anyhow::Result<Parents> {
     let v1_group = |controller: &str| {
         let tree =
             trees.iter().find(|tree| tree.controllers.iter().any(|name| name == controller))?;

@@ -70,7 +70,11 @@ impl Quotas {
             limit
                 .is_some_and(|limit| unpaid.get(holder).unwrap_or(&0) + u64::from(quantity) > limit)
         };
-        if exceeds(&self.unpaid_by_account, account, self.limit(portal, |terms| terms.account_limit)) {
+        if exceeds(
+            &self.unpaid_by_account,
+            account,
+            self.limit(portal, |terms| terms.account_limit),
+        ) {
             return Some(ACCOUNT_QUOTA_EXCEEDED);
         }
         exceeds(&self.unpaid_by_portal, portal, self.limit(portal, |terms| terms.portal_limit))
@@ -82,9 +86,10 @@ impl Quotas {
         if self.terms.is_empty() {
             return;
         }
-        for (counts, holder) in
-            [(&mut self.unpaid_by_portal, portal_of(account)), (&mut self.unpaid_by_account, account)]
-        {
+        for (counts, holder) in [
+            (&mut self.unpaid_by_portal, portal_of(account)),
+            (&mut self.unpaid_by_account, account),
+        ] {
             let before = counts.get(holder).copied().unwrap_or(0);
             match before.checked_add_signed(stamps).expect("an order is counted before it ends") {
                 0 => counts.remove(holder),
@@ -118,7 +123,8 @@ impl Ledger {
     /// The response to `ListQuotas` for all portals, without its read position.
     pub fn listed_quotas(&self) -> ListQuotasResponse {
         let quotas = &self.quotas;
-        let names: BTreeSet<&Text> = quotas.terms.keys().chain(quotas.unpaid_by_portal.keys()).collect();
+        let names: BTreeSet<&Text> =
+            quotas.terms.keys().chain(quotas.unpaid_by_portal.keys()).collect();
         let listed = |name: &Text| PortalQuota {
             portal: name.to_string(),
             terms: Some(quotas.terms_of(name)),

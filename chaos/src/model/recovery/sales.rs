@@ -75,8 +75,8 @@ impl Ledger {
             payment.amount_idr == *amount_idr
                 || [0, payment.fee_idr].contains(&(payment.amount_idr - price_idr))
         };
-        let waiting =
-            recorded.filter(|(name, payment)| is_payable && pays_price(payment) && self.is_waiting(name));
+        let waiting = recorded
+            .filter(|(name, payment)| is_payable && pays_price(payment) && self.is_waiting(name));
         let is_new = recorded.is_none();
         let needs_new_serials = !regains_serials && (is_new || waiting.is_some());
         if needs_new_serials && self.awaits_lease(id, price_idr) {

@@ -84,7 +84,8 @@ impl Rehearsal<'_> {
         let traffic = &self.scenario.traffic;
         for retired in &traffic.series {
             if let Some(code) = self.disaster.successors.get(&retired.code) {
-                restore::open_successor(self.workload, retired, code, traffic.payment_window).await?;
+                restore::open_successor(self.workload, retired, code, traffic.payment_window)
+                    .await?;
             }
         }
         Ok(())

@@ -202,7 +202,8 @@ fn is_isolated(node: u16, links: &BTreeMap<Direction, LinkState>) -> bool {
     let all_cut = |is_selected: &dyn Fn(&Direction) -> bool| {
         let mut selected = links.iter().filter(|(direction, _)| is_selected(direction)).peekable();
         selected.peek().is_some()
-            && selected.all(|(_, link_state)| matches!(link_state, LinkState::Cut | LinkState::Reset))
+            && selected
+                .all(|(_, link_state)| matches!(link_state, LinkState::Cut | LinkState::Reset))
     };
     all_cut(&|(from, _)| *from == node) || all_cut(&|(_, to)| *to == node)
 }

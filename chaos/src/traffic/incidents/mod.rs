@@ -153,7 +153,9 @@ pub(crate) async fn before_payment(
         Request::RecordPayment { payment: payment.clone(), order, amount_idr, details: None };
     let Some(entry) = workload.enter_wrongly(wrong).await? else { return Ok(()) };
     if let Some(document) = document {
-        workload.insist(Purpose::Traffic, Request::StampDocument { order, document }, UNARY).await?;
+        workload
+            .insist(Purpose::Traffic, Request::StampDocument { order, document }, UNARY)
+            .await?;
     }
     workload.correct(&payment, entry).await
 }
@@ -180,7 +182,9 @@ pub(crate) async fn after_use(
                 workload.insist(Purpose::Traffic, void.clone(), UNARY).await?;
             }
         }
-        Incident::SellerFault => workload.insist_twice(Request::VoidForSellerFault { order }).await?,
+        Incident::SellerFault => {
+            workload.insist_twice(Request::VoidForSellerFault { order }).await?
+        }
         Incident::WrongAmount | Incident::WrongOrder { .. } => {}
     }
     workload.look_up(Request::GetPayment { payment: charge.payment.clone(), consistency }).await?;

@@ -162,7 +162,10 @@ impl PortalTraffic {
             feed.latest.fetch_max(last.position.unwrap_or_default().log_index, Ordering::Relaxed);
         }
         if !page.events.is_empty() {
-            self.record(Seen::Page(PortalFeedPage { portal: feed.portal.clone(), events: page.events }));
+            self.record(Seen::Page(PortalFeedPage {
+                portal: feed.portal.clone(),
+                events: page.events,
+            }));
         }
         Ok(page.has_more)
     }

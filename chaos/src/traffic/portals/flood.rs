@@ -26,8 +26,9 @@ const FIRST_ORDER: u64 = 1 << 32;
 /// the cluster has `decided`.
 fn allowance(flood: Flood, elapsed: std::time::Duration, decided: u64) -> u64 {
     let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
-    let batches_min = 1 + u64::try_from(elapsed.as_millis() / limits::FLOOD_INTERVAL_MAX.as_millis())
-        .unwrap_or_default();
+    let batches_min =
+        1 + u64::try_from(elapsed.as_millis() / limits::FLOOD_INTERVAL_MAX.as_millis())
+            .unwrap_or_default();
     let wanted = decided * u64::from(flood.times_capacity) + batches_min * u64::from(flood.batch);
     wanted.min(elapsed_ms * u64::from(flood.orders.per_second()) / 1_000)
 }

@@ -97,7 +97,9 @@ impl RefundProvider {
         seed: u64,
     ) -> BoxFuture<'a, anyhow::Result<Option<Arc<Self>>>> {
         Box::pin(async move {
-            let Some(provider) = Self::new(workload, scenario, nodes, seed) else { return Ok(None) };
+            let Some(provider) = Self::new(workload, scenario, nodes, seed) else {
+                return Ok(None);
+            };
             let listener =
                 listener.context("refunds need nodes that the tool started")?.try_clone()?;
             listener.set_nonblocking(true)?;

@@ -136,8 +136,10 @@ impl RefundProvider {
                 && recorded_by_node.is_none()
             {
                 workload.left_unknown.lock().push(report.clone());
-                recorded_by_node =
-                    workload.client.expect_indirect(workload.provider.session(), report.clone()).ok();
+                recorded_by_node = workload
+                    .client
+                    .expect_indirect(workload.provider.session(), report.clone())
+                    .ok();
             }
             let status =
                 self.notifier.post(turn, &notice, &self.secrets.xendit_callback_token).await;

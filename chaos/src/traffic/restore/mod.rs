@@ -204,7 +204,8 @@ pub async fn verify_lost_serials(
     workload: &Workload,
     kept_through: u64,
 ) -> Result<(), HistoryClosed> {
-    let lost = workload.records.iter().flat_map(|records| records.sample_lost_serials(kept_through));
+    let lost =
+        workload.records.iter().flat_map(|records| records.sample_lost_serials(kept_through));
     for (series, number) in lost.chain([(UNKNOWN_SERIES, 1)]) {
         let code = workload.codes.code(series, number).into();
         let verify =

@@ -203,8 +203,11 @@ pub fn catch_up(
     Box::pin(async move {
         let records = records(workload)?;
         let orders = lost_orders(records, kept_through, seed);
-        send_all(workload, orders.into_iter().map(|order| order.steps(workload, records)).collect())
-            .await?;
+        send_all(
+            workload,
+            orders.into_iter().map(|order| order.steps(workload, records)).collect(),
+        )
+        .await?;
         let settlements =
             records.journal.lock().lost(kept_through).remove(&None).unwrap_or_default();
         send_all(workload, settlements.into_iter().map(|settle| vec![settle]).collect()).await?;

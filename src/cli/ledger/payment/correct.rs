@@ -11,7 +11,7 @@ use super::{PaymentArgs, confirm, entry, fetch};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
-use crate::ledger::{describe_present, describe_commit_info};
+use crate::ledger::{describe_commit_info, describe_present};
 use crate::output::{self, Record, note, rupiah};
 
 #[derive(Debug, Args)]

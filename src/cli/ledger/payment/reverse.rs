@@ -13,7 +13,7 @@ use super::{PaymentArgs, confirm, fetch};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs};
-use crate::ledger::{describe_present, describe_commit_info};
+use crate::ledger::{describe_commit_info, describe_present};
 use crate::output::{self, Record, rupiah};
 
 #[derive(Debug, Args)]

@@ -17,7 +17,7 @@ use super::{PaymentArgs, confirm, fetch, reverse};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
-use crate::ledger::{describe_present, describe_commit_info};
+use crate::ledger::{describe_commit_info, describe_present};
 use crate::output::{self, Record, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -195,8 +195,12 @@ pub(crate) async fn run(global: &Global, args: UndoArgs, undo: Undo) -> Result<(
     }
     output::print_record(
         global.output,
-        [describe(failed), describe_commit_info(response.receipt), describe_present(response.present)]
-            .concat(),
+        [
+            describe(failed),
+            describe_commit_info(response.receipt),
+            describe_present(response.present),
+        ]
+        .concat(),
     );
     Ok(())
 }

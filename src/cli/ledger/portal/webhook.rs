@@ -309,7 +309,10 @@ async fn submit(global: &Global, known: &WebhookEndpoint, change: Change) -> Res
         ..failure
     })?;
     let endpoint = endpoint.into_iter().next().unwrap_or_default();
-    output::print_record(global.output, [describe(&endpoint), describe_commit_info(receipt)].concat());
+    output::print_record(
+        global.output,
+        [describe(&endpoint), describe_commit_info(receipt)].concat(),
+    );
     if sets_target && let Some(target) = &endpoint.target {
         compare_with_keys(global, portal, target.account_prefix()).await;
     }

@@ -93,7 +93,8 @@ pub(super) async fn consent(
     count: u64,
 ) -> Result<u64, Failure> {
     let send = async |request: RecordPaymentRequest| {
-        approve::send(global, (&request.gateway, &request.payment_id), approve::payment(&request)).await
+        approve::send(global, (&request.gateway, &request.payment_id), approve::payment(&request))
+            .await
     };
     let mut approved = 0;
     send_each(reconciliation, Progress::for_entries("approving", count), send, |_| approved += 1)

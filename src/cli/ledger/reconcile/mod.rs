@@ -14,7 +14,7 @@ use stampede_input::typed;
 use stampede_input::typed::dates::DateOrder;
 use stampede_proto::admin::ListPaymentsRequest;
 use stampede_reconciliation::{
-    Comparison, Intake, IntakeError, Reconciliation, Statement, Sum, Totals, FindingKind,
+    Comparison, FindingKind, Intake, IntakeError, Reconciliation, Statement, Sum, Totals,
 };
 use stampede_transport::limits::PAGE_SIZE_MAX;
 

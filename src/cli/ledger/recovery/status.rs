@@ -224,7 +224,9 @@ fn series_step(all: &[Series], unconfirmed: u64, needs_floor: bool) -> Step {
     for face_value in all.iter().map(|series| series.face_value_idr).collect::<BTreeSet<_>>() {
         let same_value = || all.iter().filter(|series| series.face_value_idr == face_value);
         let is_sold_out = same_value().all(|series| Stock::from_series(series).free == 0);
-        if lacks_replacements || is_sold_out && same_value().any(|series| Stock::from_series(series).is_retired) {
+        if lacks_replacements
+            || is_sold_out && same_value().any(|series| Stock::from_series(series).is_retired)
+        {
             progress = Progress::Todo;
         } else if !is_sold_out || unconfirmed == 0 {
             continue;

@@ -13,7 +13,7 @@ use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
 use crate::ledger::payment::{self, PaymentArgs, confirm, status};
-use crate::ledger::{describe_present, describe_commit_info};
+use crate::ledger::{describe_commit_info, describe_present};
 use crate::output::{self, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -67,7 +67,8 @@ pub(super) async fn retry(global: &Global, args: &PaymentArgs) -> Result<(), Fai
 async fn open_attempt(global: &Global, args: &AbandonArgs) -> Result<RefundAttempt, Failure> {
     let refund = payment::fetch(global, args.payment.name()).await?.refund.unwrap_or_default();
     let is_meant = |attempt: &RefundAttempt| {
-        attempt.state == AttemptState::Open.name() && args.attempt.is_none_or(|asked| asked == attempt.number)
+        attempt.state == AttemptState::Open.name()
+            && args.attempt.is_none_or(|asked| asked == attempt.number)
     };
     let Some(attempt) = refund.attempt.filter(is_meant) else {
         let message = "the refund has no such open attempt: nothing was changed";
@@ -118,7 +119,8 @@ pub(super) async fn abandon(global: &Global, args: AbandonArgs) -> Result<(), Fa
     let record = vec![("payment", json!(name)), ("attempt", json!(number))];
     output::print_record(
         global.output,
-        [record, describe_commit_info(abandoned.receipt), describe_present(abandoned.present)].concat(),
+        [record, describe_commit_info(abandoned.receipt), describe_present(abandoned.present)]
+            .concat(),
     );
     Ok(())
 }

@@ -70,7 +70,11 @@ pub(super) async fn run(
         rows().filter(move |(_, outcome)| outcome_name(outcome) == wanted).map(|(payout, _)| payout)
     };
     let sum = |wanted| {
-        rupiah(payouts_with(wanted).filter_map(|payout| payout.amount_idr).fold(0, i64::saturating_add))
+        rupiah(
+            payouts_with(wanted)
+                .filter_map(|payout| payout.amount_idr)
+                .fold(0, i64::saturating_add),
+        )
     };
     let all = counted(payouts.len(), "row");
     if approval.approve {

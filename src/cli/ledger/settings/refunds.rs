@@ -98,7 +98,9 @@ impl RefundArgs {
 
 fn pays_more(old: &RefundPolicy, new: &RefundPolicy) -> bool {
     let is_paying = (new.midtrans || new.xendit) && !new.dry_run;
-    let switches = |policy: &RefundPolicy| [policy.midtrans, policy.xendit, policy.payout_links, !policy.dry_run];
+    let switches = |policy: &RefundPolicy| {
+        [policy.midtrans, policy.xendit, policy.payout_links, !policy.dry_run]
+    };
     let turns_on = switches(old).into_iter().zip(switches(new)).any(|(was, is)| is && !was);
     is_paying && (turns_on || new.daily_cap_idr > old.daily_cap_idr)
 }

@@ -17,7 +17,7 @@ use super::seal::{self, SealArgs};
 use crate::Global;
 use crate::connection::Call;
 use crate::connection::sealer::Source;
-use crate::ledger::{describe_present, describe_commit_info, describe_recovery_receipt};
+use crate::ledger::{describe_commit_info, describe_present, describe_recovery_receipt};
 use crate::output::{self, note};
 
 #[derive(Debug, Args)]

@@ -54,7 +54,8 @@ pub(super) async fn would_repeat(
         Source::Order(id) => {
             let request =
                 GetOrderRequest { order_id: id.to_string(), ..GetOrderRequest::default() };
-            let found = servers.send(&call, IssuanceServiceClient::get_order, &request).await.ok()?;
+            let found =
+                servers.send(&call, IssuanceServiceClient::get_order, &request).await.ok()?;
             found.order?.account_id
         }
     };

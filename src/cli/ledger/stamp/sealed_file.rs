@@ -52,7 +52,8 @@ impl Stamp {
         match (self.result, self.answer.status()) {
             (VerificationResult::Valid, _) => 0,
             (VerificationResult::Changed, _) => 1,
-            (VerificationResult::SealMayBeLost, _) | (_, SerialStatus::Gap | SerialStatus::Issued) => 2,
+            (VerificationResult::SealMayBeLost, _)
+            | (_, SerialStatus::Gap | SerialStatus::Issued) => 2,
             (VerificationResult::NotThisDocument, _) => 3,
             (VerificationResult::NotStamped, _) => 4,
         }
@@ -62,7 +63,9 @@ impl Stamp {
         match self.result {
             VerificationResult::Valid => json!("valid"),
             VerificationResult::Changed => json!("changed_after_stamping"),
-            VerificationResult::NotThisDocument | VerificationResult::SealMayBeLost => json!("not_this_document"),
+            VerificationResult::NotThisDocument | VerificationResult::SealMayBeLost => {
+                json!("not_this_document")
+            }
             VerificationResult::NotStamped => code::status_name(&self.answer),
         }
     }

@@ -238,7 +238,8 @@ async fn list(global: &Global) -> Result<(), Failure> {
         )
     });
     let certificates = listed.revoked_certificates.into_iter().map(|revoked| {
-        let record = describe(&hex::encode(revoked.public_key_blake3), "certificate", revoked.holder);
+        let record =
+            describe(&hex::encode(revoked.public_key_blake3), "certificate", revoked.holder);
         with_state(record, [None, Some(revoked.expires_at_ms), None], true)
     });
     let names = listed.revoked_names.into_iter().map(|revoked| {

@@ -333,7 +333,9 @@ pub(in crate::security) fn check_name_is_usable(
     let authorities = tls_dir::certificates(&folder.join(tls_dir::AUTHORITIES)).unwrap_or_default();
     let trusts_ca =
         |global: &Global| authorities.iter().any(|authority| global.credentials.trusts(authority));
-    let Some(mut global) = global.clone().in_context().ok().filter(trusts_ca) else { return Ok(()) };
+    let Some(mut global) = global.clone().in_context().ok().filter(trusts_ca) else {
+        return Ok(());
+    };
     global.timeout = global.timeout.min(CLI_OPTIONAL_CALL_TIMEOUT);
     crate::block_on(async {
         let Ok(listed) = listed(&global).await else {
@@ -343,7 +345,8 @@ pub(in crate::security) fn check_name_is_usable(
             );
             return Ok(());
         };
-        let revoked = listed.revoked_names.iter().find(|it| is_holder(it.holder.as_ref(), role, name));
+        let revoked =
+            listed.revoked_names.iter().find(|it| is_holder(it.holder.as_ref(), role, name));
         let Some(reusable_at) = revoked.map(reusable_at_ms).filter(|at| clock::unix_ms() < *at)
         else {
             return Ok(());

@@ -19,7 +19,7 @@ use crate::limits;
 use crate::node::Node;
 use crate::peer_link::{PeerLink, Peers};
 use crate::proto::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
-use crate::repair::survey::{Survey, RepairDecision};
+use crate::repair::survey::{RepairDecision, Survey};
 use crate::types::{Member, TypeConfig, wire};
 
 /// A member's response.
@@ -174,7 +174,8 @@ where
             self.inspect(node_id, &member, request).await;
             Some((node_id, minimum_vote))
         };
-        *minimum_votes = join_all(silent.into_iter().map(help)).await.into_iter().flatten().collect();
+        *minimum_votes =
+            join_all(silent.into_iter().map(help)).await.into_iter().flatten().collect();
     }
 
     /// On the leader: commits a blank entry in its own term, and returns the position.
@@ -183,7 +184,8 @@ where
             return self.inner.log.committed_and_last().0.as_ref().map(wire::position);
         }
         let within = self.inner.settings.scaled(limits::APPEND_TIMEOUT);
-        let in_time = TypeConfig::<RT>::timeout(within, self.inner.raft.write_blank()).await.ok()?;
+        let in_time =
+            TypeConfig::<RT>::timeout(within, self.inner.raft.write_blank()).await.ok()?;
         let written = in_time.ok()?;
         let at = wire::position(&written.log_id);
         // The write also succeeds if a later leader commits the entry, so check that the term is
@@ -256,7 +258,9 @@ where
                     floor: Some(Floor { nonce: state.nonce, term, position: Some(at) }),
                     ..Default::default()
                 },
-                RepairDecision::HistoryLost => InspectRequest { history_lost: true, ..Default::default() },
+                RepairDecision::HistoryLost => {
+                    InspectRequest { history_lost: true, ..Default::default() }
+                }
             };
             let member = others.get(node_id);
             let node_id = *node_id;

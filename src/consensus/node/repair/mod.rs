@@ -57,7 +57,14 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
             || ledger.meta().applied.is_some_and(|at| at.index + 1 >= entries)
     };
     let records = store.member_marks();
-    Ok(Arc::new(Gate::new(run, repair, before.fork, before.given_up, records, Box::new(has_entries))))
+    Ok(Arc::new(Gate::new(
+        run,
+        repair,
+        before.fork,
+        before.given_up,
+        records,
+        Box::new(has_entries),
+    )))
 }
 
 fn random_nonce(mut source: impl rand::Rng) -> u64 {

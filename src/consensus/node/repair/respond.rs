@@ -88,7 +88,9 @@ where
                 .map_err(|error| PeerError::Stopped(error.to_string()))?;
         }
         if self.inner.log.term() < minimum_vote.term {
-            return Err(PeerError::Refused("the term of the minimum vote is not saved yet".to_owned()));
+            return Err(PeerError::Refused(
+                "the term of the minimum vote is not saved yet".to_owned(),
+            ));
         }
         self.inner.gate.start_catching_up(wire::log_id_of(&position));
         Ok(())

@@ -43,12 +43,18 @@ fn portal_that_fills_the_queue_from_any_node_is_shed_alone() {
             let flood = from_portal("noisy", cancel_order(), limits::QUEUE_STAMPING_COMMANDS_MAX);
             waiting.push(queued(&harness, flood, fills_from_peer).await);
             for (command, count) in [(place_order(), 1), (place_order(), 2), (cancel_order(), 1)] {
-                let shed = harness.submit_all(from_portal("noisy", command.clone(), count), LONG, from_peer);
+                let shed = harness.submit_all(
+                    from_portal("noisy", command.clone(), count),
+                    LONG,
+                    from_peer,
+                );
                 assert_eq!(answer(shed).await, Err(OVERLOADED));
-                waiting.push(queued(&harness, from_portal("modest", command, count), from_peer).await);
+                waiting
+                    .push(queued(&harness, from_portal("modest", command, count), from_peer).await);
             }
             let coalesced =
-                [from_portal("noisy", place_order(), 9), from_portal("modest", place_order(), 1)].concat();
+                [from_portal("noisy", place_order(), 9), from_portal("modest", place_order(), 1)]
+                    .concat();
             waiting.push(queued(&harness, coalesced, true).await);
             assert_pending(waiting);
         });
@@ -68,7 +74,9 @@ fn payments_come_before_every_share_and_keep_their_reserve() {
         );
         let up_to_ceiling =
             limits::QUEUE_COMMANDS_OVERDRAFT_MAX - limits::QUEUE_NEW_ORDER_COMMANDS_MAX;
-        waiting.push(queued(&harness, from_portal("noisy", cancel_order(), up_to_ceiling), true).await);
+        waiting.push(
+            queued(&harness, from_portal("noisy", cancel_order(), up_to_ceiling), true).await,
+        );
         assert_eq!(
             answer(harness.submit_all(from_portal("modest", cancel_order(), 1), LONG, false)).await,
             Err(OVERLOADED)
@@ -92,7 +100,8 @@ fn portals_take_turns_command_for_command_after_payments() {
         harness.release.add_permits(1);
         assert_eq!(
             harness.next_commands().await,
-            [from_portal("noisy", cancel_order(), 500), from_portal("modest", place_order(), 500)].concat()
+            [from_portal("noisy", cancel_order(), 500), from_portal("modest", place_order(), 500)]
+                .concat()
         );
         waiting.push(queued(&harness, vec![CONFIRMATION], false).await);
         harness.release.add_permits(10);

@@ -212,8 +212,11 @@ impl Harness {
         let stream = stream.clone();
         let (polled, was_polled) = oneshot::channel();
         let submitting = Config::spawn(async move {
-            let mut submitting =
-                std::pin::pin!(proposer.submit(vec![command], within, RequestSource::Stream(&stream)));
+            let mut submitting = std::pin::pin!(proposer.submit(
+                vec![command],
+                within,
+                RequestSource::Stream(&stream)
+            ));
             let answer = futures_util::poll!(&mut submitting);
             polled.send(()).expect("the test waits");
             assert!(answer.is_pending(), "{answer:?}");

@@ -83,7 +83,9 @@ pub(super) fn decide<V: LedgerView>(
     let recorded = match found {
         None => record(&mut draft, step, &report, serials, &mut effects)?,
         Some(payment)
-            if is_payable && is_waiting(view, &payment)? && has_sale_amount(&payment, sale, price) =>
+            if is_payable
+                && is_waiting(view, &payment)?
+                && has_sale_amount(&payment, sale, price) =>
         {
             let fee = payment.amount.minus(price);
             let recorded = record_again(&mut draft, step, &payment, fee, serials, &mut effects)?;
@@ -125,8 +127,11 @@ pub(super) fn reapply<V: LedgerView>(
         return refused(Refusal::PaymentUnknown);
     };
     let open = view.totals()?.recovery.open;
-    let arrived_in_recovery = open.is_some_and(|open| payment.recorded.log_index > open.since_index);
-    if !arrived_in_recovery || payment.outcome != PaymentOutcome::OrderUnknown || !is_waiting(view, &payment)?
+    let arrived_in_recovery =
+        open.is_some_and(|open| payment.recorded.log_index > open.since_index);
+    if !arrived_in_recovery
+        || payment.outcome != PaymentOutcome::OrderUnknown
+        || !is_waiting(view, &payment)?
     {
         return refused(Refusal::RefundUnknown);
     }
@@ -206,7 +211,9 @@ fn is_waiting<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Err
     let is_unapplied = !matches!(payment.outcome, PaymentOutcome::Applied(_));
     let is_untouched = payment.reversals.is_empty() && payment.undone_reversals().next().is_none();
     let is_unpaid = |refund: Refund| {
-        refund.settled.is_none() && refund.payout.open_attempt().is_none() && refund.payout.claim.is_none()
+        refund.settled.is_none()
+            && refund.payout.open_attempt().is_none()
+            && refund.payout.claim.is_none()
     };
     Ok(is_unapplied && is_untouched && view.refund(&payment.name)?.is_some_and(is_unpaid))
 }

@@ -18,7 +18,7 @@ use crate::order::{Order, OrderState};
 use crate::recovery::{LostStamping, RecoveryCounts};
 use crate::series::SerialRange;
 use crate::stamping::reference::stamping_key;
-use crate::stamping::{SerialOrigin, SealedFile, Stamping, StampingRecovery};
+use crate::stamping::{SealedFile, SerialOrigin, Stamping, StampingRecovery};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -44,7 +44,8 @@ pub(super) fn decide<V: LedgerView>(
         // other order uses its own serials, and could put this serial on a second document.
         is_unconfirmed && view.document(lost.series, lost.number)?.is_none()
     } else {
-        serial_use(view, &series, SerialRange::one(lost.series, lost.number), order.id)? == SerialUse::Free
+        serial_use(view, &series, SerialRange::one(lost.series, lost.number), order.id)?
+            == SerialUse::Free
     };
     // An earlier release accepted any digest, even one that equals a derived key. So the stamping
     // under this key may be for another document.

@@ -53,7 +53,9 @@ pub(super) fn for_each_entry(
         visit(&keys::unpaid_drill(drill), &[])?;
     }
     let mut add = |key, value: &[u8]| visit(&keys::in_ledger(records.drill, key), value);
-    for_each_row(records, Table::Orders, |_, value| add_order_entries(&decode_order(value)?, &mut add))?;
+    for_each_row(records, Table::Orders, |_, value| {
+        add_order_entries(&decode_order(value)?, &mut add)
+    })?;
     for_each_row(records, Table::Payments, |key, value| {
         let payment = decode_payment(value)?;
         payment.alias_names().try_for_each(|alias| {

@@ -136,8 +136,9 @@ impl PinnedLedger {
         length: usize,
     ) -> Result<Option<Vec<u8>>, StorageError> {
         let end = offset.checked_add(length as u64);
-        let has_range =
-            |file: &SnapshotFile| file.name == name && end.is_some_and(|end| end <= file.size_bytes);
+        let has_range = |file: &SnapshotFile| {
+            file.name == name && end.is_some_and(|end| end <= file.size_bytes)
+        };
         if !self.files.iter().any(has_range) {
             return Ok(None);
         }

@@ -184,7 +184,10 @@ impl Syncer {
                 let is_due = !is_running
                     || synced_at.elapsed() + limits::MARK_WRITE_INTERVAL
                         >= limits::MARK_SYNC_INTERVAL;
-                if result.is_ok() && is_due && !std::mem::replace(&mut written.lock().is_synced, true) {
+                if result.is_ok()
+                    && is_due
+                    && !std::mem::replace(&mut written.lock().is_synced, true)
+                {
                     synced_at = Instant::now();
                     result = mark.sync();
                 }

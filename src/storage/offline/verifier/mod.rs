@@ -235,8 +235,10 @@ impl Verifier {
     pub fn check(&mut self) -> Result<Replayed, VerifyError> {
         let meta = self.end()?;
         match &self.store {
-            Store::Memory(replay) => Replayed::from_view(replay.ledger(), meta, replay.violations())
-                .map_err(|never| match never {}),
+            Store::Memory(replay) => {
+                Replayed::from_view(replay.ledger(), meta, replay.violations())
+                    .map_err(|never| match never {})
+            }
             Store::Disk(replay) => {
                 Ok(Replayed::from_view(&replay.ledger.view(), meta, replay.violations()?)?)
             }

@@ -62,7 +62,9 @@ impl Schemas {
 
     pub(super) fn request_field(&mut self, field: &FieldDescriptor) -> Value {
         let mut schema = self.field(field, Direction::Request);
-        if let (Some(schema), Value::Object(hint)) = (schema.as_object_mut(), hints::keywords(field)) {
+        if let (Some(schema), Value::Object(hint)) =
+            (schema.as_object_mut(), hints::keywords(field))
+        {
             schema.extend(hint);
         }
         schema

@@ -74,7 +74,11 @@ impl Attempts {
         Ok(Self::from_entries(&old, kept_through.unwrap_or(0), &entries(&folder.events())?))
     }
 
-    pub(super) fn from_entries(old: &[LedgerEntry], kept_through: u64, new: &[LedgerEntry]) -> Self {
+    pub(super) fn from_entries(
+        old: &[LedgerEntry],
+        kept_through: u64,
+        new: &[LedgerEntry],
+    ) -> Self {
         let mut attempts = Self::default();
         let mut terms = Terms::default();
         let (kept, lost) =

@@ -84,8 +84,9 @@ impl Observed {
                 "the events end before index {index} of {scanned}"
             )));
         }
-        let books =
-            Books::from_records(HistoryReader::open(&folder.history()).into_iter().flatten().flatten());
+        let books = Books::from_records(
+            HistoryReader::open(&folder.history()).into_iter().flatten().flatten(),
+        );
         let unexported_ns =
             restore.map_or(0..0, |restore| restore.exported_ns..restore.restored_ns);
         Ok(Self { books, attempts, ledger, unexported_ns })
@@ -195,7 +196,9 @@ fn double_payment(seen: &Observed, transfers: &[Transfer]) -> Option<String> {
         let owed_idr = seen.ledger.get(&second.payment).map_or(0, |recorded| recorded.owed_idr);
         let is_within_refund = paid().map(|transfer| transfer.amount_idr).sum::<i64>() <= owed_idr;
         let is_rest_of = |first| {
-            is_within_refund && seen.began_in_lost_history(first) && !seen.began_in_lost_history(second)
+            is_within_refund
+                && seen.began_in_lost_history(first)
+                && !seen.began_in_lost_history(second)
         };
         let first =
             paid().find(|first| first.reference != second.reference && !is_rest_of(first))?;

@@ -213,7 +213,9 @@ impl Observed {
             (Request::VoidOrder { order }, WriteAnswer::Voided { refund_idr: 1.. }) => {
                 self.voids.push(write.with_subject(order))
             }
-            (Request::SettleRefund { payment, .. }, _) => self.settlements.push(write.with_subject(payment)),
+            (Request::SettleRefund { payment, .. }, _) => {
+                self.settlements.push(write.with_subject(payment))
+            }
             (
                 Request::PlaceOrder { order, quantity, .. },
                 WriteAnswer::Placed { amount_idr, .. },
@@ -227,9 +229,10 @@ impl Observed {
             (Request::RecordPayment { order, amount_idr, details, .. }, answer)
                 if answer.payment_outcome() == Some(PaymentOutcome::OrderUnknown) =>
             {
-                self.unknown_order_payments.push(
-                    write.with_subject((order, amount_idr - PaymentDetails::fee_of(details.as_deref()))),
-                );
+                self.unknown_order_payments.push(write.with_subject((
+                    order,
+                    amount_idr - PaymentDetails::fee_of(details.as_deref()),
+                )));
             }
             (
                 Request::OpenSeries { .. }

@@ -40,8 +40,12 @@ pub fn loss_is_as_announced(
         });
         return Some(finding);
     };
-    let spare_claims =
-        loss.recovery.spare.iter().flat_map(|spare| &spare.sales).filter_map(Claim::from_spare_sale);
+    let spare_claims = loss
+        .recovery
+        .spare
+        .iter()
+        .flat_map(|spare| &spare.sales)
+        .filter_map(Claim::from_spare_sale);
     let all_claims: Vec<Claim> = claims
         .iter()
         .copied()

@@ -27,7 +27,8 @@ fn summaries(ops: &[Op]) -> Vec<CallSummary> {
 /// For the orders from 100 to 200 ms: the total, the number served in time, and the late ops.
 fn served(ops: &[Op]) -> (usize, usize, Vec<u64>) {
     let evidence = Evidence { moments: summaries(ops), ..Evidence::default() };
-    let served = Served::from_evidence(&evidence, RequestKind::NewOrder, 100 * MS..200 * MS, QUICK_NS);
+    let served =
+        Served::from_evidence(&evidence, RequestKind::NewOrder, 100 * MS..200 * MS, QUICK_NS);
     (served.asked, served.in_time, served.late)
 }
 

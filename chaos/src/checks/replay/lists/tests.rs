@@ -10,7 +10,8 @@ use crate::fixtures::{
 };
 
 fn fault(shown: &[u8], size: u32, has_more: bool) -> Option<String> {
-    PageComparison::new([3, 1, 2].into_iter(), shown.to_vec(), size, has_more).mismatch(|id| format!("#{id}"))
+    PageComparison::new([3, 1, 2].into_iter(), shown.to_vec(), size, has_more)
+        .mismatch(|id| format!("#{id}"))
 }
 
 #[test]
