@@ -144,7 +144,7 @@ pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
          records, and repeat what is missing."
     );
     if let Some(doubt) = &loss.doubt {
-        note!("A series without a --floor is retired, because {doubt}.");
+        note!("{}", describe_doubt(loss, doubt));
     }
     for id in &loss.unknown_restores {
         note!(
@@ -157,6 +157,15 @@ pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
             "A new series needs a newly generated serial key first, so that none of its codes can \
              exist already."
         );
+    }
+}
+
+/// Explains why the serial leases are not used, and says so if that retires a series.
+pub(super) fn describe_doubt(loss: &Loss, doubt: &str) -> String {
+    if loss.gaps.iter().all(|gap| loss.basis(gap) == "floor") {
+        format!("Serial leases are not used, because {doubt}.")
+    } else {
+        format!("A series without a --floor is retired, because {doubt}.")
     }
 }
 

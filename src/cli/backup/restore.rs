@@ -122,7 +122,7 @@ fn confirm_loss(loss: &Loss) -> Result<(), Failure> {
     let cluster_id = &loss.old_cluster_id;
     let date = output::date(loss.kept.totals.ledger_time.0).unwrap_or_default();
     let serials = match &loss.doubt {
-        Some(doubt) => format!("A series without a --floor is retired, because {doubt}."),
+        Some(doubt) => loss::describe_doubt(loss, doubt),
         None => "If the cluster ran on after the target last heard from it, its leases may be \
                  outdated: answer no, and add --distrust-leases."
             .to_owned(),

@@ -22,7 +22,7 @@ const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
 const ENVIRONMENT_SEPARATOR: &str = "__";
 /// Variables with the same prefix that are not configuration keys. The CLI, the Compose file, the
 /// build and the tests use them.
-const OTHER_VARIABLES: [&str; 18] = [
+const OTHER_VARIABLES: [&str; 20] = [
     "PORTAL_LIMIT",
     "ACCOUNT_LIMIT",
     "TLS_DIR",
@@ -33,15 +33,19 @@ const OTHER_VARIABLES: [&str; 18] = [
     "SERVER",
     "ADMIN",
     "WEBHOOK",
+    "SEALER",
     "JOIN",
     "REVISION",
     "SIM_SEED",
     "SIM_TRACE",
     "CRASH_POINT",
     "LEVEL_CAP",
+    "OLD_MEMBERS_AT",
     "CRASH_TEST_DIR",
     "PLANTED_BUG",
 ];
+/// What follows [`ENVIRONMENT_PREFIX`] in the variables that configure the sealer.
+const SEALER_PREFIX: &str = "SEALER_";
 /// Fragments of the variable names that Kubernetes sets for each service in the pod's namespace,
 /// including a service named `stampede`.
 const KUBERNETES_FRAGMENTS: [&str; 3] = ["SERVICE_HOST", "SERVICE_PORT", "PORT_"];
@@ -225,7 +229,8 @@ fn read_variable(
     let Some((section, field)) = rest.split_once(ENVIRONMENT_SEPARATOR) else {
         let is_from_kubernetes = rest.ends_with("PORT")
             || KUBERNETES_FRAGMENTS.iter().any(|fragment| rest.contains(fragment));
-        if !is_empty && !OTHER_VARIABLES.contains(&rest) && !is_from_kubernetes {
+        let is_known = OTHER_VARIABLES.contains(&rest) || rest.starts_with(SEALER_PREFIX);
+        if !is_empty && !is_known && !is_from_kubernetes {
             warnings.push(format!(
                 "ignoring unknown variable {variable}; the closest match is {}",
                 nearest_variable(rest)

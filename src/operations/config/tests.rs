@@ -145,6 +145,7 @@ fn unrelated_variable_warns_at_most_and_mistyped_key_is_rejected() {
     let from_kubernetes = ["STAMPEDE_SERVICE_HOST", "STAMPEDE_PORT", "STAMPEDE_PORT_7700_TCP_ADDR"];
     for known in [stampede_base::planted::VARIABLE, "STAMPEDE_ADMIN", "STAMPEDE_IMAGE"]
         .into_iter()
+        .chain(["STAMPEDE_SEALER", "STAMPEDE_SEALER_SIGNING_KEY"])
         .chain(from_kubernetes)
     {
         assert_eq!(warnings(known), [] as [String; 0], "{known}");

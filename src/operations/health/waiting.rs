@@ -13,8 +13,9 @@ const REBUILD_NEEDED: &str = "rebuild_needed";
 fn problem(node: &WaitingNode) -> Problem {
     let rebuild = "it is rebuilt as soon as it reaches a leader, so keep its files";
     let (cause, next_step) = if node.resumes_if_whole {
-        let undo = "if files were moved or are not mounted, put them back (never an older copy), \
-                    and it starts by itself";
+        // The storage error in the description may already say to put the files back.
+        let undo = "the node starts by itself once any moved or unmounted files are back (never \
+                    use an older copy)";
         (FILES_DAMAGED, format!("{undo}; otherwise {rebuild}"))
     } else {
         (REBUILD_NEEDED, rebuild.to_owned())
