@@ -64,11 +64,11 @@ The job needs the Secret {{ include "stampede.tlsSecret" (list . "backup") }}. T
   {{ $kubectl }} create job --from=cronjob/{{ $name }}-backup {{ $name }}-backup-now
 {{- if not (include "stampede.isContinuous" .) }}
 Warning: there is no archive and there are no serial leases. A restore would lose every write since the
-last job and seal each series, and the nodes cannot notice that their volumes were lost or reverted.
+last job and retire each series, and the nodes cannot notice that their volumes were lost or reverted.
 {{ ternary "Give the nodes access to the bucket" "Use a target in S3" $isInS3 }}, and set backup.continuous=true.
 {{- else }}
 {{- if regexMatch "^(false|no|off|0)$" (dig "backup" "serial_leases" true .Values.config | toString | lower) }}
-Warning: config.backup.serial_leases is off, so a restore would seal each series.
+Warning: config.backup.serial_leases is off, so a restore would retire each series.
 {{- end }}
 {{- if not (include "stampede.seconds" (dig "backup" "archive_interval" "1s" .Values.config) | float64) }}
 Warning: config.backup.archive_interval is 0, so a restore would lose every write since the last backup.
