@@ -92,6 +92,7 @@ impl RowOutcome {
             Self::NotPaidOut if payout.status == Status::Paid => {
                 format!("it came back, as {} says", payout.counterpart?)
             }
+            Self::Pending => "the transfer is pending, so do not send it again".to_owned(),
             Self::PaymentUnknown(why) | Self::Refused(why) => why.clone(),
             _ => return None,
         })
