@@ -71,7 +71,7 @@ enum OrderStateArg {
 enum PaymentStateArg {
     /// The payment backs issued stamps
     Applied,
-    /// A refund is not paid yet. It may be in flight, so pay only from `refund list`
+    /// A refund is not paid yet. It may be in flight, so pay only what `refund claim` prints
     #[value(alias = "refund_due")]
     RefundDue,
     /// The refund was paid out

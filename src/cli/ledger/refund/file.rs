@@ -124,9 +124,7 @@ const fn outcome_name(outcome: &RowOutcome) -> &'static str {
 }
 
 fn describe((payout, outcome): (&Payout, &RowOutcome)) -> Record {
-    let pending = matches!(outcome, RowOutcome::Pending)
-        .then(|| "it has no result yet, so its refund is still due".to_owned());
-    let message = pending.or_else(|| outcome.message(payout));
+    let message = outcome.message(payout);
     let sheet = payout.location.sheet;
     let result = vec![
         ("outcome", json!(outcome_name(outcome))),
