@@ -29,7 +29,7 @@ const LARGE_FILE: &str = "large-scan";
 /// Enough to keep the sealer busy while other documents wait for their commits.
 const CALLERS: usize = 32;
 const WARM_UP: Duration = Duration::from_secs(1);
-/// The most stamps of one order. One is bought for each second of stamping.
+/// Maximum number of stamps of one order. One is bought for each second of stamping.
 const ORDER_STAMPS: &str = "10000";
 const RATIO_TARGET: f64 = 10.0;
 

@@ -12,9 +12,9 @@ pub const BACKUP_READ_BYTES_MAX: u64 = 1024 * 1024;
 /// Longest silence on a backup call. It allows the client to wait for a prune and to retry an
 /// upload.
 pub const BACKUP_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
-/// Most log indexes at which a backup target's history is compared with a node's history. This
-/// limits how many archive segments are read. It also keeps the requested audit hashes small enough
-/// for one header.
+/// Maximum number of log indexes at which a backup target's history is compared with a node's
+/// history. This limits how many archive segments are read. It also keeps the requested audit
+/// hashes small enough for one header.
 pub const BACKUP_HISTORY_POINTS_MAX: usize = 32;
 
 // Initialisation.
@@ -36,49 +36,50 @@ pub const CONSOLE_PEER_TIMEOUT: Duration = Duration::from_secs(1);
 pub const CONSOLE_RATE_WINDOW: Duration = Duration::from_secs(10);
 /// Time for which all callers share one summary of the money.
 pub const CONSOLE_MONEY_MAX_AGE: Duration = Duration::from_secs(2);
-/// Most refunds that are read to group them by age and status. Each costs two look-ups.
+/// Maximum number of refunds that are read to group them by age and status. Each costs two
+/// look-ups.
 pub const CONSOLE_REFUNDS_AGED_MAX: usize = 10_000;
-/// Most refunds in each of the console's lists of the oldest refunds: a screenful.
+/// Maximum number of refunds in each of the console's lists of the oldest refunds: a screenful.
 pub const CONSOLE_REFUNDS_LISTED_MAX: usize = 20;
 /// Lower bounds of the age groups of refunds, in hours, oldest first.
 pub const CONSOLE_REFUND_AGES_HOURS: [u64; 5] = [30 * 24, 7 * 24, 24, 1, 0];
 /// Length of a search query. The longest useful one is the address in a QR image.
 pub const SEARCH_QUERY_BYTES_MAX: usize = 512;
-/// Most gateways that a search tries when the query has a payment id but names no gateway. A seller
-/// has only a handful.
+/// Maximum number of gateways that a search tries when the query has a payment id but names no
+/// gateway. A seller has only a handful.
 pub const SEARCH_GATEWAYS_MAX: usize = 64;
 /// Corrections in the history of one order. Each costs a read of the audit trail.
 pub const SEARCH_CORRECTIONS_MAX: usize = 100;
-/// Most payments shown in the history of one order. The ledger accepts any number of payments for
-/// an order.
+/// Maximum number of payments shown in the history of one order. The ledger accepts any number of
+/// payments for an order.
 pub const SEARCH_PAYMENTS_MAX: usize = 1_000;
 /// Repairs of one node that the console lists: enough to show that a disk keeps failing.
 pub(crate) const CONSOLE_REPAIRS_MAX: usize = 5;
-/// Most seals shown in the history of one order. A large order may have more seals than fit into a
-/// response.
+/// Maximum number of seals shown in the history of one order. A large order may have more seals
+/// than fit into a response.
 pub(crate) const SEARCH_SEALS_MAX: usize = 1_000;
-/// Most commands or orders that one read examines for a list, a search or the sales report. Each
-/// costs a look-up, so such a read takes tens of milliseconds.
+/// Maximum number of commands or orders that one read examines for a list, a search or the sales
+/// report. Each costs a look-up, so such a read takes tens of milliseconds.
 pub(crate) const CONSOLE_COMMANDS_EXAMINED_MAX: usize = 10_000;
-/// Most refunds that one call sorts in memory, at three look-ups each. If there are more, the list
-/// is read from the audit trail instead.
+/// Maximum number of refunds that one call sorts in memory, at three look-ups each. If there are
+/// more, the list is read from the audit trail instead.
 pub(crate) const CONSOLE_REFUNDS_SORTED_MAX: usize = 3_000;
-/// Most portals whose sales are counted separately. If callers have no roles, the portal's name
-/// comes from the account id, so clients can create any number of portals.
+/// Maximum number of portals whose sales are counted separately. If callers have no roles, the
+/// portal's name comes from the account id, so clients can create any number of portals.
 pub(crate) const CONSOLE_SALES_PORTALS_MAX: usize = 200;
-/// Fewest hexadecimal digits that a search treats as the start of an order id. The first group of a
-/// UUID has this many.
+/// Minimum number of hexadecimal digits that a search treats as the start of an order id. The first
+/// group of a UUID has this many.
 pub(crate) const SEARCH_ORDER_DIGITS_MIN: usize = 8;
 /// Accounts, orders and mentions of each kind in one page of a search: a screenful.
 pub(crate) const SEARCH_MATCHES_MAX: usize = 20;
-/// Most seeks that a search spends on finding the portals' prefixes in the index of accounts. Each
-/// portal costs one seek, and so does each account id without a dot.
+/// Maximum number of seeks that a search spends on finding the portals' prefixes in the index of
+/// accounts. Each portal costs one seek, and so does each account id without a dot.
 pub(crate) const SEARCH_PREFIX_SEEKS_MAX: usize = 200;
-/// Most seeks that a search spends on other spellings of an account. They take tens of
+/// Maximum number of seeks that a search spends on other spellings of an account. They take tens of
 /// milliseconds.
 pub(crate) const SEARCH_SPELLING_SEEKS_MAX: usize = 4_000;
-/// Most commands of the audit trail that are decoded to name the callers in one order's history.
-/// Under heavy load, each event of the order may require decoding a full batch.
+/// Maximum number of commands of the audit trail that are decoded to name the callers in one
+/// order's history. Under heavy load, each event of the order may require decoding a full batch.
 pub(crate) const SEARCH_CALLER_COMMANDS_MAX: usize = 50_000;
 /// Disputed payments that the console lists with their count: a screenful.
 pub(crate) const CONSOLE_DISPUTES_LISTED_MAX: usize = 20;
@@ -88,7 +89,8 @@ pub(crate) const CONSOLE_LOAD_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) const CONSOLE_LOAD_SAMPLES_MAX: usize = 120;
 /// Notable log events that a node keeps for the console, enough to cover several elections.
 pub const CONSOLE_EVENTS_MAX: usize = 50;
-/// Most characters kept of one field of a notable event, enough to describe a membership change.
+/// Maximum number of characters kept of one field of a notable event, enough to describe a
+/// membership change.
 pub const CONSOLE_EVENT_FIELD_CHARS_MAX: usize = 200;
 
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.
@@ -118,27 +120,27 @@ pub(crate) const ENDPOINT_REQUEST_BYTES_MAX: usize = 1 << 20;
 
 // Quotas.
 
-/// Most portals in one list of quotas. There can be very many, because without roles each account
-/// prefix counts as a portal.
+/// Maximum number of portals in one list of quotas. There can be very many, because without roles
+/// each account prefix counts as a portal.
 pub const QUOTAS_LISTED_MAX: usize = 1_000;
 
 // Limits of recovery receipts, and of the work after a restore.
 
-/// Most refunds that one call examines to find the payments whose order was lost in a restore.
-/// Reading this many takes about a second.
+/// Maximum number of refunds that one call examines to find the payments whose order was lost in a
+/// restore. Reading this many takes about a second.
 pub(crate) const RECOVERY_REFUNDS_EXAMINED_MAX: usize = 100_000;
 
 // Limits of automatic refunds and payout links.
 
-/// Most refunds examined for one page of a list, including those that the filter skips. Each costs
-/// two look-ups, so a page occupies a read thread for some tens of milliseconds.
+/// Maximum number of refunds examined for one page of a list, including those that the filter
+/// skips. Each costs two look-ups, so a page occupies a read thread for some tens of milliseconds.
 pub(crate) const REFUNDS_EXAMINED_PER_PAGE_MAX: usize = 5_000;
 
 // Reads, lists and streaming responses
 
-/// Most ledger scans and log exports that run at a time. A tool runs one of each. The limit is low
-/// because a scan occupies one of the 512 blocking threads, which log reads need too. A scan also
-/// pins a ledger snapshot, which keeps old records on disk.
+/// Maximum number of ledger scans and log exports that run at a time. A tool runs one of each. The
+/// limit is low because a scan occupies one of the 512 blocking threads, which log reads need too.
+/// A scan also pins a ledger snapshot, which keeps old records on disk.
 pub const STREAMING_RESPONSES_MAX: usize = 8;
 /// Records of a scan or an export that are read ahead of the network.
 pub const STREAMING_RECORDS_AHEAD: usize = 64;
@@ -154,9 +156,9 @@ pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// Paginated lists that are open at a time. Each pins a ledger state, with its old records and
 /// files.
 pub const OPEN_LISTS_MAX: usize = 16;
-/// Most bytes of write buffers that open lists and scans may pin. Above this, a new list or scan
-/// must first evict a list. Even with two further buffers of the default size, the total stays
-/// below 1 GiB.
+/// Maximum number of bytes of write buffers that open lists and scans may pin. Above this, a new
+/// list or scan must first evict a list. Even with two further buffers of the default size, the
+/// total stays below 1 GiB.
 pub(crate) const PINNED_BUFFER_BYTES_MAX: usize = 768 * 1024 * 1024;
 /// How long a list must be idle before a new list may evict it.
 pub const LIST_IDLE_BEFORE_EVICTION: Duration = Duration::from_secs(5);

@@ -46,8 +46,8 @@ pub(crate) const BACKUP_SCRUB_BYTES: u64 = 64 * 1024 * 1024;
 /// Objects that one round of the target's scrub reads, counted separately for files and segments.
 /// By default, the archive grows by 18 segments between two rounds.
 pub(crate) const BACKUP_SCRUB_OBJECTS_MAX: usize = 256;
-/// Most segments that are archived again after one check, so that a long gap does not delay the
-/// next check.
+/// Maximum number of segments that are archived again after one check, so that a long gap does not
+/// delay the next check.
 pub(crate) const ARCHIVE_REPAIR_SEGMENTS_MAX: usize = 64;
 /// Shortest delay before the leader takes a backup that another node should have started.
 pub(crate) const BACKUP_TAKEOVER_DELAY_MIN: Duration = Duration::from_secs(5);
@@ -70,8 +70,8 @@ pub const BACKUP_PROGRESS_ENTRIES_MIN: u64 = 10_000;
 
 /// Time for one read or write of a lease log, retries included. A record is a few kilobytes.
 pub(crate) const LEASE_REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
-/// Most records that are tried, newest first, in search of an undamaged one. An older record is
-/// still useful, because it names the earlier restores.
+/// Maximum number of records that are tried, newest first, in search of an undamaged one. An older
+/// record is still useful, because it names the earlier restores.
 pub(crate) const LEASE_DAMAGED_RECORDS_MAX: usize = 16;
 /// Targets that a restore follows. Each restore and each change of the target adds one.
 pub(crate) const LEASE_CHAIN_TARGETS_MAX: usize = 64;

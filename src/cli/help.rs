@@ -230,7 +230,7 @@ fn wrap_usage(usage: &str) -> String {
             _ => arguments.push(word.to_owned()),
         }
     }
-    // Alternatives that need more than a line are broken after a bar.
+    // If a group such as `<--a|--b>` is too wide for one line, wrap it after each `|`.
     let parts = arguments.iter().flat_map(|argument| {
         let is_too_wide = INDENT.len() + argument.len() > USAGE_COLUMNS;
         argument.split_inclusive(move |c: char| is_too_wide && c == '|')

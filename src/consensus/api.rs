@@ -29,7 +29,7 @@ pub struct NodeSettings {
     /// Maximum election timeout, and also the leader's lease. The longest pause after a leader dies
     /// is about this plus `election_timeout_min`.
     pub election_timeout_max: Duration,
-    /// Most log entries between two snapshots.
+    /// Maximum number of log entries between two snapshots.
     pub snapshot_after_entries: u64,
     /// Log entries that are kept although a snapshot covers them. A node that was briefly down can
     /// then catch up from the log, and needs no snapshot.

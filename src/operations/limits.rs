@@ -9,8 +9,8 @@ pub(crate) const REFUND_SURVEY_PAUSE: Duration = Duration::from_secs(5);
 
 // Health
 
-/// Most entries that a ready node may have committed but not yet applied. Applying this many takes
-/// well under a second.
+/// Maximum number of entries that a ready node may have committed but not yet applied. Applying
+/// this many takes well under a second.
 pub const READY_APPLY_LAG_ENTRIES_MAX: u64 = 1_000;
 /// Polling interval of the readiness checks, for gRPC health.
 pub const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
@@ -23,7 +23,8 @@ pub const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub const PEER_PROBE_FAILURES_MIN: u32 = 2;
 /// Age at which a measured round trip or sync is forgotten: about fifteen probes.
 pub const TIMING_WINDOW: Duration = Duration::from_secs(15);
-/// Fewest samples from which a median is computed, so that one outlier cannot decide the result.
+/// Minimum number of samples from which a median is computed, so that one outlier cannot decide the
+/// result.
 pub const TIMING_SAMPLES_MIN: usize = 3;
 
 // Disk space

@@ -1,9 +1,9 @@
 //! The standard security handler (ISO 32000-2, 7.6.4), for files that open without a password.
 //!
 //! Such a file has only an owner password, so its key can be computed from the file and is no
-//! secret. lopdf derives the key and decrypts. An update must be encrypted too, but lopdf would
-//! draw random initialization vectors for AES. This module derives the vectors from the key and the
-//! data instead, so that a repeated request gives the same bytes.
+//! secret. lopdf derives the key and decrypts. An incremental update must be encrypted too, but
+//! lopdf would draw random initialization vectors for AES. This module derives the vectors from the
+//! key and the data instead, so that a repeated request gives the same bytes.
 
 use aes::cipher::block_padding::Pkcs7;
 use aes::cipher::{BlockModeEncrypt, KeyIvInit};

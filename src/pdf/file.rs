@@ -1,8 +1,8 @@
 //! Loading of a PDF within limits, and look-ups of its objects.
 //!
-//! Readers repair files in different ways, so an update could show in one and not in another.
-//! lopdf's own repairs are therefore refused, and only those of `repair` are tried. The contents of
-//! streams are dropped as they are read, and only object streams are decompressed.
+//! Readers repair files in different ways, so an incremental update could show in one and not in
+//! another. lopdf's own repairs are therefore refused, and only those of `repair` are tried. The
+//! contents of streams are dropped as they are read, and only object streams are decompressed.
 
 use std::collections::BTreeMap;
 
@@ -148,8 +148,9 @@ impl<'a> File<'a> {
         {
             return Err(if is_sound { data_before_header() } else { broken_index() });
         }
-        // Refuse a signed file whose index is faulty. Its update would have no `Prev` link, which
-        // validators need in order to find what the earlier signature covers.
+        // Refuse a signed file whose cross-reference table is faulty. Its incremental update would
+        // have no `Prev` link, which validators need in order to find what the earlier signature
+        // covers.
         if self.source.index == Index::Faulty
             && self.dictionaries().any(|dictionary| dictionary.has(b"ByteRange"))
         {
@@ -260,8 +261,9 @@ impl<'a> File<'a> {
         }
     }
 
-    /// Checks that each object in the index was loaded from the place that the index names. An
-    /// object that nothing refers to is allowed to be unreadable, because no reader shows it.
+    /// Checks that each object in the cross-reference table was loaded from the place that the
+    /// table names. An object that nothing refers to is allowed to be unreadable, because no reader
+    /// shows it.
     fn check_objects(&self) -> Result<(), Rejection> {
         for (&number, entry) in &self.document.reference_table.entries {
             let id = match *entry {
@@ -322,15 +324,15 @@ impl<'a> File<'a> {
         self.text_from(id).ok_or_else(unreadable)?.object()
     }
 
-    /// Returns the text of the array or dictionary `id`, ready to be copied into an update under
-    /// the same object number.
+    /// Returns the text of the array or dictionary `id`, ready to be copied into an incremental
+    /// update under the same object number.
     pub(super) fn text(&self, id: ObjectId) -> Result<Vec<u8>, Rejection> {
         self.text_within(id, id)
     }
 
     /// Returns the text of the array or dictionary `id`, ready to be copied into object `owner` of
-    /// an update. In an encrypted file, each object has its own key, so the strings are encrypted
-    /// for `owner`.
+    /// an incremental update. In an encrypted file, each object has its own key, so the strings are
+    /// encrypted for `owner`.
     pub(super) fn text_within(&self, id: ObjectId, owner: ObjectId) -> Result<Vec<u8>, Rejection> {
         let text = self.spelling(id)?;
         let entry = self.document.reference_table.get(id.0);
@@ -415,7 +417,7 @@ impl<'a> File<'a> {
         Ok(first)
     }
 
-    /// The way to write an update whose new objects are numbered from `first_new`.
+    /// The way to write an incremental update whose new objects are numbered from `first_new`.
     pub(super) fn format(&self, first_new: u32) -> Result<Format, Rejection> {
         let relisted = match self.source.index {
             Index::Sound | Index::Misplaced => Vec::new(),
@@ -424,8 +426,8 @@ impl<'a> File<'a> {
             }
             Index::Faulty => (0..first_new).map(|number| self.row(number)).collect(),
         };
-        // The update must use a cross-reference stream if the original does, and a table if not,
-        // because readers reject a mix. A hybrid file counts as having a table.
+        // The incremental update must use a cross-reference stream if the original does, and a
+        // table if not, because readers reject a mix. A hybrid file counts as having a table.
         let kind = &self.document.reference_table.cross_reference_type;
         let has_xref_stream = matches!(kind, XrefType::CrossReferenceStream)
             || relisted.iter().any(|row| matches!(row, Row::In(..)));
@@ -445,8 +447,9 @@ impl<'a> File<'a> {
         }
     }
 
-    /// Returns the entries that the update's trailer copies from the file's trailer. They include a
-    /// `Prev` link, unless the file's index is faulty.
+    /// Returns the entries for the incremental update's trailer: those of the file's trailer,
+    /// without `SECTION_KEYS`. Adds a new `Prev` that points to the file's cross-reference table,
+    /// unless that table is faulty.
     pub(super) fn next_trailer(&self) -> Result<Vec<u8>, Rejection> {
         let start = self.document.xref_start;
         let mut entries = sections::trailer(&self.source.bytes, start)?.without(&SECTION_KEYS);

@@ -33,15 +33,15 @@ impl Form {
         let mut fields = Fields { file, seen: BTreeSet::new(), found: Found::default() };
         fields.visit_all(form, "Fields", None, 1)?;
         let found = fields.found;
-        // Refuse such a form, because the validator pyHanko would report any later update as a
-        // change to the appearance of a locked field.
+        // Refuse such a form, because the validator pyHanko would report any later incremental
+        // update as a change to the appearance of a locked field.
         if found.has_locked_field && found.has_drawn_field {
             return Err(locked());
         }
         let mut changes = Vec::new();
-        // Poppler draws no label while `NeedAppearances` is set, so the update clears it. Readers
-        // then show the appearances that are stored in the file. These may be stale, or blank if
-        // LibreOffice wrote them.
+        // Poppler draws no label while `NeedAppearances` is set, so the incremental update clears
+        // it. Readers then show the appearances that are stored in the file. These may be stale, or
+        // blank if LibreOffice wrote them.
         if file.get(form, "NeedAppearances") == Some(&Object::Boolean(true)) {
             if found.has_value || found.has_visible_field {
                 let cause = "the PDF is a form that leaves its values for the reader to draw, so \

@@ -5,7 +5,7 @@
 //!
 //! 1. [`plan`] parses the file, places the label, and makes every refusal. It is the only code that
 //!    parses a document, and the sealer runs it in a worker process.
-//! 2. [`Plan::seal`] writes the update from the plan and the stamp. It cannot refuse.
+//! 2. [`Plan::seal`] writes the incremental update from the plan and the stamp. It cannot refuse.
 //!
 //! The module does no I/O and has no clock or randomness: the same input gives the same bytes.
 //! [`find_stamps`] locates stamps for verification, by a byte search that the public page repeats.

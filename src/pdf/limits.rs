@@ -14,20 +14,20 @@ pub(crate) const UPDATE_BYTES_MAX: usize = 15_000;
 pub(crate) const LABEL_BYTES_MAX: usize = 4_000;
 /// Bytes by which the four numbers of the label's rectangle can differ between layouts.
 pub(crate) const RECT_BYTES_MAX: usize = 48;
-/// Bytes of an update's own dictionaries and cross-references.
+/// Bytes of an incremental update's own dictionaries and cross-references.
 pub(crate) const UPDATE_SYNTAX_BYTES_MAX: usize = 1_100;
-/// Allowance, in bytes, for the page, form and trailer that an update copies from the original. A
-/// typical file needs about half of it.
+/// Allowance, in bytes, for the page, form and trailer that an incremental update copies from the
+/// original. A typical file needs about half of it.
 pub(crate) const COPIED_BYTES_USUAL: usize = 1_000;
 /// Bytes of a signature with its certificates. The signature gets the space that the other parts of
-/// an update leave, and hexadecimal encoding doubles its size.
+/// an incremental update leave, and hexadecimal encoding doubles its size.
 pub(crate) const SIGNATURE_BYTES_MAX: usize =
     (UPDATE_BYTES_MAX - LABEL_BYTES_MAX - UPDATE_SYNTAX_BYTES_MAX - COPIED_BYTES_USUAL) / 2;
-/// Maximum bytes that an update may copy from the original. This is enough for a form with 20,000
-/// fields.
+/// Maximum bytes that an incremental update may copy from the original. This is enough for a form
+/// with 20,000 fields.
 pub(crate) const COPIED_BYTES_MAX: usize = 256 * 1024;
-/// Maximum number of objects that an update lists when it replaces a faulty cross-reference table.
-/// Each object adds up to 20 bytes.
+/// Maximum number of objects that an incremental update lists when it replaces a faulty
+/// cross-reference table. Each object adds up to 20 bytes.
 pub(crate) const RELISTED_OBJECTS_MAX: usize = 10_000;
 /// Bytes of a plan or a rejection as JSON. The copied bytes are encoded in base64, and each
 /// relisted object takes up to 26 bytes.
@@ -41,9 +41,9 @@ pub(crate) const PDF_STREAM_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Decompressed bytes of all object streams together. This is enough for a tagged document with a
 /// few thousand pages.
 pub(crate) const PDF_STREAMS_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// Bytes of padding after the last `%%EOF` that are harmless. Readers look for the index in the
-/// last 1,024 bytes. With more padding they search for the objects instead, so the file must then
-/// have only one version of each object.
+/// Bytes of padding after the last `%%EOF` that are harmless. Readers look for `startxref`
+/// in the last 1,024 bytes. With more padding they search for the objects instead, so the
+/// file must then have only one version of each object.
 pub(crate) const PDF_PADDING_BYTES_MAX: usize = 990;
 /// The highest object number that readers must support (ISO 32000-1, annex C).
 pub(crate) const PDF_OBJECT_NUMBER_MAX: u32 = 8_388_607;

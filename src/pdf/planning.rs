@@ -1,4 +1,5 @@
-//! Planning of an update: every check of the document, and the objects that must change.
+//! Planning of an incremental update: every check of the document, and the objects that must
+//! change.
 
 use lopdf::{Dictionary, Object, ObjectId};
 use serde::{Deserialize, Serialize};
@@ -22,7 +23,7 @@ pub struct Request {
     pub additional: bool,
 }
 
-/// Checks that `original` can be stamped as requested, and plans the update.
+/// Checks that `original` can be stamped as requested, and plans the incremental update.
 ///
 /// # Errors
 /// Every refusal of a document. A hostile file can still exhaust memory, the stack or time inside
@@ -57,8 +58,8 @@ pub fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection> {
             "the dictionaries of its page and form exceed {limit} KiB"
         )));
     }
-    // The update writes these objects uncompressed. If they contained a stamp's code, verification
-    // would find it and count it as a stamp.
+    // The incremental update writes these objects uncompressed. If they contained a stamp's code,
+    // verification would find it and count it as a stamp.
     if copied().any(|text| !find_stamps(&text.0).is_empty()) {
         return Err(broken_stamp());
     }

@@ -21,9 +21,10 @@ pub(super) struct Source<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Index {
     Sound,
-    /// Only `startxref` is wrong, so an update can link to the newest section.
+    /// Only `startxref` is wrong, so an incremental update can link to the newest section.
     Misplaced,
-    /// A section is wrong, so an update lists every object again and links to no earlier section.
+    /// A section is wrong, so an incremental update lists every object again and links to no
+    /// earlier section.
     Faulty,
 }
 

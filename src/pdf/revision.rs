@@ -1,17 +1,17 @@
 //! Byte search for the offset at which the original file ends and a stamp's incremental update
 //! begins.
 //!
-//! The public verification page uses the same search. An update repeats text of the original, which
-//! can mislead the search. So the result is trusted only after the ledger has confirmed the digest
-//! of that part of the file.
+//! The public verification page uses the same search. An incremental update repeats text of the
+//! original, which can mislead the search. So the result is trusted only after the ledger has
+//! confirmed the digest of that part of the file.
 
 const OBJECT_START: &[u8] = b" obj\n";
 const OBJECT_END: &[u8] = b"\nendobj";
 
 /// The length of the file from which a sealer made `sealed`.
 ///
-/// An update starts with a line break, followed by objects with nothing between them. So the
-/// update's first object is the last object in the file that does not directly follow an `endobj`.
+/// An incremental update starts with a line break, followed by objects with nothing between them.
+/// So its first object is the last object in the file that does not directly follow an `endobj`.
 pub fn original_length(sealed: &[u8]) -> Option<usize> {
     let windows = sealed.windows(OBJECT_START.len()).enumerate().rev();
     windows

@@ -1,9 +1,9 @@
 //! Comparison of a file's cross-references with a search for its objects.
 //!
 //! A reader that cannot follow the cross-references scans the file, and takes the last version of
-//! each object. Once the stamp's update is appended, that reader can follow the cross-references
-//! again. Both methods must find the same objects, or the stamped file would show something that
-//! the original did not.
+//! each object. Once the stamp's incremental update is appended, that reader can follow the
+//! cross-references again. Both methods must find the same objects, or the stamped file would show
+//! something that the original did not.
 
 use std::collections::BTreeMap;
 

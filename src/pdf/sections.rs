@@ -1,8 +1,8 @@
 //! Checks that all readers interpret a file's cross-reference sections in the same way.
 //!
-//! An update makes lopdf's interpretation binding: it links to the section that lopdf began with,
-//! and repeats the objects that lopdf chose. If a reader chose other objects in the original, one
-//! stamp would verify on two documents that look different.
+//! An incremental update makes lopdf's interpretation binding: it links to the section that lopdf
+//! began with, and repeats the objects that lopdf chose. If a reader chose other objects in the
+//! original, one stamp would verify on two documents that look different.
 
 use std::collections::BTreeSet;
 
@@ -143,13 +143,14 @@ pub(super) fn section(mut text: Cursor<'_>) -> Option<Entries<'_>> {
     are_disjoint.then_some(trailer)
 }
 
-/// The parameters of a linearized file. Readers trust them only as long as the file has no update.
+/// The parameters of a linearized file. Readers trust them only as long as the file has no
+/// incremental update.
 pub(super) struct Linearized {
     /// The offset of the section that a reader of a linearized file reads first, whatever the last
     /// `startxref` says.
     pub(super) first_section: usize,
     pub(super) pages: Option<usize>,
-    /// The index and the object number of the page that the reader shows first.
+    /// The page index and the object number of the page that the reader shows first.
     pub(super) first_page: (usize, Option<usize>),
 }
 

@@ -1,8 +1,9 @@
 //! Editing of dictionaries and arrays as the file spells them.
 //!
-//! An update must repeat the objects that it changes. Parsing and printing them would round numbers
-//! such as `595.2799999999999727`, which a validator reports as a change to a signed page. So lopdf
-//! says what an object means, and this module only finds where its parts begin and end.
+//! An incremental update must repeat the objects that it changes. Parsing and printing them would
+//! round numbers such as `595.2799999999999727`, which a validator reports as a change to a signed
+//! page. So lopdf says what an object means, and this module only finds where its parts begin and
+//! end.
 
 use std::io::BufRead;
 use std::ops::Range;

@@ -20,7 +20,8 @@ pub(super) const NEW_OBJECTS: u32 = 4;
 /// Room for the three numbers of the byte range, which are known only after it has been written.
 const RANGE_CHARS: usize = 32;
 
-/// The running SHA-256 of an original file, which can be continued over the bytes of an update.
+/// The running SHA-256 of an original file, which can be continued over the bytes of an incremental
+/// update.
 #[derive(Clone)]
 pub struct Original(Context);
 
@@ -46,7 +47,7 @@ impl Original {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Update {
     pub bytes: Vec<u8>,
-    /// The digest of the original and the update together.
+    /// The digest of the original and the incremental update together.
     pub sealed_sha256: [u8; 32],
 }
 
@@ -98,7 +99,7 @@ impl Row {
     }
 }
 
-/// The conventions of the original that its update must follow.
+/// The conventions of the original that its incremental update must follow.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Format {
     /// The offset of the header. Cross-references count from there, but a signed range does not.
@@ -109,7 +110,7 @@ pub(super) struct Format {
     pub(super) cipher: Option<Cipher>,
 }
 
-/// An update with zeros for a signature.
+/// An incremental update with zeros for a signature.
 struct Unsigned {
     bytes: Vec<u8>,
     /// The place of the signature's string.
@@ -119,7 +120,7 @@ struct Unsigned {
     comment_gap: Option<Range<usize>>,
 }
 
-/// Everything about an update that depends on the document.
+/// Everything about an incremental update that depends on the document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     pub(super) original_bytes: usize,
@@ -149,12 +150,13 @@ impl Plan {
         (self.original_bytes + update.bytes.len()) as u64
     }
 
-    /// The update that shows a specimen in the label's place. Its field is read-only and unsigned.
+    /// The incremental update that shows a specimen in the label's place. Its field is read-only
+    /// and unsigned.
     pub fn preview(&self) -> Vec<u8> {
         self.write_field(&label::specimen(), &format!("/Ff 1{PREVIEW_KEY} true")).finish()
     }
 
-    /// The update that stamps the file for which this plan was made.
+    /// The incremental update that stamps the file for which this plan was made.
     pub fn seal(&self, original: &Original, label: &Label<'_>, signer: &Signer) -> Update {
         let drawing = label.drawing(self.placed.layout);
         let Unsigned { mut bytes, gap, comment_gap } = self.write_unsigned(&drawing, label, signer);
@@ -270,7 +272,7 @@ fn stream(entries: &[u8], content: &[u8]) -> Vec<u8> {
     .concat()
 }
 
-/// An update in progress. Objects are written in the order of their numbers.
+/// An incremental update in progress. Objects are written in the order of their numbers.
 struct Writer<'a> {
     plan: &'a Plan,
     bytes: Vec<u8>,
@@ -278,7 +280,7 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    /// Appends `text`, and returns its place in the update.
+    /// Appends `text`, and returns its place in the incremental update.
     fn push(&mut self, text: impl AsRef<[u8]>) -> Range<usize> {
         let start = self.bytes.len();
         self.bytes.extend_from_slice(text.as_ref());

@@ -163,7 +163,8 @@ pub(super) fn check_unwrapped(body: &[u8], content_type: &str) -> Result<(), Pro
     }))
 }
 
-/// Returns the body of a response: the document, which is not copied, and then its update.
+/// Returns a response body that streams the original PDF and then the incremental update. The PDF
+/// is not copied.
 pub(super) fn download(document: Bytes, update: Vec<u8>) -> Body {
     Body::new(Download {
         parts: [document, update.into()],

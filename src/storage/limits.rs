@@ -74,9 +74,9 @@ pub const LOG_WRITE_BUFFERS: i32 = 3;
 /// The log's largest block cache. It is small because consensus keeps the tail in memory and reads
 /// are rare.
 pub const LOG_BLOCK_CACHE_BYTES: usize = 16 * 1024 * 1024;
-/// RocksDB's background jobs for the log: one flush and two compactions. The stores share their
-/// background threads, and shutdown waits for a log compaction to end, so a log compaction must
-/// never queue behind a ledger compaction.
+/// RocksDB's background jobs for the log: one flush and two compactions. The ledger shares these
+/// threads. The second compaction thread keeps a log compaction from queuing behind a ledger
+/// compaction. Such a queue would delay shutdown, which waits for the log compaction to end.
 pub const LOG_BACKGROUND_JOBS: i32 = 3;
 
 // Ledger
@@ -84,11 +84,11 @@ pub const LOG_BACKGROUND_JOBS: i32 = 3;
 /// Jobs queued for the ledger thread. Each caller waits for its result, so there are never more
 /// jobs than callers.
 pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
-/// Most commands that consensus applies inline, on its own thread. This many take a fraction of a
-/// millisecond, so they do not delay heartbeats.
+/// Maximum number of commands that consensus applies inline, on its own thread. This many take a
+/// fraction of a millisecond, so they do not delay heartbeats.
 pub const INLINE_APPLY_COMMANDS_MAX: usize = 64;
-/// Most commands in an inline apply that may read the block cache. A larger batch is faster with a
-/// prefetch, and a single cache miss would waste the work on the whole batch.
+/// Maximum number of commands in an inline apply that may read the block cache. A larger batch is
+/// faster with a prefetch, and a single cache miss would waste the work on the whole batch.
 pub(crate) const INLINE_CACHED_COMMANDS_MAX: usize = 8;
 /// How long async threads may read a database that was found idle. It is more than twice
 /// [`LEDGER_POLL_INTERVAL`], because two intervals are the longest pause between checks.
@@ -97,8 +97,8 @@ pub(crate) const IDLE_LEASE: Duration = Duration::from_millis(250);
 /// memory budget gives them. It limits how much is replayed after a crash, and how much memory an
 /// open list pins.
 pub const LEDGER_WRITE_BUFFER_BYTES: usize = 192 * 1024 * 1024;
-/// Most keys of a write buffer that a reader sorts in one step. The writer is blocked during a
-/// step, which takes about a millisecond.
+/// Maximum number of keys of a write buffer that a reader sorts in one step. The writer is blocked
+/// during a step, which takes about a millisecond.
 pub const LEDGER_SORT_STEP_KEYS: usize = 2_048;
 /// How often the ledger thread checks for a finished flush and for a failed compaction.
 pub const LEDGER_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -141,7 +141,7 @@ pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration =
 /// Size of the Bloom filters. It gives about 1 % false positives, and each false positive costs a
 /// block read.
 pub const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
-/// Fewest commands in one apply for which the records are prefetched together.
+/// Minimum number of commands in one apply for which the records are prefetched together.
 pub(crate) const PREFETCH_COMMANDS_MIN: usize = 4;
 /// The longest key that needs no allocation. It has room for a document and a usual account id.
 pub(crate) const STACK_KEY_BYTES: usize = 96;
@@ -207,8 +207,8 @@ pub const INDEX_SCRUB_PASS_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60
 /// rebuild delays all applies while it scans the ledger, so a read that always fails must not
 /// trigger rebuilds continuously.
 pub(crate) const REBUILD_FALSE_ALARM_PAUSE: Duration = Duration::from_secs(10 * 60);
-/// Most attempts to build a snapshot, if the builds fail because their files are deleted. A single
-/// deletion rarely spoils more than one attempt.
+/// Maximum number of attempts to build a snapshot, if the builds fail because their files are
+/// deleted. A single deletion rarely spoils more than one attempt.
 pub(crate) const SNAPSHOT_BUILD_ATTEMPTS: u32 = 5;
 /// Files that are open while a snapshot or a closed ledger is verified. This is RocksDB's minimum.
 pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;

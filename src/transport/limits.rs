@@ -11,8 +11,8 @@ pub const CLUSTER_NAME_CHARS_MAX: usize = 64;
 
 // Log and replication
 
-/// Most calls made to check whether a leader is dead. Several are needed: the first may use the
-/// broken connection, and the next may arrive just before the port closes.
+/// Maximum number of calls made to check whether a leader is dead. Several are needed: the first
+/// may use the broken connection, and the next may arrive just before the port closes.
 pub(crate) const DEAD_LEADER_PROBES: u32 = 4;
 
 // Health
@@ -38,8 +38,8 @@ pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Shortest interval between two log lines about the same refusal of a peer's calls.
 pub const LOG_REPEAT_INTERVAL: Duration = Duration::from_secs(60);
-/// Most distinct refusals that are logged within `LOG_REPEAT_INTERVAL`, enough for several from
-/// each member.
+/// Maximum number of distinct refusals that are logged within `LOG_REPEAT_INTERVAL`, enough for
+/// several from each member.
 pub const LOG_REPEATS_REMEMBERED_MAX: usize = 64;
 /// How long a temporary log filter may override the configuration. At `debug` a node can write
 /// gigabytes a day.
@@ -53,8 +53,8 @@ pub const DEBUG_METRICS_INTERVAL_MAX: Duration = Duration::from_secs(5);
 
 // The event feed.
 
-/// Most commands that are decoded for one page. Decoding this many occupies a read thread for some
-/// tens of milliseconds.
+/// Maximum number of commands that are decoded for one page. Decoding this many occupies a read
+/// thread for some tens of milliseconds.
 pub(crate) const EVENT_COMMANDS_PER_PAGE_MAX: usize = 2_048;
 /// Entries and events that one page examines. Most are cached, and belong to other portals.
 pub(crate) const EVENTS_EXAMINED_PER_PAGE_MAX: usize = 32_768;
@@ -67,8 +67,8 @@ pub const EVENT_WAIT_MAX: Duration = Duration::from_secs(30);
 pub const EVENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Calls for events in flight at a node: half of its HTTP/1.1 connections.
 pub(crate) const EVENT_CALLS_MAX: usize = HTTP1_CONNECTIONS_MAX / 2;
-/// Most calls for events that one caller may have in flight. One is enough to read the feed, and
-/// the rest allow for the caller's replicas and abandoned calls.
+/// Maximum number of calls for events that one caller may have in flight. One is enough to read the
+/// feed, and the rest allow for the caller's replicas and abandoned calls.
 pub(crate) const EVENT_CALLS_PER_CALLER_MAX: usize = 16;
 /// How far a start time may be in the future, because the caller's clock may be fast.
 pub(crate) const EVENT_START_AHEAD_MS_MAX: u64 = 60_000;
@@ -93,12 +93,12 @@ pub(crate) const CALLS_OVERDRAFT_MAX: usize = CALLS_MAX - 1_024;
 /// Hard limit on the open streams, including overdrafts. Each stream may hold one partly received
 /// message.
 pub(crate) const STREAM_CALLS_OVERDRAFT_MAX: usize = 2 * STREAM_CALLS_MAX;
-/// Most HTTP/2 connections that a port admits beyond its limit. Only addresses below their fair
-/// share get them. This allows a few connections each for a dozen or more portals.
+/// Maximum number of HTTP/2 connections that a port admits beyond its limit. Only addresses below
+/// their fair share get them. This allows a few connections each for a dozen or more portals.
 pub(crate) const CONNECTIONS_OVERDRAFT_MAX: usize = 64;
-/// Most reads in flight on the client port, shared among its callers. The event feed may add as
-/// many reads again. Together they stay below `READS_WAITING_MAX`, at which the node would shed
-/// every caller's orders.
+/// Maximum number of reads in flight on the client port, shared among its callers. The event feed
+/// may add as many reads again. Together they stay below `READS_WAITING_MAX`, at which the node
+/// would shed every caller's orders.
 pub const READ_CALLS_MAX: usize = 1_536;
 /// Bytes of batches in flight that are divided into fair shares. A portal's admitted batch is
 /// checked against this limit as its bytes arrive. The hard limit is `BATCHES_BYTES_MAX`.
@@ -110,7 +110,8 @@ pub(crate) const BATCH_REST_MAX: Duration = Duration::from_secs(5);
 /// Callers without credentials get one share per address, for at most this many addresses at a
 /// time. Even at the lowest limit on new orders, each share is then one or two orders.
 pub(crate) const SHARING_ADDRESSES_MAX: usize = 32;
-/// Most portals that get their own label value in a node's metrics. Each costs six time series.
+/// Maximum number of portals that get their own label value in a node's metrics. Each costs six
+/// time series.
 pub(crate) const PORTAL_LABELS_MAX: usize = 100;
 
 // Limits of automatic refunds and payout links.
@@ -184,8 +185,8 @@ pub const CALLS_STAMPING_MAX: usize = 6_656;
 pub const CALLS_READ_MAX: usize = 6_144;
 /// Calls in flight at which new orders, batches and streams are shed.
 pub const CALLS_NEW_ORDER_MAX: usize = 4_096;
-/// Most public checks of stamps in flight. They need no credentials, so the limit is low enough
-/// that a flood of them cannot get orders shed. Each takes about a millisecond.
+/// Maximum number of public checks of stamps in flight. They need no credentials, so the limit is
+/// low enough that a flood of them cannot get orders shed. Each takes about a millisecond.
 pub const PUBLIC_CALLS_MAX: usize = 64;
 /// Upper bound of the adaptive concurrency limit on single new orders. Further orders are shed
 /// before decoding. Peak load needs about 300. The bound is well below `CONNECTION_CALLS_MAX`, so
@@ -246,17 +247,17 @@ pub const HTTP1_DISCARD_TIMEOUT: Duration = Duration::from_secs(2);
 /// Concurrent HTTP/2 connections on the client port. Each portal keeps a few. If every connection
 /// has `PUBLIC_CONNECTION_WINDOW_BYTES` of unread data, the total is 1 GiB.
 pub const CLIENT_CONNECTIONS_MAX: usize = 256;
-/// Most concurrent calls on one connection. HTTP/2 holds back further calls.
+/// Maximum number of concurrent calls on one connection. HTTP/2 holds back further calls.
 ///
 /// The same limit applies to calls that a client cancels before the node has accepted them. Above
 /// it, the node assumes an attack and closes the connection. With a lower value, a node that
 /// stalled briefly would close all its connections.
 pub const CONNECTION_CALLS_MAX: u32 = 1_024;
-/// Most streams that the node resets for HTTP/2 protocol errors on one connection. After that, the
-/// node closes the connection (CVE-2019-9514).
+/// Maximum number of streams that the node resets for HTTP/2 protocol errors on one connection.
+/// After that, the node closes the connection (CVE-2019-9514).
 pub const CONNECTION_ERROR_RESETS_MAX: usize = 1_024;
-/// Most bytes that calls and unread responses may hold on all client connections together. Above
-/// this, the node closes a connection that exceeds its share
+/// Maximum number of bytes that calls and unread responses may hold on all client connections
+/// together. Above this, the node closes a connection that exceeds its share
 /// (`transport::connection::send_buffer`). The limit is twice what `CALLS_MAX` calls and their
 /// responses need.
 pub const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
@@ -283,11 +284,11 @@ pub const HTTP2_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The period of the two budgets below, and the longest time that requests share one log line.
 pub(crate) const REQUEST_LOG_WINDOW: Duration = Duration::from_secs(60);
-/// Most requests with one method and outcome that get their own log line in each
+/// Maximum number of requests with one method and outcome that get their own log line in each
 /// `REQUEST_LOG_WINDOW`. Ordinary traffic stays below this number.
 pub(crate) const REQUEST_LINES_OF_KIND_MAX: u32 = 300;
-/// Most requests of all kinds that get their own log line in each `REQUEST_LOG_WINDOW`. A line has
-/// under 500 bytes, so such a burst fits the log's queue.
+/// Maximum number of requests of all kinds that get their own log line in each
+/// `REQUEST_LOG_WINDOW`. A line has under 500 bytes, so such a burst fits the log's queue.
 pub(crate) const REQUEST_LINES_MAX: u32 = 1_200;
 /// Longest request id of a caller that is logged, in characters. The ids that proxies generate have
 /// at most about 70.
@@ -322,8 +323,9 @@ pub const READ_THREADS: usize = 2;
 pub const HISTORY_READ_THREADS: usize = 1;
 const _: () =
     assert!(HISTORY_READ_THREADS < READ_THREADS, "one thread must be left for point reads");
-/// Most payments in the response to `GetOrder`. A normal order has only a few. This many payments
-/// with all their reversals take under 400 KiB, which leaves room for the order's codes.
+/// Maximum number of payments in the response to `GetOrder`. A normal order has only a few. This
+/// many payments with all their reversals take under 400 KiB, which leaves room for the order's
+/// codes.
 pub const ORDER_PAYMENTS_SHOWN_MAX: usize = 100;
 /// Records in one page of a list. At under 512 bytes each, a page is about 500 KiB at most.
 pub const PAGE_SIZE_MAX: u32 = 1_000;

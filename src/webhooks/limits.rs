@@ -1,6 +1,7 @@
 //! Limits of this crate, each with its unit and the reason for its value.
 
-/// Most endpoints in a cluster. Each costs the leader a task, connections and several time series.
+/// Maximum number of endpoints in a cluster. Each costs the leader a task, connections and several
+/// time series.
 pub(crate) const ENDPOINTS_MAX: usize = 100;
 /// Bytes of an endpoint's URL, which is as long as common servers accept.
 pub(crate) const ENDPOINT_URL_BYTES_MAX: usize = 2_048;
@@ -15,18 +16,18 @@ pub(crate) const SECRET_OVERLAP_MS_MAX: u64 = 30 * 24 * 3_600_000;
 /// How often a node checks whether it leads, and which endpoints there are.
 pub(crate) const ENDPOINT_SCAN_INTERVAL: std::time::Duration =
     std::time::Duration::from_millis(250);
-/// Most requests in flight to one endpoint. It is also the number of consecutive failures after
-/// which the endpoint counts as down.
+/// Maximum number of requests in flight to one endpoint. It is also the number of consecutive
+/// failures after which the endpoint counts as down.
 pub(crate) const DELIVERIES_IN_FLIGHT_MAX: usize = 16;
-/// Most events of one endpoint that are read but not yet delivered. At 5,000 events a second, two
-/// polls of the feed return about this many.
+/// Maximum number of events of one endpoint that are read but not yet delivered. At 5,000 events a
+/// second, two polls of the feed return about this many.
 pub(crate) const DELIVERIES_PENDING_MAX: usize = 1_024;
 /// Time limit of one request. Standard Webhooks recommends 15 to 30 seconds.
 pub(crate) const DELIVERY_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(15);
 /// How long an idle connection is kept: less than the 5 seconds after which some servers close it.
 pub(crate) const DELIVERY_IDLE_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(4);
-/// Most bytes that are read of a response's body, which is ignored. If the body is longer, the
-/// connection is closed instead of being reused.
+/// Maximum number of bytes that are read of a response's body, which is ignored. If the body is
+/// longer, the connection is closed instead of being reused.
 pub(crate) const DELIVERY_RESPONSE_BYTES_MAX: usize = 16 * 1_024;
 /// Consecutive failed attempts after which an endpoint is reported as failing. Also, an event that
 /// has failed this often may move to the list of failures, even if the endpoint never explicitly
@@ -45,7 +46,8 @@ pub(crate) const DELIVERY_RETRY_SCHEDULE_MS: [u64; 9] = [
     5_000, 300_000, 1_800_000, 7_200_000, 18_000_000, 36_000_000, 50_400_000, 72_000_000,
     86_400_000,
 ];
-/// Most events on an endpoint's list of failures. A full list takes about 6 KB of a log entry.
+/// Maximum number of events on an endpoint's list of failures. A full list takes about 6 KB of a
+/// log entry.
 pub(crate) const DELIVERY_FAILURES_MAX: usize = 256;
 /// Events that a retry pass over the overflow reads at each poll. A pass therefore sends at most
 /// 2,560 events a second.

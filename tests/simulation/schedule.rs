@@ -35,7 +35,7 @@ const REFUSED_PPM: u32 = 300_000;
 /// Maximum clock jump in either direction, in milliseconds: an hour, which exceeds every payment
 /// window here.
 const CLOCK_JUMP_MS: i64 = 3_600_000;
-/// Most writes that a lost tail has. Usually it has a few.
+/// Maximum number of writes that a lost tail has. Usually it has a few.
 const LOST_WRITES_MAX: [usize; 3] = [3, 30, 1_000];
 /// Timeout of an operator's snapshot or leadership transfer.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(1);

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::Invariant;
 use crate::measurement::Measurements;
 
-/// The most violations, and the most inconclusive reasons, whose texts a finding keeps. The limit
-/// applies separately to safety and to objectives, so neither can push out the other. Violations
-/// beyond the limit are still counted.
+/// Maximum number of violations, and of inconclusive reasons, whose texts a finding keeps. The
+/// limit applies separately to safety and to objectives, so neither can push out the other.
+/// Violations beyond the limit are still counted.
 const SHOWN_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -20,8 +20,8 @@ use crate::{Finding, Replay, ShardResults, check_all, documents, final_state, po
 /// Adds the run's notes to a verdict, and writes its reports.
 pub type WriteReports = fn(&RunFolder, &Evidence, &[Acknowledged], &mut Verdict) -> io::Result<()>;
 
-/// Checks a run. `write_reports` only borrows the evidence, so that its millions of values are
-/// dropped here, in optimised code.
+/// Checks a run. `write_reports` only borrows the evidence. Dev builds do not optimise the report
+/// crate, so dropping millions of values there would be slow.
 ///
 /// # Errors
 /// A file cannot be read at all, or a report cannot be written.

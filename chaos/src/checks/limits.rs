@@ -11,9 +11,9 @@ pub const EXPIRED_WITHIN_MS: u64 = 5_000;
 /// issued orders are returned without their codes.
 pub const RESPONSE_CODES_MAX: u32 = 20_000;
 
-/// The most that the tool may lag behind its schedule when it sends a call. With more lag, a missed
-/// objective is not blamed on the cluster. The value is a hundred arrival ticks, and a tenth of the
-/// scenarios' `first_success`.
+/// Maximum time by which the tool may lag behind its schedule when it sends a call. With more lag,
+/// a missed objective is not blamed on the cluster. The value is a hundred arrival ticks, and a
+/// tenth of the scenarios' `first_success`.
 pub const SEND_LAG_MAX: Duration = Duration::from_millis(200);
 /// Bytes that each probe writes and syncs: about what a node's log syncs for one order.
 pub const MACHINE_SYNC_BYTES: usize = 4096;

@@ -25,8 +25,8 @@ use crate::limits;
 
 /// How often to check whether a killed node still responds.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The most output that an error quotes. A refusal by Kubernetes is long, because it lists every
-/// violated rule.
+/// Maximum length of the output that an error quotes. A refusal by Kubernetes is long, because it
+/// lists every violated rule.
 const QUOTED_CHARS_MAX: usize = 2_000;
 
 /// Runs commands, possibly concurrently, and appends their output to one file in the run folder.

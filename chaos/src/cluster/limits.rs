@@ -59,8 +59,8 @@ pub(crate) const LEASE_DURATION: Duration = Duration::from_secs(20);
 pub(crate) const LEASE_RENEW_INTERVAL: Duration = Duration::from_secs(4);
 /// Timeout of a call about the lease, which may go to a node that a fault has paused or isolated.
 pub(crate) const LEASE_CALL_DEADLINE: Duration = Duration::from_secs(3);
-/// The most characters of the host name that a lease records. The host name and the process id
-/// together must fit in an account id.
+/// Maximum number of characters of the host name that a lease records. The host name and the
+/// process id together must fit in an account id.
 pub(crate) const LEASE_HOST_CHARS_MAX: usize = 40;
 /// Time for an ephemeral container to start or exit. It is below `COMMAND_DEADLINE`, so that the
 /// cause of a timeout is reported.

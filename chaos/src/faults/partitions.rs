@@ -3,8 +3,9 @@
 use stampede_chaos_network::Direction;
 use stampede_chaos_scenario::FaultKind;
 
-/// `choice` selects a follower where the kind needs one. `all` is in id order, which is also the
-/// order of the ring.
+/// Returns the directed links that the fault affects. `choice` selects the follower for
+/// `MuteLeaderToOne`. `all` is sorted by node id, and `MajoritiesRing` arranges the nodes in that
+/// order.
 pub(crate) fn directions(
     kind: FaultKind,
     choice: u32,

@@ -15,7 +15,7 @@ use super::ledger::{Ledger, Order, Settled};
 use super::recovery::{Serial, Stamping, conflict, done};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 
-/// The most seals that one stamp can have. The protocol sets this limit.
+/// Maximum number of seals that one stamp can have. The protocol sets this limit.
 const SEALS_MAX: usize = 8;
 /// The limit for seals that are put back from recovery receipts. It is higher, because those files
 /// already exist even if the stamp has reached the usual limit.

@@ -34,7 +34,7 @@ pub(crate) const SPARE_DEADLINE: Duration = Duration::from_secs(30);
 pub(crate) const SPARE_CUT_OFF: Duration = Duration::from_secs(3);
 /// Pause between orders to the third cluster. With [`SPARE_DEADLINE`], it bounds their number.
 pub(crate) const SPARE_ORDER_INTERVAL: Duration = Duration::from_millis(20);
-/// The most open orders of the old cluster that the tool pays on the third cluster.
+/// Maximum number of open orders of the old cluster that the tool pays on the third cluster.
 pub(crate) const SPARE_OPEN_ORDERS_MAX: u32 = 20;
 
 /// Deadline of a call to Prometheus or a Pushgateway.

@@ -91,8 +91,8 @@ pub(crate) const STAMP_PAGES_MAX: u32 = 16;
 pub(crate) const RETRIES_IN_FLIGHT_MAX: usize = 128;
 /// Pages of an account's list. It has at most four items, and a page may be empty.
 pub(crate) const ACCOUNT_PAGES_MAX: usize = 16;
-/// The most calls that a buyer makes for one console report. They read further pages, or ask again
-/// while the node is still counting its sales.
+/// Maximum number of calls that a buyer makes for one console report. They read further pages, or
+/// ask again while the node is still counting its sales.
 pub(crate) const CONSOLE_READS_MAX: usize = 4;
 pub(crate) const SALES_COUNT_PAUSE: Duration = Duration::from_millis(250);
 /// Events in the page that an account buyer reads.

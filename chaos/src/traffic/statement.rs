@@ -1,4 +1,5 @@
-//! The provider's statement of its Midtrans charges, in the form of a dashboard export.
+//! A statement of the drill's simulated Midtrans charges, formatted like an export from Midtrans's
+//! dashboard.
 
 use std::io::{self, Write};
 use std::time::{Duration, UNIX_EPOCH};

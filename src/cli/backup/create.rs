@@ -32,7 +32,7 @@ use crate::{Global, output};
 pub(crate) struct CreateArgs {
     #[command(flatten)]
     at: TargetArg,
-    /// Most data to send per second; 0B means no limit
+    /// Maximum amount of data to send per second; 0B means no limit
     #[arg(long, value_name = "SIZE", default_value_t = Size::of(BACKUP_RATE_DEFAULT), value_parser = parse_size)]
     max_rate: Size,
     /// Send every file, even those that the target has; this repairs altered ones

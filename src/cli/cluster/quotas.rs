@@ -26,10 +26,10 @@ pub(crate) const SAMPLE: FirstQuotas = FirstQuotas {
 
 #[derive(Debug, Args)]
 pub(crate) struct FirstQuotas {
-    /// Most unpaid stamps of each portal; `stampede portal quota set` changes it later
+    /// Maximum number of unpaid stamps per portal; `stampede portal quota set` changes it later
     #[arg(long, value_name = "STAMPS", env = "STAMPEDE_PORTAL_LIMIT", value_parser = parse_stamps)]
     portal_limit: Option<u64>,
-    /// Most unpaid stamps of each account
+    /// Maximum number of unpaid stamps per account
     #[arg(long, value_name = "STAMPS", env = "STAMPEDE_ACCOUNT_LIMIT", value_parser = parse_stamps)]
     account_limit: Option<u64>,
 }

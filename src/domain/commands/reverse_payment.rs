@@ -169,7 +169,7 @@ fn reverse<V: LedgerView>(
     Ok(reversal)
 }
 
-/// Returns the most that the transfer can count as paid refund.
+/// Returns the maximum amount that the transfer can count as paid refund.
 fn payable(records: &PaidRecords, transfer: Transfer<'_>) -> Rupiah {
     let Some(refund) = &records.refund else { return Rupiah::ZERO };
     let Some(settled) = &refund.settled else { return refund.amount };

@@ -109,7 +109,7 @@ fn file_with_only_an_owner_password_takes_two_stamps() {
 #[test]
 fn repeated_strings_keep_their_meaning() {
     for state in handlers("", Permissions::all()) {
-        // The list of annotations is shared, so the update copies it into the page.
+        // The list of annotations is shared, so the incremental update copies it into the page.
         let with_strings = |title: &str, note: &str| {
             protected(&state)
                 .page(&format!("/Title{title}/Annots 4 0 R/Shared 4 0 R"))

@@ -1,4 +1,4 @@
-//! The objects, the cross-references and the size of an update.
+//! The objects, the cross-references and the size of an incremental update.
 
 use lopdf::Object;
 use rand::{RngExt, SeedableRng};

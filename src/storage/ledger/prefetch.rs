@@ -103,7 +103,8 @@ impl Stamp {
     }
 }
 
-/// Fills the store's read cache with the keys of the entries' commands.
+/// Loads the records that the entries' commands will read into the store's read cache. Does nothing
+/// if there are only a few commands.
 pub(super) fn prefetch(
     store: &WriteBehind,
     entries: &[CommittedEntry],

@@ -21,7 +21,7 @@ use crate::case::revocations;
 use crate::evidence::Op;
 use crate::{Case, Finding};
 
-/// The most calls of one order that a search can handle. Each takes one bit of a mask.
+/// Maximum number of calls of one order that a search can handle. Each takes one bit of a mask.
 const CALLS_MAX: usize = 64;
 /// The number of states after which a search gives up.
 const STATES_MAX: usize = 200_000;

@@ -18,7 +18,7 @@ use stampede_chaos_util::hash::Map;
 use super::restore::Restore;
 use super::signature::{self, CODE_KEY};
 
-/// The most that a sealer may add to a document with few links and fields.
+/// Maximum number of bytes that a sealer may add to a document with few links and fields.
 pub(super) const UPDATE_BYTES_MAX: usize = 15_000;
 
 #[derive(Default)]

@@ -10,7 +10,7 @@ use stampede_chaos_model::{Entry, Log};
 use super::{Answered, Op};
 use crate::Finding;
 
-/// The most calls, and the most log entries, that the report shows.
+/// Maximum number of calls, and of log entries, that the report shows.
 const READ_MAX: usize = 500;
 
 #[derive(Debug, Default)]

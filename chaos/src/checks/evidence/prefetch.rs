@@ -3,8 +3,8 @@
 use std::sync::mpsc::sync_channel;
 use std::thread::Scope;
 
-/// The most batches in the queue. Threads can outnumber cores, so the queue must keep the consumer
-/// busy for longer than one time slice of the scheduler.
+/// Maximum number of batches in the queue. Threads can outnumber cores, so the queue must keep the
+/// consumer busy for longer than one time slice of the scheduler.
 const WAITING_MAX: usize = 32;
 
 /// Yields `items` in order, in batches whose `size` adds up to `batch_size`. Each item counts as at

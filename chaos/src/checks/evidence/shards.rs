@@ -19,7 +19,7 @@ use super::spill::{Loaded, Sorted};
 /// Bytes of history per shard. A dozen checks pass over each shard, so it should fit in the CPU
 /// cache.
 const HISTORY_BYTES: u64 = 256 << 10;
-/// The most shards in a group. A whole group is loaded from the files at once.
+/// Maximum number of shards in a group. A whole group is loaded from the files at once.
 const GROUP_SHARDS_MAX: usize = 32;
 /// Groups that are checked concurrently, whatever the number of cores.
 pub const CONCURRENT_GROUPS: usize = 2;

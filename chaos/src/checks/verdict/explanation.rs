@@ -62,8 +62,8 @@ impl Verdict {
             Some(Explanation { sentence, checks: checks.collect(), outside_promise });
     }
 
-    /// The violated findings that explain the verdict. Missed objectives are included only if
-    /// safety held.
+    /// Returns the failed checks that explain the verdict. A check that only missed an objective is
+    /// included only if every safety check passed.
     fn decisive<'a>(&self, findings: &'a [Finding]) -> Vec<&'a Finding> {
         let is_safe = self.safety == Some(Ruling::Held);
         let (invariants, failures_2024): (Vec<_>, Vec<_>) = findings

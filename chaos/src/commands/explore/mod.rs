@@ -47,7 +47,7 @@ pub struct Options {
     pub binaries: Binaries,
     /// `None` for a new seed.
     pub first_seed: Option<u64>,
-    /// The most seeds to run. The first one always runs.
+    /// Maximum number of seeds to run. The first one always runs.
     pub seeds: Option<u64>,
     /// No further seed starts after this time.
     pub time_max: Option<Duration>,

@@ -12,8 +12,8 @@ pub(crate) trait Shape {
     /// Returns the notation of this type, and adds the objects that it names to the table.
     fn shape(table: &mut Table) -> String;
 
-    /// The JSON keys of a tuple variant that holds this type. The default is the single key `name`.
-    /// A struct returns its fields instead.
+    /// Describes the JSON keys of a tuple variant that holds this type. By default there is one
+    /// key, named by the `name` argument. Structs override this method to list their fields.
     fn keys(table: &mut Table, name: &str) -> Vec<String> {
         vec![format!("`{name}: {}`", Self::shape(table))]
     }

@@ -26,7 +26,7 @@ const FIRST_BUYER: u32 = 1 << 27;
 /// The number of stamps in each of the buyer's two orders. The first order has only one, so the
 /// account's second stamp must come from the other order.
 const QUANTITIES: [u32; 2] = [1, 3];
-/// The most seals that one stamp can have. The protocol sets this limit.
+/// Maximum number of seals that one stamp can have. The protocol sets this limit.
 const SEALS_MAX: u32 = 8;
 
 /// Runs the session of the `nth` document buyer, counted from 0.

@@ -287,8 +287,9 @@ pub async fn await_payout_results(workload: &Workload, within: Duration) -> anyh
     Ok(())
 }
 
-/// Writes a file that lists the clerk's payouts and the paid links. Returns false, and writes
-/// nothing, if the list is empty. Refunds by API are left out, so that the leader has to find them.
+/// Writes a CSV file of the refunds that were paid by the clerk or through Xendit's payout links.
+/// Returns false, and writes nothing, if there are none. Refunds paid through a gateway's API are
+/// left out, so that the restored leader must ask the gateway about them.
 ///
 /// # Errors
 /// The file cannot be written.

@@ -49,10 +49,11 @@ pub(crate) struct SetArgs {
     /// Name in the portal's credentials; without it, the default for every portal is set
     #[arg(value_parser = portal_name)]
     portal: Option<PortalName>,
-    /// Most unpaid stamps of the whole portal: a number, none or default. 0 admits no new order
+    /// Maximum number of unpaid stamps of the whole portal: a number, none or default. 0 admits no
+    /// new order
     #[arg(long, value_name = "STAMPS", group = "change", value_parser = limit)]
     portal_limit: Option<Limit>,
-    /// Most unpaid stamps of each account: a number, none or default
+    /// Maximum number of unpaid stamps per account: a number, none or default
     #[arg(long, value_name = "STAMPS", group = "change", value_parser = limit)]
     account_limit: Option<Limit>,
 }

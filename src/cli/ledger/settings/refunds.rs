@@ -28,7 +28,7 @@ pub(super) struct RefundArgs {
     /// between them, or off
     #[arg(long, value_name = "GATEWAYS", group = "change", value_parser = parse_gateways)]
     automatic_refunds: Option<Gateways>,
-    /// Most that automatic refunds pay in one day, which ends at midnight in Jakarta
+    /// Maximum amount that automatic refunds pay in one day, which ends at midnight in Jakarta
     #[arg(long, value_name = "RUPIAH", group = "change", value_parser = typed::rupiah)]
     daily_refund_cap_idr: Option<i64>,
     /// Check each refund at its gateway, but pay none automatically

@@ -104,7 +104,8 @@ fn void_and_settle<V: LedgerView>(
             continue;
         }
         let settled = settle(&draft.view, step, &payment.name, amount, reference)?;
-        // The settlement is refused if an earlier refund makes more than `amount` due.
+        // If an earlier refund is still unpaid, the total due exceeds `amount`, so the settlement
+        // is refused.
         if draft.take(settled)? != Outcome::RefundSettled {
             continue;
         }

@@ -211,7 +211,7 @@ fn settle_by_last_reversal(refund: &mut Refund, payment: &Payment, by_hand: Vec<
     refund.payout.revisions += 1;
 }
 
-/// The most that the buyer should get back in all, given what became of the stamps.
+/// Maximum amount that the buyer should get back in all, given what became of the stamps.
 fn entitlement<V: LedgerView>(view: &V, records: &PaidRecords) -> Result<Rupiah, V::Error> {
     let whole_payment = records.payment.amount;
     let Some(order) = &records.order else { return Ok(whole_payment) };

@@ -18,7 +18,7 @@ pub struct RefundPolicy {
     pub payout_links: bool,
     /// The leader checks each refund at its gateway and records the result, but pays nothing.
     pub is_dry_run: bool,
-    /// The most that the attempts of one day may pay. A day ends at midnight in Jakarta.
+    /// Maximum amount that the attempts of one day may pay. A day ends at midnight in Jakarta.
     pub daily_cap: Rupiah,
     /// A manual entry of more than this needs another clerk's approval.
     pub second_clerk_above: Option<Rupiah>,

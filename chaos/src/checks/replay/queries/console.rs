@@ -10,7 +10,7 @@ use super::{by_code, counts, differs, order_mismatch, page_mismatch};
 use crate::replay::differences::whole_refund_difference;
 use crate::replay::lists::shown_payment_difference;
 
-/// The most accounts that `Find` shows, and the most refunds in a list of `GetMoney`.
+/// Maximum number of accounts that `Find` shows, and of refunds in a list of `GetMoney`.
 const LISTED_MAX: usize = 20;
 
 /// The ledger's accounts must be indexed.
