@@ -202,7 +202,20 @@ impl Postgres {
         self.until(0, HAS_BOTH_STANDBYS).await?;
         let end = self.query(0, "SELECT pg_current_wal_flush_lsn()").await?;
         for standby in 1..SERVERS.len() {
-            self.until(standby, &format!("SELECT pg_last_wal_replay_lsn() >= '{end}'")).await?;
+            self.until_replayed(standby, &end).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until a standby has replayed the WAL up to `end`. After a long fill that takes
+    /// minutes, so the wait fails only if the standby stops making progress.
+    async fn until_replayed(&self, standby: usize, end: &str) -> Result<(), BenchError> {
+        const REPLAYED: &str = "SELECT pg_last_wal_replay_lsn()";
+        const STEP_BYTES: u64 = 64 << 20;
+        while self.query(standby, &format!("{REPLAYED} >= '{end}'")).await? != "t" {
+            let start = self.query(standby, REPLAYED).await?;
+            let goal = format!("least('{start}'::pg_lsn + {STEP_BYTES}, '{end}'::pg_lsn)");
+            self.until(standby, &format!("{REPLAYED} >= {goal}")).await?;
         }
         Ok(())
     }
