@@ -116,9 +116,12 @@ pub(super) async fn run(
     let mut issued = 0;
     let mut due = 0;
     let send = async |request| record(global, request, fee_max_idr).await;
-    let tally = |outcome: PaymentOutcome| match outcome {
-        PaymentOutcome::Applied => issued += 1,
-        _ => due += 1,
+    let tally = |outcome: PaymentOutcome| {
+        if outcome == PaymentOutcome::Applied {
+            issued += 1;
+        } else {
+            due += 1;
+        }
     };
     send_each(reconciliation, Progress::for_entries("recording", count), send, tally).await?;
     note!(
