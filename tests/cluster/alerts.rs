@@ -108,12 +108,12 @@ pub(crate) struct Prometheus {
 
 impl Drop for Prometheus {
     fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
         if std::thread::panicking() {
             let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
             eprintln!("--- alerts {:?}\n--- log of Prometheus\n{log}", self.alerts());
         }
+        let _ = self.process.kill();
+        let _ = self.process.wait();
     }
 }
 
