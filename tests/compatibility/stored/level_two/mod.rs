@@ -62,6 +62,10 @@ fn a_repeated_request_gives_the_released_pdf() {
         let unfinalized = move_label(&mut client, &sealer, "10mm", "unfinalized.pdf");
         assert!(!String::from_utf8_lossy(&unfinalized).contains("/ContactInfo"));
 
+        // Committing the new addresses is a membership change, during which finalizing is refused.
+        until("the node has committed its new addresses", || {
+            client.cluster.log(1).contains(r#""event":"addresses_recorded""#)
+        });
         client.run("upgrade finalize");
         check_released_pdfs(&mut client, &sealer, "after");
         assert!(move_label(&mut client, &sealer, "10mm", "repeated.pdf") == unfinalized);
