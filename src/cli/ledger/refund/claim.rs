@@ -135,7 +135,11 @@ async fn claim_many(
     // Refunds that this batch has already claimed come first. Repeating the command with the same
     // limit then claims no additional refunds.
     wanted.sort_by_key(|(is_new, _)| *is_new);
-    wanted.truncate(args.limit.map_or(usize::MAX, |limit| limit as usize));
+    let limit = args.limit.map_or(usize::MAX, |limit| limit as usize);
+    if wanted.len() > limit {
+        note!("--limit leaves out {}", counted(wanted.len() - limit, "refund"));
+        wanted.truncate(limit);
+    }
     if wanted.is_empty() {
         recovery::warn_if_refunds_are_held(global).await;
     }
