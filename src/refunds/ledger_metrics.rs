@@ -55,7 +55,7 @@ fn publish_policy(totals: &Totals, now: LedgerTime) {
     );
     publish::gauge(
         "stampede_refund_daily_cap_idr",
-        "Most that automatic refunds may pay in a day",
+        "Maximum amount that automatic refunds may pay in a day",
         policy.daily_cap.as_idr(),
     );
     publish::gauge(

@@ -192,11 +192,11 @@ sections! {
         /// If wrong: if too close to the lower bound, votes are split. If too long, orders stall
         /// for that long.
         election_timeout_max: Duration = millis(150, 5, 2 * MINUTE_MS);
-        /// Most applied entries between two snapshots. Nodes take theirs earlier, in turns.
+        /// Maximum number of entries between two snapshots. Nodes take theirs earlier, in turns.
         /// If wrong: with too few, writes wait for frequent flushes. With too many, the log fills
         /// the disk.
         snapshot_after_entries: u64 = Kind::Integer { default: Some(500_000), min: 100, max: 1_000_000_000 };
-        /// Most log between two snapshots, by size.
+        /// Maximum size of the log between two snapshots.
         /// If wrong: if too small, snapshots are frequent. If too large, the log fills the disk.
         snapshot_after_log: Size = bytes(stampede_consensus::limits::LOG_BYTES_DEFAULT, MIB, TIB);
         /// Maximum number of entries in one AppendEntries message.
@@ -207,21 +207,21 @@ sections! {
         /// If wrong: with too few, writes wait for distant peers. With too many, batches are small
         /// and throughput falls.
         entries_in_flight_max: u64 = Kind::Integer { default: Some(2), min: 1, max: 1_000 };
-        /// Most log entries kept behind a snapshot. A node that has missed less than this and
+        /// Maximum number of entries kept behind a snapshot. A node that missed less than this and
         /// `log_kept_after_snapshot` catches up without a snapshot.
         /// If wrong: with too few, every restart sends the whole ledger over the network. With too
         /// many, the log fills the disk.
         entries_kept_after_snapshot: u64 = Kind::Integer { default: Some(500_000), min: 0, max: 1_000_000_000 };
-        /// Most log kept behind a snapshot, by size.
+        /// Maximum size of the log that is kept behind a snapshot.
         /// If wrong: if too small, a restart under load sends the whole ledger over the network. If
         /// too large, the log fills the disk.
         log_kept_after_snapshot: Size = bytes(stampede_consensus::limits::LOG_BYTES_DEFAULT, 0, TIB);
-        /// Most log that the leader keeps behind its snapshot for a node that is receiving an
+        /// Maximum log size that the leader keeps behind its snapshot while a node is receiving an
         /// earlier one, or catching up after it.
         /// If wrong: if less than is written during a transfer, the node needs another snapshot. If
         /// too large, a slow transfer takes the leader's disk down to `node.disk_floor`.
         log_kept_for_catch_up: Size = bytes(stampede_consensus::limits::CATCH_UP_LOG_BYTES_DEFAULT, 0, TIB);
-        /// Most data of a snapshot to send to one node per second.
+        /// Maximum number of bytes of a snapshot to send to one node per second.
         /// If wrong: if too high, a transfer slows down the leader's writes. If too low, the
         /// cluster runs with one node fewer for longer.
         snapshot_max_rate: Size = bytes(stampede_consensus::limits::SNAPSHOT_RATE_DEFAULT, stampede_consensus::limits::SNAPSHOT_RATE_MIN, TIB);
@@ -233,7 +233,7 @@ sections! {
         /// others and rejoins under its own id. With `false` it exits with 21 or 22.
         /// If wrong: with `false`, a power cut can leave nodes down until an operator comes.
         automatic: bool = Kind::Flag { default: true };
-        /// Most automatic repairs in 24 hours. A node that needs more exits, because its disk keeps
+        /// Maximum number of repairs in 24 hours. A node that needs more exits, as its disk keeps
         /// failing. Torn writes, which any power cut can leave, do not count.
         /// If wrong: if too high, a failing disk stays in service.
         max_per_day: u64 = Kind::Integer { default: Some(3), min: 1, max: stampede_storage::limits::REPAIRS_LISTED_MAX as u64 - 1 };
@@ -370,7 +370,7 @@ sections! {
         /// If wrong: the writes of about this long are lost together with the cluster. If too
         /// short, the target holds very many small objects.
         archive_interval: Duration = millis(10_000, 0, 60 * MINUTE_MS);
-        /// Most data to send per second, for backups and for the archive each; "0B" means no limit.
+        /// Maximum bytes a second for backups, and as many for the archive; "0B" means no limit.
         /// If wrong: if too high, a backup slows down writes. If too low, it is never up to date.
         max_rate: Size = bytes(stampede_backup::limits::BACKUP_RATE_DEFAULT, 0, stampede_backup::limits::BACKUP_RATE_MAX);
         /// Records a ceiling for each series in the target before issuing up to it, so that a

@@ -65,7 +65,7 @@ pub(super) fn publish_unpaid(unpaid: &Unpaid) {
     );
     publish::gauges(
         "stampede_portal_unpaid_stamps_limit",
-        "Most unpaid stamps that a portal may have; absent without a limit",
+        "Maximum number of unpaid stamps that a portal may have; absent without a limit",
         all().filter_map(|(labels, _, limit)| Some((labels, limit?))),
     );
 }
