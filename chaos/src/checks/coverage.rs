@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use stampede_chaos_history::{FaultStage, Phase, Purpose, RequiredFault, StatusSample, Text};
 use stampede_chaos_scenario::{FaultKind, Required};
 use stampede_chaos_util::hash::Set;
+use stampede_chaos_util::words::how_often;
 
 use super::{Evidence, Finding, Invariant};
 
@@ -31,8 +32,10 @@ pub fn faults_took_effect(evidence: &Evidence) -> Finding {
                 format!(" on {}", required.role)
             };
             finding.mark_inconclusive(format!(
-                "{} took effect {count} times{role}, but the scenario requires {}",
-                required.kind, required.at_least
+                "{} took effect {}{role}, but the scenario requires {}",
+                required.kind,
+                how_often(count),
+                required.at_least
             ));
         }
     }
@@ -158,7 +161,7 @@ mod tests {
         assert!(inconclusive(&[4, 5], 1).is_empty() && inconclusive(&[4, 5, 6, 7], 2).is_empty());
         let reasons = inconclusive(&[4, 5, 6], 2);
         assert!(
-            reasons[0].contains("when term >= 2 took effect 1 times, but the scenario requires 2"),
+            reasons[0].contains("when term >= 2 took effect once, but the scenario requires 2"),
             "all of its faults must take effect: {reasons:?}"
         );
         assert!(!inconclusive(&[], 1).is_empty());

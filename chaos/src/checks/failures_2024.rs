@@ -16,6 +16,7 @@ use stampede_chaos_model::{Answer, order_text};
 use stampede_chaos_scenario::FailureOf2024;
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::stats::MS;
+use stampede_chaos_util::words::how_often;
 
 use super::case::NaturalId;
 use super::liveness::harness_lag;
@@ -95,8 +96,10 @@ impl Failure2024 {
             (0, false, _) => "inconclusive".to_owned(),
             (0, true, 0) => "not provoked".to_owned(),
             (0, true, _) => "held".to_owned(),
-            (count, ..) if count == self.objectives.violations => format!("too slow {count} times"),
-            (count, ..) => format!("{count} TIMES"),
+            (count, ..) if count == self.objectives.violations => {
+                format!("too slow {}", how_often(count))
+            }
+            (count, ..) => format!("violated {}", how_often(count)).to_uppercase(),
         }
     }
 }

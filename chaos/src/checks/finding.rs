@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_util::words::how_often;
 
 use super::Invariant;
 use crate::measurement::Measurements;
@@ -176,8 +177,7 @@ impl Finding {
             0 if !self.inconclusive.is_empty() => return "inconclusive".to_owned(),
             0 if self.not_provoked.is_some() => return "not provoked".to_owned(),
             0 => return "held".to_owned(),
-            1 => "once".to_owned(),
-            count => format!("{count} times"),
+            count => how_often(count),
         };
         let failed = if self.only_missed_objectives() { "objective missed" } else { "violated" };
         format!("{failed} {times}")

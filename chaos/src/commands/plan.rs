@@ -6,6 +6,7 @@ use stampede_chaos_checks::verdict::outside_promise;
 use stampede_chaos_faults as faults;
 use stampede_chaos_faults::plan::PlannedFault;
 use stampede_chaos_scenario::{BackEnd, Disaster, FaultEffect, Scenario};
+use stampede_chaos_util::words::how_often;
 
 use crate::doctor;
 
@@ -142,14 +143,15 @@ fn write_plan(
         }
     }
     for when in &plan.when {
-        let times = when.rounds.len();
+        let at_most = how_often(when.rounds.len());
+        let required = how_often(when.required);
         let within_s = when.within_ms / 1_000;
         let apart_ms = when.apart_ms;
         writeln!(
             text,
-            "  when {}: at most {times} times (must take effect {} times), in the first \
+            "  when {}: at most {at_most} (must take effect {required}), in the first \
              {within_s} s, {apart_ms} ms apart from other faults",
-            when.state, when.required
+            when.state
         )?;
         // Print only the first round, because the others differ only in their fault numbers.
         if let Some(round) = when.rounds.first() {

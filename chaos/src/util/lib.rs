@@ -12,3 +12,4 @@ pub mod share;
 pub mod slowdown;
 pub mod stats;
 pub mod task_group;
+pub mod words;

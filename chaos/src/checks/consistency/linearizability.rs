@@ -14,6 +14,7 @@
 use stampede_chaos_history::{Outcome, Place, ReadAnswer, Request, Written};
 use stampede_chaos_model::describe;
 use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::words::how_often;
 
 use super::{linearizability_search, receipts};
 use crate::evidence::{Command, Op};
@@ -200,8 +201,9 @@ fn replays_are_in_the_log(case: &Case, finding: &mut Finding) {
             finding.violated(&ops, Some(place.log_index), || {
                 format!(
                     "{} calls were reported as replays of {place}, but the log repeats that \
-                     command {again} times",
-                    ops.len()
+                     command {}",
+                    ops.len(),
+                    how_often(again)
                 )
             });
         }

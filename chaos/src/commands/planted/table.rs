@@ -5,6 +5,7 @@ use std::fmt::Write;
 use std::path::Path;
 
 use anyhow::Context;
+use stampede_chaos_util::words::how_often;
 
 use super::PlantedBug;
 
@@ -78,11 +79,7 @@ fn replaced(text: &str, rows: &[Row]) -> anyhow::Result<String> {
 fn line(row: &Row) -> String {
     let by: Vec<String> = row.by.keys().cloned().collect();
     let median = row.median_s().map_or_else(|| "-".to_owned(), |median| median.to_string());
-    let found = if row.seconds.len() == 1 {
-        "once".to_owned()
-    } else {
-        format!("{} times", row.seconds.len())
-    };
+    let found = how_often(row.seconds.len());
     format!(
         "| {} {} | `{}` | {} | {found} | {median} |",
         row.number,
