@@ -125,11 +125,17 @@ pub const LEDGER_MERGE_FILES_MIN: usize = 8;
 /// Number of level-0 files at which RocksDB compacts the table that has the oldest file. A higher
 /// value means fewer rewrites of the next level. A lower value speeds up look-ups of random ids,
 /// which probe the filter of each level-0 file of their table.
-pub const LEDGER_COMPACTION_FILES: i32 = 24;
+pub const LEDGER_COMPACTION_FILES: i32 = 48;
 /// Level-0 files at which RocksDB throttles the ledger's writes until compaction catches up.
-pub const LEDGER_LEVEL0_FILES_SLOWDOWN: i32 = 4 * LEDGER_COMPACTION_FILES;
+pub const LEDGER_LEVEL0_FILES_SLOWDOWN: i32 = 2 * LEDGER_COMPACTION_FILES;
 /// Level-0 files at which RocksDB stops the ledger's writes.
-pub const LEDGER_LEVEL0_FILES_MAX: i32 = 6 * LEDGER_COMPACTION_FILES;
+pub const LEDGER_LEVEL0_FILES_MAX: i32 = 3 * LEDGER_COMPACTION_FILES;
+/// Maximum target size of the level into which level 0 is compacted.
+pub(crate) const LEDGER_BASE_LEVEL_BYTES: u64 = 1024 * 1024 * 1024;
+/// Ratio of the sizes of two neighbouring levels. It also sets the minimum target size of the base
+/// level: [`LEDGER_BASE_LEVEL_BYTES`] divided by this ratio. A smaller base level would overflow
+/// with each compaction of level 0, and so each would also rewrite a table in the next level.
+pub(crate) const LEDGER_LEVEL_SIZE_RATIO: f64 = 4.0;
 /// Target size of a compacted table file. It is large because each file stays open and a ledger
 /// never shrinks.
 pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;

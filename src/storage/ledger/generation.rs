@@ -337,6 +337,8 @@ fn options_with_cache(cache_bytes: usize) -> Options {
     options.set_compression_type(DBCompressionType::None);
     options.set_bytes_per_sync(limits::WRITE_BACK_BYTES);
     options.set_level_zero_file_num_compaction_trigger(limits::LEDGER_COMPACTION_FILES);
+    options.set_max_bytes_for_level_base(limits::LEDGER_BASE_LEVEL_BYTES);
+    options.set_max_bytes_for_level_multiplier(limits::LEDGER_LEVEL_SIZE_RATIO);
     // Compact the oldest file first, so that every table gets its turn. By default RocksDB starts
     // with the lowest keys. The last table's files would then pile up in level 0, while the other
     // tables were rewritten after every flush.
