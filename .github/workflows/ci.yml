@@ -24,9 +24,11 @@ jobs:
       fail-fast: false
       matrix:
         # Every change runs .ci/run. The rest runs nightly, or when started by hand.
+        # With the upgrade's seed, release 0.3.0 leaves refunds that the new program must pay.
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make install-check", "make msrv", "make advisories"]') }}
+          && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make upgrade-drill DRILL_ARGS=--seed=958107",
+          "make install-check", "make msrv", "make advisories"]') }}
     env:
       # Pinned, because each Rust release brings new clippy warnings.
       RUSTUP_TOOLCHAIN: "1.95.0"

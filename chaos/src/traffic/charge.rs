@@ -24,7 +24,7 @@ const FORGED_FROM: u32 = 90;
 /// The prefixes of Xendit's ids.
 pub(crate) const V3_PAYMENT_PREFIX: &str = "py-";
 pub(crate) const PAYMENT_REQUEST_PREFIX: &str = "pr-";
-const QR_PAYMENT_PREFIX: &str = "qrpy_";
+pub(crate) const QR_PAYMENT_PREFIX: &str = "qrpy_";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Charge {

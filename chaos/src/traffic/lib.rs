@@ -68,6 +68,8 @@ pub struct Workload {
     pub records: Option<ClientRecords>,
     /// A sample of the requests before the warm-up. It is kept only in a scenario with a prefill.
     old_requests: Option<OldRequests>,
+    /// Whether the scenario upgrades the nodes, which may therefore start with an earlier release.
+    is_upgrade: bool,
     retry_budget: RetryBudget,
     open_reports: OpenReports,
     buyers: TaskGroup,
@@ -95,6 +97,7 @@ impl Workload {
             left_unknown: parking_lot::Mutex::default(),
             records: scenario.disaster.as_ref().map(|_| ClientRecords::default()),
             old_requests: (scenario.traffic.prefill > 0).then(OldRequests::default),
+            is_upgrade: scenario.faults.upgrade(),
             retry_budget: RetryBudget::default(),
             open_reports: OpenReports::default(),
             buyers: TaskGroup::new(scenario.clients.buyers_in_flight_max),

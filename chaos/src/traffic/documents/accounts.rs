@@ -314,6 +314,10 @@ impl AccountBuyer {
                 break;
             }
         }
+        // Release 0.3.0 neither reports disputes nor has these filters.
+        if self.workload.is_upgrade {
+            return Ok(());
+        }
         if matches!(read, Query::GetSales) {
             self.query(Query::GetDisputes).await?;
         } else if matches!(read, Query::ListNewestPayments { .. }) {

@@ -8,7 +8,7 @@
 //!
 //! `http` serves `midtrans` and `xendit`, which read and change the `accounts` unless `losses`
 //! interferes. `transfers` moves the money, `recipients` claims the payout links, and `notify`
-//! reports the results. `portal` plays the portal, and `policy` the operator.
+//! reports the results. `portal` plays the portal, and `policy` and `upgrade` the operator.
 //!
 //! The provider follows the gateways' documentation, and never the product's clients. Comments name
 //! their source, which is an SDK or a page of docs.midtrans.com or docs.xendit.co. A page is named
@@ -26,6 +26,7 @@ mod recipients;
 #[cfg(test)]
 mod tests;
 mod transfers;
+mod upgrade;
 mod xendit;
 
 use std::net::TcpListener;
@@ -115,9 +116,12 @@ impl RefundProvider {
     /// `refunds.stall_max`. V30 reports a refund that is left.
     ///
     /// # Errors
-    /// A notification is still not acknowledged.
+    /// A notification is still not acknowledged, or no node lists the refunds after an upgrade.
     pub fn wait_paid(&self) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
+            if self.workload.is_upgrade {
+                self.retry_unconfirmed_payment_requests().await?;
+            }
             let progress =
                 || (self.paid.load(Ordering::SeqCst), self.unfinished.load(Ordering::SeqCst));
             let mut paid_before = progress().0;

@@ -49,7 +49,7 @@ impl Portal {
     }
 
     /// The unpaid refunds except the bank's, or `None` if a call fails.
-    async fn unpaid(&self) -> Option<Vec<Refund>> {
+    pub(super) async fn unpaid(&self) -> Option<Vec<Refund>> {
         let (mut lists, _) = self.next_node();
         let mut refunds = Vec::new();
         let mut page_token = String::new();
