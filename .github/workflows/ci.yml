@@ -61,7 +61,7 @@ jobs:
         if: always()
         run: sudo chown --recursive "$USER" . ~/.cache ~/.cargo
       - name: Keep the verdicts and reports
-        if: always() && (matrix.command == 'make drills' || matrix.command == 'make explore')
+        if: always() && (contains(matrix.command, 'drill') || matrix.command == 'make explore')
         uses: actions/upload-artifact@v4
         with:
           name: reports of ${{ matrix.command }}
@@ -73,7 +73,7 @@ jobs:
             target/drills/*/nodes/*/stderr.log
       # tar keeps the disk images sparse, which the upload would not.
       - name: Pack the whole folder of each run that did not hold
-        if: (failure() || cancelled()) && (matrix.command == 'make drills' || matrix.command == 'make explore')
+        if: (failure() || cancelled()) && (contains(matrix.command, 'drill') || matrix.command == 'make explore')
         run: |
           shopt -s nullglob
           mkdir -p target/failed

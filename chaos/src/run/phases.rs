@@ -183,7 +183,7 @@ async fn form_cluster(
 
 /// Connects the clients, and opens the series.
 async fn start_workload(
-    Options { scenario, seed, .. }: &Options,
+    Options { scenario, seed, nodes, .. }: &Options,
     cluster: &Cluster,
     gauges: &Arc<Gauges>,
     recorder: &Recorder,
@@ -198,6 +198,10 @@ async fn start_workload(
     let codes =
         SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
     let workload = Workload::new(client, scenario, Arc::clone(gauges), codes);
+    let has_release = matches!(nodes, Nodes::Started(binaries) if binaries.previous.is_some());
+    if has_release && scenario.faults.upgrade() {
+        workload.expect_earlier_release();
+    }
     for series in &scenario.traffic.series {
         operator::open_series(&workload, series, scenario.traffic.payment_window).await?;
     }

@@ -315,7 +315,7 @@ impl AccountBuyer {
             }
         }
         // Release 0.3.0 neither reports disputes nor has these filters.
-        if self.workload.is_upgrade {
+        if self.workload.starts_with_release() {
             return Ok(());
         }
         if matches!(read, Query::GetSales) {

@@ -116,10 +116,10 @@ impl RefundProvider {
     /// `refunds.stall_max`. V30 reports a refund that is left.
     ///
     /// # Errors
-    /// A notification is still not acknowledged, or no node lists the refunds after an upgrade.
+    /// A notification is still not acknowledged, or the last step of an upgrade times out.
     pub fn wait_paid(&self) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
-            if self.workload.is_upgrade {
+            if self.workload.starts_with_release() {
                 self.retry_unconfirmed_payment_requests().await?;
             }
             let progress =

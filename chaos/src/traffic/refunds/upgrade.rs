@@ -3,12 +3,12 @@
 //! That release cannot look up the payment of a Xendit payment request, so it leaves the refund to
 //! a clerk. The operator hands each such refund back to the new leader, which must then pay it.
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use stampede_chaos_history::{PaymentName, Purpose, RefundStep, Request};
 use stampede_chaos_proto::admin::refund_command::Retry;
 use stampede_chaos_proto::v1::Refund;
 use stampede_chaos_util::slowdown::Deadline;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::RefundProvider;
 use crate::charge::QR_PAYMENT_PREFIX;
@@ -28,7 +28,9 @@ impl RefundProvider {
         };
         for payment in unpaid.into_iter().filter_map(payment_to_retry) {
             let retry = Request::refund_step(&payment, RefundStep::Retry(Retry {}));
-            self.workload.insist(Purpose::Traffic, retry, UNARY).await?;
+            let call = self.workload.insist(Purpose::Traffic, retry, UNARY);
+            let response = timeout(self.terms.stall_max.get(), call).await;
+            response.context("no node took the retry of a refund within refunds.stall_max")??;
         }
         Ok(())
     }
