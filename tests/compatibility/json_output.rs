@@ -8,7 +8,9 @@ use serde_json::json;
 use crate::gateways::Gateways;
 use crate::harness::{Cluster, XENDIT_TOKEN};
 use crate::support::json;
-use crate::workload::{self, Client, EVENTS_PER_ROUND, level_one, level_two, order_id, secure};
+use crate::workload::{
+    self, Client, EVENTS_PER_ROUND, level_one, level_three, level_two, order_id, secure,
+};
 
 fn read_ledger(client: &mut Client) {
     for line in workload::reads(client, "buyer") {
@@ -149,6 +151,9 @@ fn released_keys_of_level_two_are_printed() {
     for line in level_two::reads(&mut client) {
         client.run(&line);
     }
+    for line in level_three::BOOKS {
+        client.run(line);
+    }
     client.run("portal events");
     client.run("portal webhook list");
     client.run(&format!("events --limit {}", level_two::EVENTS));
@@ -160,4 +165,11 @@ fn released_keys_of_level_two_are_printed() {
     client.copy("data-1", "copy");
     client.run("recover compare --from data-1 --from copy");
     json::check_keys("json-output-level-two.txt", &client.keys);
+}
+
+#[test]
+fn released_keys_of_a_give_up_are_printed() {
+    let mut client = Client::new(Cluster::running());
+    level_three::give_up_member(&mut client);
+    json::check_keys("json-output-give-up.txt", &client.keys);
 }

@@ -16,6 +16,8 @@ mod config;
 mod rust_generics;
 #[path = "released/rust_paths.rs"]
 mod rust_paths;
+#[path = "released/rust_shapes.rs"]
+mod rust_shapes;
 
 // The harness compiles only with drill controls, and the modules after it use the harness.
 #[cfg(feature = "drill-controls")]

@@ -1,5 +1,4 @@
 //! The `feature-drills` fixture: a tiny drill for each scenario table that has its own evidence.
-//! A scenario cannot combine these tables.
 
 use std::fs;
 use std::path::Path;

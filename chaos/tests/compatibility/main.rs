@@ -20,4 +20,6 @@ mod live_run;
 mod rust_generics;
 #[path = "released/rust_paths.rs"]
 mod rust_paths;
+#[path = "released/rust_shapes.rs"]
+mod rust_shapes;
 mod scenarios;

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::{one_node_with, request};
 use crate::gateways::Gateways;
 use crate::harness::{Cluster, until};
+use crate::receiver::Receiver;
 use crate::support::contract::{self, Facts};
 use crate::support::json;
 use crate::workload::level_two::refunds;
@@ -168,6 +169,11 @@ fn released_routes_respond_as_before() {
     call_client_port(&mut caller);
     call_level_two_routes(&mut caller);
     request_payout_link(&mut caller, &cluster, &gateways);
+
+    let receiver = Receiver::plain(|_| Some(200));
+    let endpoint = format!("portal webhook set shop {} --allow-network 127.0.0.1", receiver.url);
+    cluster.json(None, &endpoint.split(' ').collect::<Vec<_>>());
+
     caller.address = cluster.admin_address(1);
     for route in [
         "/console/",
@@ -175,6 +181,9 @@ fn released_routes_respond_as_before() {
         "/console/api/money",
         "/console/api/search?query={code}",
         "/console/api/account?account_id=shop.ani",
+        "/console/api/books",
+        "/console/api/endpoints",
+        "/console/api/movements?kind=sale",
         "/console/api/find?query=shop.ani",
         "/console/api/nodes",
         "/console/api/orders",

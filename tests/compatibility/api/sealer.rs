@@ -33,6 +33,10 @@ fn released_routes_respond_as_before() {
             keys.extend(json::keys(&format!("POST {route}"), &response.json));
         }
     }
+    for path in ["/docs", "/openapi.json"] {
+        let response = request(&sealer.address, "GET", path, "Accept: */*", "");
+        routes.insert(format!("GET {path}: {}", response.summary()));
+    }
     for path in ["/livez", "/metrics", "/readyz", "/startupz"] {
         let response = request(&sealer.metrics_address, "GET", path, "Accept: */*", "");
         routes.insert(format!("GET {path}: {}", response.status));

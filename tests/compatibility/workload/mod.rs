@@ -2,6 +2,7 @@
 //! them.
 
 pub(crate) mod level_one;
+pub(crate) mod level_three;
 pub(crate) mod level_two;
 pub(crate) mod secure;
 

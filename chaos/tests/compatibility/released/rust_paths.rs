@@ -27,7 +27,7 @@ fields! {
     series shown statuses
 }
 methods! { stampede_chaos::checks::Evidence => distinct_scans phase_start read read_old_cluster }
-fields! { stampede_chaos::checks::Finding => checked id inconclusive name objectives shown violations }
+fields! { stampede_chaos::checks::Finding => checked id inconclusive measurements name not_provoked objectives shown violations }
 methods! {
     stampede_chaos::checks::Finding => conclude doubt is_safety_inconclusive merge missed new of only_missed_objectives
     safety_violations unsure_if_empty

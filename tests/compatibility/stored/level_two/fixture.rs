@@ -22,7 +22,7 @@ use crate::harness::{Cluster, until};
 use crate::stored::fixture::{SERIAL_KEY_BYTE, lasting, remove_transient_files};
 use crate::support::archive;
 use crate::workload::level_two::{self, IDENTITY, refunds};
-use crate::workload::{Client, secure};
+use crate::workload::{Client, level_three, secure};
 
 const FILES: [&str; 8] =
     ["data-1", "backups", "lost", "documents", "certs", "keys", "signing", "audit.jsonl"];
@@ -42,6 +42,9 @@ pub(super) struct Answers {
     pub(super) backups: Vec<Value>,
     /// The refund that is in flight, as the gateway's books have it.
     pub(super) pending_refund: Value,
+    /// True from release 0.4.0 on.
+    #[serde(default)]
+    pub(super) has_level_three: bool,
 }
 
 /// For every release, a stopped node that has the fixture's files in its folder.
@@ -70,6 +73,7 @@ fn write(folder: &Path) {
         ["portal events", "portal webhook list", "series list", "recover status"]
             .map(str::to_owned),
     );
+    retries.extend(level_three::BOOKS.map(str::to_owned));
     let same_cluster = outputs(&mut client, retries);
 
     client.run("audit export audit.jsonl");
@@ -90,7 +94,8 @@ fn write(folder: &Path) {
     let offline = outputs(&mut client, lines);
     let pending = gateways.charge(refunds::PENDING).refunds[0].clone();
     let pending_refund = json!({"refund_id": pending.id, "reference_id": pending.key});
-    let answers = Answers { reads, same_cluster, offline, backups, pending_refund };
+    let answers =
+        Answers { reads, same_cluster, offline, backups, pending_refund, has_level_three: true };
     fs::write(folder.join("answers.json"), serde_json::to_string_pretty(&answers).unwrap())
         .unwrap();
 

@@ -1,5 +1,5 @@
-//! What a release stored at feature level 2: its records, serial leases, encrypted backups,
-//! recovery receipts and stamped PDFs.
+//! What a release stored at feature level 2 or later: its records, serial leases, encrypted
+//! backups, recovery receipts and stamped PDFs.
 
 mod fixture;
 
@@ -16,12 +16,12 @@ use crate::harness::until;
 use crate::receiver::Receiver;
 use crate::support::contract::ADVICE;
 use crate::support::json::assert_same_values;
-use crate::workload::Client;
 use crate::workload::level_two::documents::{STAMPED, Sealer};
 use crate::workload::level_two::refunds::{AS_CLERK, OPEN_LINK, PENDING};
 use crate::workload::level_two::{
     self, ACCOUNT, IDENTITY, credentials, portals, recovery, refunds,
 };
+use crate::workload::{Client, level_three};
 
 #[test]
 fn a_released_node_starts_whole_and_carries_on() {
@@ -31,6 +31,10 @@ fn a_released_node_starts_whole_and_carries_on() {
         check_outputs(&mut client, &answers.reads);
         check_outputs(&mut client, &answers.same_cluster);
         credentials::check(&mut client);
+        if answers.has_level_three {
+            let is_replay = level_three::stamp_with_key(&client, ACCOUNT);
+            assert!(is_replay, "a released idempotency key used another stamp\n{ADVICE}");
+        }
         check_claim_holds(&mut client);
         check_lease_holds(&mut client);
         check_waiting_events_are_sent(&mut client, &answers);
@@ -54,13 +58,14 @@ fn a_released_refund_in_flight_is_not_paid_again() {
 
 #[test]
 fn a_repeated_request_gives_the_released_pdf() {
-    for (mut client, _) in fixture::all() {
+    for (mut client, answers) in fixture::all() {
         start(&mut client);
         let sealer = Sealer::with_tls(&client.cluster);
         check_released_pdfs(&mut client, &sealer, "before");
         // A sealer of the release could take the retry of this one.
         let unfinalized = move_label(&mut client, &sealer, "10mm", "unfinalized.pdf");
-        assert!(!String::from_utf8_lossy(&unfinalized).contains("/ContactInfo"));
+        let has_new_layout = String::from_utf8_lossy(&unfinalized).contains("/ContactInfo");
+        assert_eq!(has_new_layout, answers.has_level_three);
 
         // Committing the new addresses is a membership change, during which finalizing is refused.
         until("the node has committed its new addresses", || {

@@ -1,4 +1,5 @@
-//! The records of feature level 2, on one node with TLS, serial leases and encrypted backups.
+//! The records of feature level 2 and later, on one node with TLS, serial leases and encrypted
+//! backups.
 //!
 //! File names are relative to the cluster's folder, so that a fixture can repeat the commands.
 
@@ -10,7 +11,7 @@ pub(crate) mod refunds;
 
 use std::fs;
 
-use super::{Client, order_id, secure};
+use super::{Client, level_three, order_id, secure};
 use crate::gateways::Gateways;
 use crate::harness::{Cluster, until};
 
@@ -55,6 +56,11 @@ pub(crate) fn run(gateways: &Gateways) -> (Client, Vec<String>) {
     let mut retries = documents::stamp(&mut client);
     retries.extend(refunds::pay_by_hand(&mut client));
     refunds::pay_automatically(&mut client, gateways);
+
+    buy(&mut client, 11, 1);
+    level_three::stamp_with_key(&client, ACCOUNT);
+    level_three::set_selective_endpoint(&mut client);
+
     client.run(&format!("backup create backups --recipient {recipient}"));
     (client, retries)
 }

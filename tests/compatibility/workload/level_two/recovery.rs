@@ -4,6 +4,7 @@ use std::fs;
 
 use super::documents::Sealer;
 use super::{ACCOUNT, Client, buy, order, place, start};
+use crate::harness::until;
 
 /// Leaves an empty node, and in `lost/` a backup with the evidence of the writes after it.
 pub(super) fn lose_writes(client: &mut Client) {
@@ -65,6 +66,10 @@ pub(crate) fn put_writes_back(client: &mut Client) {
     ));
     client.run("refund list --held");
     place(client, 4, 1);
+    until("the leader has applied the payment", || {
+        client.run(&format!("order get {}", order(4)))["state"] == "issued"
+    });
+
     // This stamp was sold before the restore, so it gets a replacement code.
     client.run(&format!("stamp apply {} --sha256 {}", order(1), "1b".repeat(32)));
     client.run("recover finish --payouts lost/payouts.csv");

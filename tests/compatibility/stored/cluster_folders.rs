@@ -1,0 +1,70 @@
+//! Folders that a release's `generate cluster` wrote: they still serve an upgrade and a restore.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use crate::PROGRAM;
+use crate::support::archive;
+use crate::support::contract::ADVICE;
+use crate::workload::secure::LIFETIME;
+
+const HOSTS: [&str; 3] = ["node1.example", "node2.example", "node3.example"];
+const SECRETS: [&str; 5] =
+    ["serial.key", "certs/ca.crt", "certs/ca.key", "backup.env", "backup-identity.txt"];
+
+fn run(folder: &Path, line: &str) {
+    let mut command = Command::new(PROGRAM);
+    command.current_dir(folder).env("STAMPEDE_CONTEXTS_FILE", folder.join("contexts.toml"));
+
+    let output = command.args(line.split(' ')).output().unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "`stampede {line}` failed: {error}\n{ADVICE}");
+}
+
+fn write(folder: &Path) {
+    // `generate cluster` keeps these certificates. Its own would expire within a year.
+    let certs = format!("--dir prod/certs {LIFETIME}");
+    run(folder, &format!("cert create-ca prod {certs}"));
+    for host in HOSTS {
+        run(folder, &format!("cert create-node {host} {certs}"));
+    }
+    run(folder, &format!("cert create-client admin ops {certs}"));
+
+    fs::write(folder.join("program"), "stands in for the program").unwrap();
+    fs::write(folder.join("s3.env"), "AWS_ACCESS_KEY_ID=test\nAWS_SECRET_ACCESS_KEY=test\n")
+        .unwrap();
+    let generate = format!(
+        "generate cluster prod --hosts {} --public-url https://stamps.example --program program \
+         --backup-target s3://backups/prod --backup-credentials s3.env --backup-host backup.example",
+        HOSTS.join(",")
+    );
+    run(folder, &generate);
+
+    // The context has absolute paths.
+    fs::remove_file(folder.join("contexts.toml")).unwrap();
+}
+
+#[test]
+fn a_released_folder_serves_an_upgrade_and_a_restore_with_the_same_secrets() {
+    for fixture in archive::unpack_all("generated", write) {
+        let folder = fixture.path();
+        let read = |name: &str| fs::read_to_string(folder.join("prod").join(name)).unwrap();
+        let validate = |host: &str| {
+            let etc = folder.join(format!("prod/machines/{host}/etc"));
+            run(&etc, "config validate --config shared.toml --config node.toml");
+        };
+        let secrets = SECRETS.map(read);
+        validate("node1.example");
+
+        run(folder, "generate machine node1.example --dir prod --program program");
+        validate("node1.example");
+
+        let hosts = "new1.example,new2.example,new3.example";
+        run(folder, &format!("generate cluster prod --restore --hosts {hosts} --program program"));
+        validate("new1.example");
+
+        assert_eq!(SECRETS.map(read), secrets);
+        assert_eq!(read("machines/new1.example/etc/serial.key"), read("serial.key"));
+    }
+}
