@@ -99,7 +99,8 @@ PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 RELEASE_0.1.0 := f9fcc7e
 RELEASE_0.2.0 := 14031837
 RELEASE_0.3.0 := bcc803b7
-FROM ?= 0.3.0
+RELEASE_0.4.0 := 618ce739
+FROM ?= 0.4.0
 RELEASED_COMMIT := $(RELEASE_$(FROM))
 RELEASED := $(CACHE)/released-$(RELEASED_COMMIT)$(ROCKSDB:%=-%)/stampede
 
@@ -369,13 +370,14 @@ $(ROCKSDB_WITHOUT_LZ4): | libclang
 	$(call compile_rocksdb,$(@D)/source)
 	rm -rf $(@D)/source
 
+RELEASED_ROCKSDB := $(if $(filter 0.1.0 0.2.0 0.3.0,$(FROM)),$(ROCKSDB_WITHOUT_LZ4),$(ROCKSDB_COMPILED))
 # These are expanded in the recipe, once the choice is made.
 IS_RELEASED_STATIC = $(or $(ROCKSDB),$(filter $(ROCKSDB_COMPILED_DIR),$(shell cat $(ROCKSDB_CHOICE))))
-WITH_RELEASED_ROCKSDB = $(if $(IS_RELEASED_STATIC),ROCKSDB_LIB_DIR=$(ROCKSDB_DIR) ROCKSDB_STATIC=1,$(WITH_ROCKSDB))
+WITH_RELEASED_ROCKSDB = $(if $(IS_RELEASED_STATIC),ROCKSDB_LIB_DIR=$(dir $(RELEASED_ROCKSDB)) ROCKSDB_STATIC=1,$(WITH_ROCKSDB))
 $(RELEASED): | libclang $(ROCKSDB_CHOICE)
 	@[ -n "$(RELEASED_COMMIT)" ] || { echo "There is no release $(FROM): CHANGELOG.md lists them." >&2; exit 1; }
 	@git cat-file -e $(RELEASED_COMMIT)^{commit} || { echo "This clone lacks release $(FROM): run git fetch --unshallow." >&2; exit 1; }
-	$(if $(IS_RELEASED_STATIC),$(MAKE) $(ROCKSDB_WITHOUT_LZ4))
+	$(if $(IS_RELEASED_STATIC),$(MAKE) $(RELEASED_ROCKSDB))
 	mkdir -p $(@D)/source
 	git archive $(RELEASED_COMMIT) | tar -x -C $(@D)/source
 	cd $(@D)/source && CARGO_TARGET_DIR=$(@D)/build STAMPEDE_REVISION=$(RELEASED_COMMIT) $(WITH_RELEASED_ROCKSDB) cargo build --locked --bin stampede

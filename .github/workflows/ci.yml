@@ -27,7 +27,8 @@ jobs:
         # With the upgrade's seed, release 0.3.0 leaves refunds that the new program must pay.
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make upgrade-drill DRILL_ARGS=--seed=958107",
+          && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make upgrade-drill",
+          "make upgrade-drill FROM=0.3.0 DRILL_ARGS=--seed=958107",
           "make install-check", "make msrv", "make advisories"]') }}
     env:
       # Pinned, because each Rust release brings new clippy warnings.

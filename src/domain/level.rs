@@ -19,10 +19,13 @@ impl FeatureLevel {
     /// Release 0.3.0. Has automatic repairs, serial leases, receipts, automatic refunds, seals,
     /// quotas and webhooks to portals.
     pub const TWO: Self = Self(2);
-    /// Not yet released, so every new command, field and rule belongs here.
+    /// Release 0.4.0. Has compression, mandatory checksums, idempotency keys for stampings, notes
+    /// on refund attempts and selective webhooks.
     pub const THREE: Self = Self(3);
+    /// Not yet released, so every new command, field and rule belongs here.
+    pub const FOUR: Self = Self(4);
     /// The highest level that this program implements.
-    pub const LATEST: Self = Self::THREE;
+    pub const LATEST: Self = Self::FOUR;
 
     /// Returns the higher of two levels. `Ord::max` cannot be called in a `const fn`.
     pub(crate) const fn at_least(self, other: Self) -> Self {

@@ -1,4 +1,4 @@
-//! Rolling upgrades. A process whose feature level is capped at 2 stands in for the older program.
+//! Rolling upgrades. A process whose feature level is capped at 3 stands in for the older program.
 
 use std::ffi::OsStr;
 use std::process::Output;
@@ -11,7 +11,7 @@ use crate::harness::{Cluster, until};
 const CAP: &str = "STAMPEDE_LEVEL_CAP";
 
 fn start_old(cluster: &mut Cluster, node: u64) {
-    cluster.start_in(node, &[(CAP, OsStr::new("2"))]);
+    cluster.start_in(node, &[(CAP, OsStr::new("3"))]);
 }
 
 /// Forms a cluster of three in which the nodes in `old` run the older program.
@@ -80,7 +80,7 @@ fn assert_finalize_refused(cluster: &Cluster, cause: &str) {
         "{status}: {stderr}"
     );
     for node in 1..=3 {
-        assert_eq!(format_of(cluster, node), 6, "a refusal changes nothing on node {node}");
+        assert_eq!(format_of(cluster, node), 7, "a refusal changes nothing on node {node}");
     }
 }
 
@@ -88,7 +88,7 @@ fn assert_old_program_refuses(cluster: &mut Cluster, node: u64) {
     start_old(cluster, node);
     assert_eq!(cluster.wait(node).code(), Some(22));
     assert!(
-        cluster.log(node).contains("has format 7, but this program supports only formats 3 to 6")
+        cluster.log(node).contains("has format 8, but this program supports only formats 3 to 7")
     );
 }
 
@@ -102,9 +102,9 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
     restart(&mut cluster, 2, start_old);
     sell(&cluster);
     until("the mixed cluster agrees", || cluster.same_digest());
-    assert_eq!(column(&cluster, "supported_level"), [3, 2, 3]);
+    assert_eq!(column(&cluster, "supported_level"), [4, 3, 4]);
     assert_eq!(status(&cluster)["can_finalize"], false);
-    assert_finalize_refused(&cluster, "the program on node 2 does not support feature level 3");
+    assert_finalize_refused(&cluster, "the program on node 2 does not support feature level 4");
     cluster.kill(2);
     assert_finalize_refused(&cluster, "no response from node 2");
     cluster.start(2);
@@ -113,14 +113,14 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
         ["stampede_feature_level", "stampede_feature_level_supported"]
             .map(|name| cluster.metric(node, name))
     };
-    assert_eq!(gauges(1), [Some(2), Some(3)]);
+    assert_eq!(gauges(1), [Some(3), Some(4)]);
 
-    assert_eq!(finalize(&cluster), json!({"previous_level": 2, "level": 3}));
-    assert_eq!(finalize(&cluster), json!({"previous_level": 3, "level": 3}));
-    assert_eq!(column(&cluster, "data_level"), [3, 3, 3]);
+    assert_eq!(finalize(&cluster), json!({"previous_level": 3, "level": 4}));
+    assert_eq!(finalize(&cluster), json!({"previous_level": 4, "level": 4}));
+    assert_eq!(column(&cluster, "data_level"), [4, 4, 4]);
     sell(&cluster);
-    until("all are at level 3", || {
-        cluster.nodes().into_iter().all(|node| gauges(node) == [Some(3); 2])
+    until("all are at level 4", || {
+        cluster.nodes().into_iter().all(|node| gauges(node) == [Some(4); 2])
     });
     cluster.json(None, &["check", "hash"]);
     let export = cluster.data_dir(1).with_file_name("audit.jsonl");
@@ -141,25 +141,25 @@ fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback
     let mut cluster = cluster_with_old(&[3], &[]);
     assert_eq!(
         status(&cluster)["level"],
-        2,
+        3,
         "a new cluster starts at the level of its oldest member"
     );
     restart(&mut cluster, 3, Cluster::start);
     let token = cluster.token();
     let learner = cluster.add();
-    cluster.start_in(learner, &[(CAP, OsStr::new("2")), ("STAMPEDE_JOIN", OsStr::new(&token))]);
+    cluster.start_in(learner, &[(CAP, OsStr::new("3")), ("STAMPEDE_JOIN", OsStr::new(&token))]);
     cluster.until_caught_up(learner);
     assert_finalize_refused(&cluster, "the program on node 4 does not support");
 
     restart(&mut cluster, learner, Cluster::start);
     until("it has applied everything", || cluster.same_digest());
     cluster.arm_crash_point(learner, "log.append.before_write");
-    assert_eq!(finalize(&cluster)["level"], 3);
+    assert_eq!(finalize(&cluster)["level"], 4);
     assert!(!cluster.wait(learner).success());
     assert_old_program_refuses(&mut cluster, learner);
     cluster.start(learner);
     until("it has caught up", || {
-        cluster.metric(learner, "stampede_feature_level") == Some(3) && cluster.same_digest()
+        cluster.metric(learner, "stampede_feature_level") == Some(4) && cluster.same_digest()
     });
 }
 
@@ -169,17 +169,17 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
         &[],
         &["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"],
     );
-    assert_eq!(status(&cluster)["level"], 3);
+    assert_eq!(status(&cluster)["level"], 4);
     let token = cluster.token();
     let by_log = cluster.add();
-    for level in ["0", "1", "2"] {
+    for level in ["0", "1", "2", "3"] {
         cluster
             .start_in(by_log, &[(CAP, OsStr::new(level)), ("STAMPEDE_JOIN", OsStr::new(&token))]);
         assert_eq!(cluster.wait(by_log).code(), Some(5));
         let log = cluster.log(by_log);
         assert!(
             log.contains(&format!(
-                "supports only feature level {level}, but the cluster is at level 3"
+                "supports only feature level {level}, but the cluster is at level 4"
             )),
             "{log}"
         );
@@ -190,8 +190,8 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
 
     // The token is still unused.
     cluster.start_joining(by_log, &token);
-    until("it has the log", || cluster.metric(by_log, "stampede_feature_level") == Some(3));
-    assert_eq!(format_of(&cluster, by_log), 7);
+    until("it has the log", || cluster.metric(by_log, "stampede_feature_level") == Some(4));
+    assert_eq!(format_of(&cluster, by_log), 8);
 
     until("the leader has purged its log", || {
         (0..10).for_each(|_| sell(&cluster));
@@ -201,7 +201,7 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
     let by_snapshot = cluster.add();
     cluster.start_joining(by_snapshot, &token);
     until("it has the snapshot", || {
-        cluster.metric(by_snapshot, "stampede_feature_level") == Some(3)
+        cluster.metric(by_snapshot, "stampede_feature_level") == Some(4)
     });
-    assert_eq!(format_of(&cluster, by_snapshot), 7);
+    assert_eq!(format_of(&cluster, by_snapshot), 8);
 }

@@ -92,11 +92,11 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
     let sealer = bearer(&cluster, "sealer", "east");
     assert_eq!(
         get(&shop, "sealing"),
-        json!({ "may_stamp": true, "may_record_seals": false, "feature_level": 3 })
+        json!({ "may_stamp": true, "may_record_seals": false, "feature_level": 4 })
     );
     assert_eq!(
         get(&sealer, "sealing"),
-        json!({ "may_stamp": false, "may_record_seals": true, "feature_level": 3 })
+        json!({ "may_stamp": false, "may_record_seals": true, "feature_level": 4 })
     );
     for refusal in [
         post(&shop, &seals, &seal),

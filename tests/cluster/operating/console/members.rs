@@ -64,7 +64,7 @@ fn any_node_reports_all_members_and_the_calls_that_other_nodes_served() {
                 member.node_id == seen.leader_id,
                 "{seen:?}"
             );
-            assert_eq!((report.version.as_str(), report.level), (env!("CARGO_PKG_VERSION"), 3));
+            assert_eq!((report.version.as_str(), report.level), (env!("CARGO_PKG_VERSION"), 4));
             assert_eq!(member.client_address, cluster.client_address(member.node_id));
         }
     }
