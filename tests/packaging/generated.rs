@@ -137,6 +137,20 @@ fn systemd_unit_is_valid_and_hardened() {
     assert!(made.status.success() && !said(&made).contains("ignoring"), "{}", said(&made));
 }
 
+#[test]
+fn systemd_units_restart_after_every_failure_but_wrong_usage_and_removal() {
+    let folder = tempfile::tempdir().unwrap();
+    generated(&["systemd", "--dir", folder.path().to_str().unwrap()]);
+
+    for (name, final_codes) in [("stampede.service", "2 24"), ("stampede-sealer.service", "2")] {
+        let unit = std::fs::read_to_string(folder.path().join(name)).unwrap();
+        let prevented = format!("RestartPreventExitStatus={final_codes}");
+        for setting in ["Restart=on-failure", "StartLimitIntervalSec=0", &prevented] {
+            assert!(unit.lines().any(|line| line == setting), "{name} lacks {setting}");
+        }
+    }
+}
+
 /// Returns the relative paths of all files under a folder.
 fn files_in(folder: &Path) -> Vec<String> {
     let listed =
