@@ -2,6 +2,7 @@
 
 use std::num::NonZero;
 use std::os::unix::process::CommandExt as _;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 
 use stampede_base::exit::{Code, Failure};
@@ -56,11 +57,14 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     let consensus = runtime((cores / 2).max(1), "consensus").map_err(cannot)?;
     let asked = usize::try_from(loaded.config.node.worker_threads).unwrap_or(0);
     let clients = runtime(if asked == 0 { cores } else { asked }, "clients").map_err(cannot)?;
-    let ended = consensus.block_on(async {
+    let running = async {
         let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot)?;
         let join = args.join.as_deref().map(input::unquote).filter(|token| !token.is_empty());
         node::run_once(loaded, &log, join, requests, clients.handle()).await
-    });
+    };
+    let ended = catch_unwind(AssertUnwindSafe(|| consensus.block_on(running)))
+        .unwrap_or_else(|_| Err(node::fatal::of_consensus("the main task ended", None).into()));
+
     if let Err(node::Ended { failure, restarts: true }) = &ended {
         tracing::error!(
             event = "repair_restart",
@@ -71,7 +75,9 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
         let error = restart();
         tracing::error!(event = "repair_not_restarted", %error, "failed to restart: the next start repairs this node");
     }
-    let ended = ended.map_err(|ended| ended.failure);
+
+    let panic = telemetry::last_panic();
+    let ended = ended.map_err(|ended| node::fatal::blame_panic(ended.failure, panic.as_deref()));
     if let Err(Failure { code, message, next }) = &ended {
         tracing::error!(
             event = "fatal",

@@ -128,3 +128,10 @@ pub(crate) const NEW_TARGET_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// Minimum lifetime of a new root for signing certificates: 30 years. PDF readers must trust the
 /// root for as long as documents are kept.
 pub(crate) const SIGNING_ROOT_LIFETIME: Duration = Duration::from_secs(10_958 * 24 * 60 * 60);
+
+// The process
+
+/// Below this limit on open files, a node serves fewer clients and gateways than the manual says.
+pub(crate) const OPEN_FILES_WANTED: usize = 16_384;
+/// A panic that comes this soon after another counts as its consequence.
+pub(crate) const PANIC_CASCADE_WINDOW: Duration = Duration::from_secs(5);

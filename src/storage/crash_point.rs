@@ -55,10 +55,15 @@ pub fn arm(point: Option<&'static str>) {
 }
 
 /// Aborts the process if `point` is armed. No destructor runs and no user-space buffer is flushed.
+///
+/// # Panics
+/// Instead of aborting, if `STAMPEDE_CRASH_BY_PANIC` is set. This stands in for a defect.
 #[cfg(debug_assertions)]
 pub fn reach(point: &'static str) {
     debug_assert!(POINTS.contains(&point), "crash point {point} is not listed");
     if ARMED.load().as_deref().is_some_and(|armed| armed == point) {
+        assert!(std::env::var_os("STAMPEDE_CRASH_BY_PANIC").is_none(), "planted at {point}");
+
         // The drill uses this line to distinguish this abort from others.
         eprintln!("crash point {point}");
         std::process::abort();

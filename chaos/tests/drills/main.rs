@@ -21,6 +21,7 @@ mod installed;
 mod lost_writes;
 mod networks;
 mod operator_mistakes;
+mod panics;
 mod real_drill;
 mod refunds;
 mod rest;

@@ -22,7 +22,7 @@ const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
 const ENVIRONMENT_SEPARATOR: &str = "__";
 /// Variables with the same prefix that are not configuration keys. The CLI, the Compose file, the
 /// build and the tests use them.
-const OTHER_VARIABLES: [&str; 20] = [
+const OTHER_VARIABLES: [&str; 21] = [
     "PORTAL_LIMIT",
     "ACCOUNT_LIMIT",
     "TLS_DIR",
@@ -39,6 +39,7 @@ const OTHER_VARIABLES: [&str; 20] = [
     "SIM_SEED",
     "SIM_TRACE",
     "CRASH_POINT",
+    "CRASH_BY_PANIC",
     "LEVEL_CAP",
     "OLD_MEMBERS_AT",
     "CRASH_TEST_DIR",

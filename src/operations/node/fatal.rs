@@ -8,6 +8,8 @@ use stampede_storage::{NoRepair, OpenError, StorageError};
 
 const DISK: &str = "check the disk: it must be mounted, have free space, and let the node's user \
                     read and write; see the kernel log too, and then restart the node";
+const DESCRIPTORS: &str = "raise the limit on open files (`LimitNOFILE` in the systemd unit, or \
+                           `ulimit -n`), and restart the node";
 /// The advice for corrupt stores. It tells the operator to keep the data directory, which may hold
 /// the last copy of some writes.
 const CORRUPT: &str = "keep this data directory; if its files cannot be put back, replace the node \
@@ -29,6 +31,10 @@ const UNEXPECTED: &str =
 #[must_use]
 pub fn of_storage(error: &StorageError) -> Failure {
     let (code, next) = match error {
+        // RocksDB reports EMFILE and ENFILE only as text.
+        StorageError::Io { cause, .. } if cause.contains("Too many open files") => {
+            (Code::StorageIo, DESCRIPTORS)
+        }
         StorageError::Io { .. } => (Code::StorageIo, DISK),
         StorageError::Corrupt { .. } => (Code::StorageCorrupt, CORRUPT),
         StorageError::Unusable(_) => (Code::StorageUnusable, UNUSABLE),
@@ -83,6 +89,19 @@ pub fn of_consensus(reason: &str, seen: Option<&StorageError>) -> Failure {
     seen.map_or_else(|| Failure::new(Code::ConsensusStopped, reason, UNEXPECTED), of_storage)
 }
 
+/// Reports `failure` as a defect if it is the result of `panic`.
+///
+/// The caller of a thread that has panicked learns only that the thread is gone. A node survives
+/// some panics, such as one in a request, so a failure with a cause of its own stays as it is.
+#[must_use]
+pub fn blame_panic(failure: Failure, panic: Option<&str>) -> Failure {
+    let is_result = failure.code == Code::ConsensusStopped || failure.message.contains("panicked");
+    let Some(panic) = panic.filter(|_| is_result) else { return failure };
+
+    let message = format!("defect in stampede: {panic} ({})", failure.message);
+    Failure::new(Code::ConsensusStopped, message, UNEXPECTED)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -103,6 +122,13 @@ mod tests {
         for (failure, code) in table {
             assert_eq!(failure.code, code, "{failure}");
         }
+    }
+
+    #[test]
+    fn earlier_panic_does_not_hide_a_full_disk() {
+        let full = StorageError::Io { operation: "sync the log", cause: "no space".to_owned() };
+        let failure = blame_panic(of_storage(&full), Some("thread 'read' panicked"));
+        assert_eq!((failure.code, failure.next.as_str()), (Code::StorageIo, DISK));
     }
 
     #[test]

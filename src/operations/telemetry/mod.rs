@@ -18,11 +18,11 @@ mod control;
 mod escape;
 mod filter;
 mod notable;
+mod panics;
 mod queue;
 mod recent;
 mod released_targets;
 
-use std::backtrace::{Backtrace, BacktraceStatus};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 use std::{fmt, io};
@@ -40,6 +40,7 @@ pub use self::escape::{escape, escape_lines};
 pub use self::filter::LogFilter;
 use self::notable::NotableEvents;
 pub(crate) use self::notable::notable_events;
+pub use self::panics::{last_panic, queue_panics};
 use self::queue::LineQueue;
 pub use self::recent::RecentLines;
 use super::config::{Log, LogFormat};
@@ -105,24 +106,6 @@ pub fn flush() {
 /// Returns the number of lines that never reached standard error.
 pub(super) fn dropped_lines() -> u64 {
     QUEUE.dropped()
-}
-
-/// Sends panic messages through the queue. The default hook would block on an unread log, and a
-/// thread that never finishes panicking hides the failure.
-pub fn queue_panics() {
-    std::panic::set_hook(Box::new(|panic| {
-        let thread = std::thread::current();
-        let backtrace = Backtrace::capture();
-        let frames = if backtrace.status() == BacktraceStatus::Captured {
-            backtrace.to_string()
-        } else {
-            String::new()
-        };
-        write(
-            format!("thread '{}' {panic}\n{frames}", thread.name().unwrap_or("unnamed")).as_bytes(),
-        );
-        flush();
-    }));
 }
 
 /// Writes each line to standard error and to the in-memory buffer.

@@ -255,7 +255,7 @@ impl RocksLedger {
 async fn job_result<T>(
     result: oneshot::Receiver<Result<T, StorageError>>,
 ) -> Result<T, StorageError> {
-    result.await.map_err(|_| io("call the ledger")("its thread has exited"))?
+    result.await.map_err(|_| io("call the ledger")("its thread panicked"))?
 }
 
 impl LedgerStore for RocksLedger {

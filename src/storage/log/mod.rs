@@ -216,7 +216,7 @@ impl LogStore for RocksLog {
     fn write(&self, write: LogWrite, done: WriteCallback) {
         let queue = self.shared.queue.as_ref().expect("the queue is taken only on drop");
         if let Err(refused) = queue.send(QueuedWrite { write, queued_at: Instant::now(), done }) {
-            let cause = "its thread has exited".to_owned();
+            let cause = "its thread panicked".to_owned();
             (refused.0.done)(Err(StorageError::Io { operation: "write the log", cause }));
         }
     }

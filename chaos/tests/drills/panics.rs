@@ -1,0 +1,33 @@
+//! A short drill whose nodes panic.
+
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::scenarios_hold::base;
+use crate::support::{TOOL, node_program};
+
+#[test]
+fn first_sentence_quotes_a_panic() {
+    node_program();
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = base().phases("1s", "10s", "2s");
+    std::fs::write(folder.path().join("short.toml"), scenario.to_string()).unwrap();
+
+    // The nodes inherit these variables, and panic at their first snapshot.
+    let output = Command::new(TOOL)
+        .args(["run", "short.toml", "--seed", "1", "--out", "run"])
+        .env("STAMPEDE_CRASH_POINT", "snapshot.build.before_manifest")
+        .env("STAMPEDE_CRASH_BY_PANIC", "1")
+        .current_dir(&folder)
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+
+    let verdict = std::fs::read(folder.path().join("run/verdict.json")).unwrap();
+    let verdict: Value = serde_json::from_slice(&verdict).unwrap();
+    let sentence = verdict["explanation"]["sentence"].as_str().unwrap();
+    for part in ["defect", "panicked at src/storage/", "planted at snapshot.build"] {
+        assert!(sentence.contains(part), "{sentence}");
+    }
+}
