@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryFutureExt};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
+use stampede_base::descriptors::Share;
 use stampede_proto as proto;
 use stampede_proto::admin::admin_service_server::AdminServiceServer;
 use stampede_proto::admin::backup_service_server::BackupServiceServer;
@@ -29,7 +30,7 @@ use stampede_proto::admin::support_service_server::SupportServiceServer;
 use stampede_transport::accepting;
 use stampede_transport::admission::body_limit::LimitedBody;
 use stampede_transport::admission::decoder::Decoder;
-use stampede_transport::connection::listener::{Listener, unlimited_connections};
+use stampede_transport::connection::listener::{Listener, connections};
 use stampede_transport::connection::request_log::Trace;
 use stampede_transport::connection::shutdown::stopped;
 use stampede_transport::connection::{http1, protocols};
@@ -40,7 +41,6 @@ use stampede_transport::rest::{self, Rest};
 use stampede_transport::security::{Guarded, Remote};
 use stampede_transport::server::{ServeError, Signals, settings, standard_services};
 use stampede_transport::wire::deadline;
-use tokio::sync::Semaphore;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::service::Routes;
@@ -63,7 +63,8 @@ pub async fn serve_admin(
     let [real, drills] = services(admin, node, &signals)?.map(Routes::prepare);
     let rest = Arc::new(Rest::for_admin_port(&listener).map_err(ServeError::Reflection)?);
     let port = AdminPort { grpc: Guarded { access: listener.access.clone(), real, drills }, rest };
-    let http1 = http1::Server::new(protocols::HTTP1_LIMITS, || (), signals.stop.clone());
+    let http1 =
+        http1::Server::new(protocols::http1_limits(Share::ADMIN_PORT), || (), signals.stop.clone());
     let in_rest = {
         let port = port.clone();
         move |request: Request<Incoming>, remote: &Remote| {
@@ -71,9 +72,10 @@ pub async fn serve_admin(
         }
     };
     let incoming = protocols::split(
-        unlimited_connections(listener),
+        connections(listener, Share::ADMIN_PORT.count(), || ()),
         (http1.clone(), in_rest),
-        Semaphore::MAX_PERMITS,
+        Share::ADMIN_PORT,
+        usize::MAX,
         || (),
     );
     let http2 = settings()

@@ -10,7 +10,8 @@ use futures_util::{FutureExt as _, StreamExt as _};
 use hyper::body::Incoming;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Request, Response, StatusCode};
-use stampede_transport::connection::listener::{Listener, unlimited_connections};
+use stampede_base::descriptors::Share;
+use stampede_transport::connection::listener::{Listener, connections};
 use stampede_transport::connection::shutdown::stopped;
 use stampede_transport::connection::{http1, protocols};
 use stampede_transport::errors::Failure;
@@ -18,7 +19,7 @@ use stampede_transport::security::{AccessWithoutLedger, Remote};
 use stampede_transport::server::{ServeError, Signals, settings, standard_services};
 use stampede_transport::wire::waiting::WaitingNode;
 use stampede_transport::{limits, rest};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::service::Routes;
@@ -42,12 +43,14 @@ pub async fn serve(
     let is_serving = watch::Sender::new(false);
     let signals = Signals { serving: is_serving.subscribe(), stop };
     let standard = standard_services(stampede_proto::OPERATOR_DESCRIPTORS, &signals)?.prepare();
-    let http1 = http1::Server::new(protocols::HTTP1_LIMITS, || (), signals.stop.clone());
+    let http1 =
+        http1::Server::new(protocols::http1_limits(Share::ADMIN_PORT), || (), signals.stop.clone());
     let respond = |_: Request<Incoming>, _: &Remote| ready(unavailable_page());
     let incoming = protocols::split(
-        unlimited_connections(listener),
+        connections(listener, Share::ADMIN_PORT.count(), || ()),
         (http1, respond),
-        Semaphore::MAX_PERMITS,
+        Share::ADMIN_PORT,
+        usize::MAX,
         || (),
     );
     settings()

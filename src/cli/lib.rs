@@ -219,9 +219,8 @@ pub fn run() -> ExitCode {
     }
     // clap reports usage errors itself, and exits with 2.
     let cli = Cli::try_parse().unwrap_or_else(|error| help::exit(&error));
-    // A ledger keeps hundreds of files open, and the usual soft limit is 1,024. If this fails, the
-    // limit stays as it is.
-    let _ = rlimit::increase_nofile_limit(u64::MAX);
+    // Raise the limit on open files before any command needs it.
+    stampede_base::descriptors::limit();
     match dispatch(cli).and_then(|()| output::check_written()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {

@@ -6,6 +6,7 @@ use axum::Router;
 use futures_util::FutureExt;
 use hyper::Request;
 use hyper::body::Incoming;
+use stampede_base::descriptors::Share;
 pub(super) use stampede_transport::connection::http1::ConnectionLimits;
 use stampede_transport::connection::http1::Server;
 use stampede_transport::connection::listener::Listener;
@@ -46,6 +47,9 @@ pub(super) async fn serve(
             })
         }
     };
+
+    let connections_max = bounds.connections_max.min(Share::WEBHOOK_PORT.count());
+    let bounds = ConnectionLimits { connections_max, ..bounds };
     Server::new(bounds, move || metrics.made_room.add(1), stop).run(listener.into(), respond).await;
 }
 

@@ -11,7 +11,10 @@ use axum::extract::{Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use stampede_base::descriptors::Share;
 use stampede_transport::Listener;
+use stampede_transport::connection::protocols;
+use tokio::sync::watch;
 
 use super::health::Check;
 use super::metrics::{Metrics, Observed};
@@ -39,7 +42,7 @@ impl<O: Observed> Monitored for Metrics<O> {
 /// Serves until `stop` completes.
 ///
 /// # Errors
-/// The listener failed.
+/// None: a failed `accept` is retried.
 pub async fn serve<O: Observed>(
     listener: impl Into<Listener>,
     metrics: Arc<Metrics<O>>,
@@ -60,7 +63,14 @@ pub async fn serve_monitored<M: Monitored>(
         .route("/readyz", get(readyz::<M>))
         .route("/startupz", get(startupz::<M>))
         .with_state(process);
-    axum::serve(listener, router).with_graceful_shutdown(stop).await
+
+    let (stopping, stopped) = watch::channel(false);
+    let signal = async {
+        stop.await;
+        stopping.send_replace(true);
+    };
+    tokio::join!(signal, protocols::serve(listener, Share::METRICS_PORT, router, stopped));
+    Ok(())
 }
 
 async fn metrics_page<M: Monitored>(State(process): State<Arc<M>>) -> Response {

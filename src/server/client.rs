@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures_util::{FutureExt, TryFutureExt};
 use hyper::Request;
 use hyper::body::Incoming;
+use stampede_base::descriptors::Share;
 use stampede_proto as proto;
 use stampede_proto::v1::document_service_server::DocumentServiceServer;
 use stampede_proto::v1::event_service_server::EventServiceServer;
@@ -83,12 +84,16 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
             })
         }
     };
-    let http1 = http1::Server::new(protocols::HTTP1_LIMITS, || (), signals.stop.clone());
+
+    let share = Share::CLIENT_PORT;
+    let sockets_max = limits::CLIENT_SOCKETS_MAX.min(share.count());
+    let http1 = http1::Server::new(protocols::http1_limits(share), || (), signals.stop.clone());
     let count_rejected = move || calls.client_connections_turned_away.add(1);
-    let incoming = connections(listener, limits::CLIENT_SOCKETS_MAX, count_rejected.clone());
+    let incoming = connections(listener, sockets_max, count_rejected.clone());
     let incoming = protocols::split(
         incoming,
         (http1.clone(), in_rest.clone()),
+        share,
         stampede_transport::limits::CLIENT_CONNECTIONS_MAX,
         count_rejected,
     );

@@ -175,6 +175,10 @@ pub const WRITE_BACK_BYTES: u64 = 1024 * 1024;
 /// Table files that each store keeps open, which covers 256 GiB of ledger. Others are opened on
 /// demand.
 pub const ROCKSDB_OPEN_FILES_MAX: i32 = 2_048;
+/// The same, for a store that has only `share` of the process's descriptors.
+pub(crate) fn open_files_max(share: stampede_base::descriptors::Share) -> i32 {
+    i32::try_from(share.count()).unwrap_or(i32::MAX).min(ROCKSDB_OPEN_FILES_MAX)
+}
 /// Number and size of RocksDB's info logs, per store.
 pub const ROCKSDB_INFO_LOGS: usize = 3;
 pub const ROCKSDB_INFO_LOG_BYTES: usize = 4 * 1024 * 1024;

@@ -65,8 +65,6 @@ pub const EVENT_WAIT_MAX: Duration = Duration::from_secs(30);
 /// How often a waiting call or a webhook worker checks for new entries. Polling delays an event by
 /// up to this time.
 pub const EVENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// Calls for events in flight at a node: half of its HTTP/1.1 connections.
-pub(crate) const EVENT_CALLS_MAX: usize = HTTP1_CONNECTIONS_MAX / 2;
 /// Maximum number of calls for events that one caller may have in flight. One is enough to read the
 /// feed, and the rest allow for the caller's replicas and abandoned calls.
 pub(crate) const EVENT_CALLS_PER_CALLER_MAX: usize = 16;

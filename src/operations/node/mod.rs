@@ -68,7 +68,7 @@ use super::health::Lifecycle;
 use super::storage_stats::StorageSample;
 use super::telemetry::LogControl;
 use super::{gateway_secrets, serial_key};
-use crate::limits::STATUS_POLL_INTERVAL;
+use crate::limits::{OPEN_FILES_WANTED, STATUS_POLL_INTERVAL};
 
 /// Everything that lives as long as the node.
 struct RunningNode {
@@ -129,6 +129,7 @@ pub async fn run_once(
     for warning in &loaded.warnings {
         tracing::warn!(event = "configuration", "{warning}");
     }
+    warn_of_few_descriptors();
     if !features.is_empty() {
         tracing::warn!(
             event = "defects_built_in",
@@ -173,6 +174,17 @@ pub async fn run_once(
     std::mem::forget(running);
     let ended = repairer.after_failure(failure, repairs_before, error).await;
     Err(Ended { restarts: ended.restarts && !was_stopping, ..ended })
+}
+
+fn warn_of_few_descriptors() {
+    let limit = stampede_base::descriptors::limit();
+    if limit < OPEN_FILES_WANTED {
+        tracing::warn!(
+            event = "configuration",
+            "the limit on open files is {limit}, so this node accepts fewer connections: raise it \
+             to at least {OPEN_FILES_WANTED}"
+        );
+    }
 }
 
 fn not_stopped(within: Duration) -> Failure {

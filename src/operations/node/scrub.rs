@@ -28,7 +28,7 @@ pub(super) async fn run(
             Ok(()) => {}
             Err(error @ StorageError::Corrupt { .. }) => return on_storage_error(&error),
             Err(error) => {
-                tracing::warn!(event = "scrub_failed", %error, "the scrub skipped a file: check the disk")
+                tracing::warn!(event = "scrub_failed", %error, "the scrub skipped a file that it could not read")
             }
         }
     }

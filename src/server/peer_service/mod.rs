@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use stampede_admin::console::summary;
 use stampede_admin::members::{self, JoinIds};
 use stampede_admin::support::Diagnostics;
+use stampede_base::descriptors::Share;
 use stampede_consensus::MemberError;
 use stampede_consensus::proto::peer_service_server::{PeerService, PeerServiceServer};
 use stampede_consensus::proto::{
@@ -25,7 +26,7 @@ use stampede_domain::FeatureLevel;
 use stampede_storage::LedgerStore as _;
 use stampede_storage::data_dir::NodeIdentity;
 use stampede_storage::proto::MemberNode;
-use stampede_transport::connection::listener::{Listener, unlimited_connections};
+use stampede_transport::connection::listener::{Listener, connections};
 use stampede_transport::connection::shutdown::stopped;
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::{self, OnStorageError};
@@ -444,6 +445,7 @@ pub async fn serve_peer_service(
         real: Routes::new(service).prepare(),
         drills: Routes::default(),
     };
-    let incoming = unlimited_connections(listener).map(Ok::<_, std::io::Error>);
+    let incoming =
+        connections(listener, Share::PEER_PORT.count(), || ()).map(Ok::<_, std::io::Error>);
     Ok(settings().serve_with_incoming_shutdown(guarded, incoming, stopped(stop)).await?)
 }

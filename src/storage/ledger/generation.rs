@@ -9,6 +9,7 @@ use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, CompactionPri, DB, DBCompressionType,
     DBRecoveryMode, ErrorKind, IteratorMode, Options, WriteBatch, WriteOptions, properties,
 };
+use stampede_base::descriptors::Share;
 use stampede_domain::FeatureLevel;
 
 use super::idle_lease::IdleLease;
@@ -350,7 +351,7 @@ fn options_with_cache(cache_bytes: usize) -> Options {
     options.set_target_file_size_base(limits::LEDGER_TABLE_BYTES);
     options.set_level_zero_slowdown_writes_trigger(limits::LEDGER_LEVEL0_FILES_SLOWDOWN);
     options.set_level_zero_stop_writes_trigger(limits::LEDGER_LEVEL0_FILES_MAX);
-    options.set_max_open_files(limits::ROCKSDB_OPEN_FILES_MAX);
+    options.set_max_open_files(limits::open_files_max(Share::LEDGER));
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
     options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
     let mut table = table_options(true);

@@ -37,7 +37,7 @@ impl IndexScrub {
             Err(StorageError::Corrupt { .. }) => requests.request_rebuild(),
             Err(_) if flag.load(Ordering::Relaxed) => {}
             Err(error) => {
-                tracing::warn!(event = "scrub_failed", %error, "the scrub skipped the indexes: check the disk");
+                tracing::warn!(event = "scrub_failed", %error, "the scrub skipped the indexes, which it could not read");
             }
         })?;
         Ok(Self { is_cancelled, thread: Some(thread) })

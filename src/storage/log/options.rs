@@ -1,6 +1,7 @@
 //! RocksDB options of the Raft log.
 
 use rocksdb::{BlockBasedOptions, Cache, DBCompressionType, DBRecoveryMode, Options};
+use stampede_base::descriptors::Share;
 
 use crate::{MemoryBudget, limits};
 
@@ -14,7 +15,7 @@ pub(super) fn options(memory: MemoryBudget) -> Options {
     options.set_max_write_buffer_number(limits::LOG_WRITE_BUFFERS);
     options.set_max_background_jobs(limits::LOG_BACKGROUND_JOBS);
     options.set_bytes_per_sync(limits::WRITE_BACK_BYTES);
-    options.set_max_open_files(limits::ROCKSDB_OPEN_FILES_MAX);
+    options.set_max_open_files(limits::open_files_max(Share::LOG));
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
     options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
     // Store the entries in blob files, so that compaction rewrites only their keys and a purge

@@ -167,13 +167,6 @@ pub fn connections(
     })
 }
 
-/// Accepts connections without a limit, for a port that only operators or peers can reach.
-pub fn unlimited_connections(
-    listener: Listener,
-) -> impl Stream<Item = Connection> + Send + 'static {
-    connections(listener, Semaphore::MAX_PERMITS, || ())
-}
-
 async fn accept_local(socket: &UnixListener, owner: u32) -> (security::Stream, Remote) {
     loop {
         match socket.accept().await.map(|(stream, _)| Acceptor::accept_local(stream, owner)) {

@@ -3,18 +3,27 @@
 //! An HTTP/1.1 client needs a connection for each request in flight, whereas a gRPC client sends
 //! all its calls over one connection. Each HTTP version therefore has its own connection limit, so
 //! that neither can crowd out the other.
+//!
+//! These limits also fit into the port's share of the file descriptors. Each version gets at most a
+//! third of it, waiting HTTP/1.1 connections a sixth, and the overdraft of HTTP/2 a twelfth. The
+//! rest is for connections that have not shown their protocol yet.
 
 use std::sync::Arc;
 
-use futures_util::{Stream, StreamExt, stream};
+use axum::Router;
+use futures_util::{FutureExt, Stream, StreamExt, stream};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
-use tokio::sync::Semaphore;
+use stampede_base::descriptors::Share;
+use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
 use tonic::body::Body;
+use tonic::codegen::Service as _;
 
 use crate::connection::http1::{self, ConnectionLimits};
-use crate::connection::listener::Connection;
+use crate::connection::http2;
+use crate::connection::listener::{Connection, Listener, connections};
+use crate::connection::shutdown::stopped;
 use crate::connection::slots::Slots;
 use crate::limits;
 use crate::security::Remote;
@@ -26,12 +35,34 @@ pub const HTTP1_LIMITS: ConnectionLimits = ConnectionLimits {
     response_timeout: limits::HTTP1_WRITE_TIMEOUT,
 };
 
+/// Returns [`HTTP1_LIMITS`] for a port that has `share` of the descriptors.
+#[must_use]
+pub fn http1_limits(share: Share) -> ConnectionLimits {
+    let connections_max = limits::HTTP1_CONNECTIONS_MAX.min(share.count().div_ceil(3));
+    ConnectionLimits { connections_max, ..HTTP1_LIMITS }
+}
+
+/// Serves `router` in both HTTP versions, until `stop` is true and the requests in flight have
+/// their responses.
+pub async fn serve(listener: Listener, share: Share, router: Router, stop: watch::Receiver<bool>) {
+    let respond = move |request: Request<Incoming>, _: &Remote| {
+        router.clone().call(request).map(|Ok(response)| response.map(Body::new))
+    };
+    let http1 = http1::Server::new(http1_limits(share), || (), stop.clone());
+    let incoming = connections(listener, share.count(), || ());
+    let incoming = split(incoming, (http1.clone(), respond.clone()), share, usize::MAX, || ());
+
+    let in_http2 = move |request, remote: &Remote| Ok(respond(request, remote).map(Ok).boxed());
+    tokio::join!(http2::serve(incoming, in_http2, stopped(stop)), http1.drained());
+}
+
 /// Serves the HTTP/1.1 connections with `respond`, and yields the HTTP/2 connections. [`Slots`]
 /// applies the limit `http2_max` to them. Calls `on_rejected` for each connection that is closed at
 /// a limit.
 pub fn split<A, F>(
     incoming: impl Stream<Item = Connection> + Send + 'static,
     (server, respond): (http1::Server, A),
+    share: Share,
     http2_max: usize,
     on_rejected: impl Fn() + Send + 'static,
 ) -> impl Stream<Item = Connection> + Send
@@ -39,8 +70,13 @@ where
     A: Fn(Request<Incoming>, &Remote) -> F + Clone + Send + 'static,
     F: Future<Output = Response<Body>> + Send + 'static,
 {
-    let http2 = Slots::new(http2_max);
-    let waiting = Arc::new(Semaphore::new(limits::HTTP1_CONNECTIONS_WAITING_MAX));
+    let sockets = share.count();
+    let http2_max = http2_max.min(sockets.div_ceil(3));
+    let overdraft_max = limits::CONNECTIONS_OVERDRAFT_MAX.min(sockets / 12);
+    let waiting_max = limits::HTTP1_CONNECTIONS_WAITING_MAX.min(sockets.div_ceil(6));
+
+    let http2 = Slots::new(http2_max, overdraft_max);
+    let waiting = Arc::new(Semaphore::new(waiting_max));
     identified(incoming).filter_map(move |(connection, is_http2)| {
         if is_http2 {
             let slot = http2.try_acquire(connection.remote.address()).ok_or_else(&on_rejected);

@@ -9,13 +9,13 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use stampede_consensus::fair_share::Shares;
 
-use crate::limits;
-
 type Open = Arc<Mutex<Shares<Option<IpAddr>>>>;
 
 pub(super) struct Slots {
     open: Open,
     connections_max: usize,
+    /// Further connections, for addresses that have less than their fair share.
+    overdraft_max: usize,
 }
 
 /// Held until its connection is closed.
@@ -25,14 +25,14 @@ pub(super) struct Slot {
 }
 
 impl Slots {
-    pub(super) fn new(connections_max: usize) -> Self {
-        Self { open: Open::default(), connections_max }
+    pub(super) fn new(connections_max: usize, overdraft_max: usize) -> Self {
+        Self { open: Open::default(), connections_max, overdraft_max }
     }
 
     pub(super) fn try_acquire(&self, address: Option<IpAddr>) -> Option<Slot> {
         let mut open = self.open.lock();
         let is_below_hard_limit =
-            open.total() < self.connections_max.saturating_add(limits::CONNECTIONS_OVERDRAFT_MAX);
+            open.total() < self.connections_max.saturating_add(self.overdraft_max);
         (is_below_hard_limit && open.has_room(address, self.connections_max)).then(|| {
             open.add(address, 1);
             Slot { open: self.open.clone(), address }
@@ -52,17 +52,14 @@ mod tests {
 
     #[test]
     fn other_addresses_can_connect_up_to_the_ceiling() {
-        let slots = Slots::new(10);
+        let slots = Slots::new(10, 64);
         let all_of = |host: u8| {
             std::iter::from_fn(|| slots.try_acquire(Some([192, 0, 2, host].into())))
                 .collect::<Vec<_>>()
         };
         let open: Vec<_> = (0..=u8::MAX).map(all_of).collect();
         assert_eq!([open[0].len(), open[1].len()], [10, 5]);
-        assert_eq!(
-            open.iter().map(Vec::len).sum::<usize>(),
-            10 + limits::CONNECTIONS_OVERDRAFT_MAX
-        );
+        assert_eq!(open.iter().map(Vec::len).sum::<usize>(), 10 + 64);
         drop(open);
         assert_eq!(all_of(1).len(), 10);
     }

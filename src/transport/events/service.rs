@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use stampede_base::clock;
+use stampede_base::descriptors::Share;
 use stampede_consensus::Consistency;
 use stampede_domain::portal::FeedPosition;
 use stampede_domain::{LedgerTime, Role};
@@ -22,6 +23,7 @@ use tonic::{Request, Response, Status};
 use super::cursor::Cursor;
 use super::{Event, FIRST_INDEX, Feed, Reader};
 use crate::admission::sharer::Sharer;
+use crate::connection::protocols::http1_limits;
 use crate::errors::{Failure, Reason};
 use crate::handler::Handler;
 use crate::handler::read_pool::Lane;
@@ -50,6 +52,11 @@ struct Slot<'a> {
 }
 
 impl InFlight {
+    /// Waiting calls may hold half of the HTTP/1.1 connections.
+    fn calls_max() -> usize {
+        http1_limits(Share::CLIENT_PORT).connections_max / 2
+    }
+
     fn enter(&self, caller: Option<String>) -> Result<Slot<'_>, Failure> {
         let mut calls = self.0.lock();
         let all = calls.values().sum::<usize>();
@@ -58,7 +65,7 @@ impl InFlight {
             format!(
                 "you have {own} calls for events in flight at this node: read the feed with one"
             )
-        } else if all >= limits::EVENT_CALLS_MAX {
+        } else if all >= InFlight::calls_max() {
             format!("{all} calls for events are in flight")
         } else {
             calls.insert(caller.clone(), own + 1);
@@ -269,7 +276,7 @@ mod tests {
         held.pop();
         held.extend([enter("shop").unwrap(), enter("rival").unwrap()]);
         held.extend(std::iter::from_fn(|| in_flight.enter(None).ok()));
-        assert_eq!(held.len(), limits::EVENT_CALLS_MAX);
+        assert_eq!(held.len(), InFlight::calls_max());
         drop(held);
         assert!(in_flight.0.lock().is_empty());
     }

@@ -7,10 +7,14 @@ mod clock;
 mod corruption;
 pub(crate) mod damage;
 #[cfg(target_os = "linux")]
+mod descriptors;
+#[cfg(target_os = "linux")]
 mod disk_floor;
 mod divergence;
 mod lost_data;
 mod mistakes;
+#[cfg(feature = "drill-controls")]
+mod panics;
 mod rebuilds;
 mod torn_log;
 mod wrong_disks;
