@@ -11,6 +11,7 @@ use crate::evidence::{Evidence, Parts, Scratch, join};
 use crate::ledger::restore::{self, OldCluster};
 use crate::ledger::{payouts, recovery};
 use crate::liveness::alerts::AlertHistory;
+use crate::liveness::balancer::check_balancer;
 use crate::liveness::fault_times::fault_times;
 use crate::liveness::timeline::{self, Acknowledged};
 use crate::replication::{corruption, operator_mistakes};
@@ -37,6 +38,7 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
         restore::combine(&mut findings, old, loss.kept_through());
     }
     final_state::check_final_state(folder, &evidence, &mut findings);
+    check_balancer(folder, &evidence, &mut findings)?;
     findings.extend(recovery::clients_lose_nothing_twice(folder, &evidence));
     let (paid_once, refunds) = payouts::refunds_are_paid_once(folder, &evidence).unzip();
     findings.extend(paid_once);

@@ -20,6 +20,8 @@ pub(crate) enum Objective {
     BulkTime,
     WebhookDelay,
     OthersKeep,
+    NodesStayReady,
+    LeaderStays,
 }
 
 impl Objective {
@@ -34,6 +36,8 @@ impl Objective {
             Self::BulkTime => ("within", "duration of the bulk load"),
             Self::WebhookDelay => ("delivered_within", "p95 delay of a portal's webhooks"),
             Self::OthersKeep => ("others_keep", "rate that a portal kept in the flood"),
+            Self::NodesStayReady => ("nodes_stay_ready", "readiness probes that passed"),
+            Self::LeaderStays => ("leader_stays", "status samples in the first leader's term"),
         }
     }
 }
@@ -139,19 +143,30 @@ impl Measurements {
     /// exactly. `None` means that the bound was missed by an unknown amount.
     pub(crate) fn time(&mut self, objective: Objective, bound_ms: u64, took_ns: Option<u64>) {
         let took_ms = took_ns.map(|took_ns| float(took_ns.div_ceil(MS)));
-        self.record(objective, Unit::Ms, float(bound_ms), took_ms);
+        self.record(objective.describe(), Unit::Ms, float(bound_ms), took_ms);
     }
 
     pub(crate) fn time_ms(&mut self, objective: Objective, bound_ms: u64, took_ms: f64) {
-        self.record(objective, Unit::Ms, float(bound_ms), Some(took_ms));
+        self.record(objective.describe(), Unit::Ms, float(bound_ms), Some(took_ms));
     }
 
     /// Records `part` as a share of `whole`, rounded down. `share_min` is from 0 to 1. Records
     /// nothing if `whole` is zero.
     pub(crate) fn share(&mut self, objective: Objective, share_min: f64, part: f64, whole: f64) {
+        self.named_share(objective.describe(), share_min, part, whole);
+    }
+
+    /// Like [`Self::share`], for an objective whose key and description depend on the run.
+    pub(crate) fn named_share(
+        &mut self,
+        name: (&str, &str),
+        share_min: f64,
+        part: f64,
+        whole: f64,
+    ) {
         if whole > 0.0 {
             let percent = (1_000.0 * part / whole).floor() / 10.0;
-            self.record(objective, Unit::Percent, tenths(100.0 * share_min), Some(percent));
+            self.record(name, Unit::Percent, tenths(100.0 * share_min), Some(percent));
         }
     }
 
@@ -161,8 +176,7 @@ impl Measurements {
         }
     }
 
-    fn record(&mut self, objective: Objective, unit: Unit, bound: f64, worst: Option<f64>) {
-        let (key, what) = objective.describe();
+    fn record(&mut self, (key, what): (&str, &str), unit: Unit, bound: f64, worst: Option<f64>) {
         self.add(key.to_owned(), Measurement { what: what.to_owned(), unit, bound, worst });
     }
 

@@ -185,6 +185,15 @@ pub(crate) fn without_id(file: &str) -> anyhow::Result<String> {
     toml::to_string_pretty(&file).context("writing a node's configuration")
 }
 
+/// Returns the ports of the listeners whose keys start with `prefix`, such as `listen.peer`.
+pub(crate) fn listening_ports(file: &str, prefix: &str) -> Option<Vec<u16>> {
+    let file: Table = toml::from_str(file).ok()?;
+    let listeners = file.get("listen")?.as_table()?.iter();
+    let chosen = listeners.filter(|(name, _)| format!("listen.{name}").starts_with(prefix));
+    let addresses = chosen.filter_map(|(_, value)| value.as_str()?.parse::<SocketAddr>().ok());
+    Some(addresses.map(|address| address.port()).collect())
+}
+
 fn member_entry(member: &Member, dial: Option<SocketAddr>) -> Value {
     let mut entry = Table::new();
     entry.insert("id".into(), i64::from(member.id).into());

@@ -304,6 +304,19 @@ impl ClusterFile {
             scenario.disaster.is_none(),
             "a disaster is supported only on nodes that the tool starts itself"
         );
+        ensure!(
+            scenario.balancer().is_none_or(|balancer| balancer.purchases.is_none()),
+            "calls.balancer.purchases is supported only on nodes that the tool starts itself"
+        );
+        for (kind, parameters) in scenario.faults.with_parameters() {
+            let suffix = parameters.suffix();
+            ensure!(
+                suffix.is_empty()
+                    || !matches!(kind.effect(), FaultEffect::Cuts | FaultEffect::Pauses),
+                "{}{suffix} is supported only on nodes that the tool starts itself",
+                kind.name()
+            );
+        }
         scenario.faults.kinds().try_for_each(|kind| self.check_supported(kind))
     }
 

@@ -19,7 +19,11 @@ use stampede_chaos_client::{NodeAddress, Renewing, channel};
 use stampede_chaos_history::{Footprint, Recorder};
 use stampede_chaos_host::disk::Disk;
 use stampede_chaos_host::resources::{ControlGroup, descriptors, footprint};
-use stampede_chaos_proto::admin::{GetStatusRequest, GetStatusResponse, TriggerSnapshotRequest};
+use stampede_chaos_proto::admin::member_service_client::MemberServiceClient;
+use stampede_chaos_proto::admin::{
+    GetStatusRequest, GetStatusResponse, ListMembersRequest, ListMembersResponse,
+    TriggerSnapshotRequest,
+};
 use stampede_chaos_proto::drill::{ArmCrashPointRequest, SetClockRequest};
 use stampede_chaos_proto::v1::VerifySerialRequest;
 use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
@@ -30,7 +34,7 @@ use tonic::{Code, Status};
 use super::commands::Commands;
 use super::local::{self, LocalProcess};
 use super::process_state::{Exit, ProcessState, UnexpectedExit};
-use super::{AdminApi, DrillClient, admin_client, drill_client, fetch_status};
+use super::{AdminApi, DrillClient, admin_client, config, drill_client, fetch_status};
 use crate::limits;
 
 /// The environment variable that arms a crash point at start-up.
@@ -102,6 +106,17 @@ impl Node {
         self.local().ok().map(|local| local.files.metrics.as_str())
     }
 
+    /// The ports of the listeners whose configuration keys start with `prefix`.
+    ///
+    /// # Errors
+    /// The node is external, or its configuration cannot be read.
+    pub fn listening_ports(&self, prefix: &str) -> anyhow::Result<Vec<u16>> {
+        let path = &self.local()?.files.config;
+        let context = || format!("reading the listeners in {}", path.display());
+        let file = std::fs::read_to_string(path).with_context(context)?;
+        config::listening_ports(&file, prefix).with_context(context)
+    }
+
     pub(crate) fn local(&self) -> anyhow::Result<&LocalProcess> {
         match &self.control {
             Control::Local(local) => Ok(local),
@@ -162,6 +177,14 @@ impl Node {
     pub async fn status_patiently(&self) -> Option<GetStatusResponse> {
         let answer =
             timeout(ADMIN_DEADLINE, self.admin_api().get_status(GetStatusRequest {})).await;
+        answer.ok()?.ok().map(tonic::Response::into_inner)
+    }
+
+    /// The membership, or `None` if the node does not report it.
+    pub async fn members(&self) -> Option<ListMembersResponse> {
+        let mut client = MemberServiceClient::new(channel(&self.address.admin, &self.address.door));
+        let answer =
+            timeout(ADMIN_DEADLINE, client.list_members(ListMembersRequest::default())).await;
         answer.ok()?.ok().map(tonic::Response::into_inner)
     }
 

@@ -30,7 +30,7 @@ use log::ReadError;
 pub use books::save_books;
 pub use events::EventTail;
 pub use log::{LogFile, LogTail};
-pub use metric::payments_shed;
+pub use metric::{payments_shed, probe_readiness};
 pub use read_back::read_back;
 pub use watch::{record_logged_repair, recorded_status};
 pub use watch::{record_status, sample_status, watch_footprints, watch_node};

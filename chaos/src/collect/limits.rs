@@ -31,3 +31,5 @@ pub(crate) const READ_BACK_NAMED_ROWS_MAX: usize = 20_000;
 pub const FOOTPRINT_INTERVAL: Duration = Duration::from_secs(1);
 /// Size of a node's metrics page.
 pub const METRICS_BYTES_MAX: usize = 4 << 20;
+/// Time for a response to a readiness probe: the default of Kubernetes.
+pub(crate) const READINESS_DEADLINE: Duration = Duration::from_secs(1);

@@ -1,7 +1,9 @@
-//! Scraping of a node's count of shed payments, which clients cannot observe.
+//! Reads from a node's metrics port: its readiness, and its count of shed payments, which clients
+//! cannot observe.
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use http_body_util::{BodyExt, Empty, Limited};
+use hyper::StatusCode;
 use hyper::body::Bytes;
 use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
@@ -23,18 +25,42 @@ const PAYMENTS_CLASS: &str = "confirmation";
 /// # Errors
 /// The node does not respond, or has no such metric.
 pub async fn payments_shed(node: &Node) -> anyhow::Result<Option<u64>> {
-    let Some(address) = node.metrics() else { return Ok(None) };
+    if !node.is_local() {
+        return Ok(None);
+    }
     let asked = async {
-        let http = legacy::Client::builder(TokioExecutor::new())
-            .build::<_, Empty<Bytes>>(Connector(node.address().door.for_http1()));
-        let answer = http.get(format!("http://{address}/metrics").parse()?).await?;
-        let page = Limited::new(answer.into_body(), limits::METRICS_BYTES_MAX).collect().await;
-        let page = page.map_err(|error| anyhow::anyhow!("{error}"))?.to_bytes();
-        payments_shed_in(std::str::from_utf8(&page)?)
+        let (_, page) = get(node, "/metrics").await?;
+        payments_shed_in(&page)
             .with_context(|| format!("{SHED_COUNTER}{{class=\"{PAYMENTS_CLASS}\"}} is missing"))
     };
     let answered = timeout(ADMIN_DEADLINE, asked).await.context("no response")?;
     answered.map(Some).with_context(|| format!("reading the metrics of node {}", node.id()))
+}
+
+/// Probes `/readyz` on a new connection, as a load balancer does.
+///
+/// # Errors
+/// The node does not respond in time, or is not ready. The error then names the failed checks.
+pub async fn probe_readiness(node: &Node) -> anyhow::Result<()> {
+    // This timeout is in real time, because a longer one would keep a silent node in rotation.
+    let answer = tokio::time::timeout(limits::READINESS_DEADLINE, get(node, "/readyz?verbose"));
+    let (status, page) = answer.await.ok().context("no response")??;
+
+    let failed: Vec<&str> = page.lines().filter(|line| line.starts_with("[-]")).collect();
+    ensure!(status.is_success(), "{} {}", status.as_u16(), failed.join(" "));
+    Ok(())
+}
+
+async fn get(node: &Node, path: &str) -> anyhow::Result<(StatusCode, String)> {
+    let address = node.metrics().context("the metrics address is unknown")?;
+    let http = legacy::Client::builder(TokioExecutor::new())
+        .build::<_, Empty<Bytes>>(Connector(node.address().door.for_http1()));
+    let answer = http.get(format!("http://{address}{path}").parse()?).await?;
+    let status = answer.status();
+
+    let page = Limited::new(answer.into_body(), limits::METRICS_BYTES_MAX).collect().await;
+    let page = page.map_err(|error| anyhow::anyhow!("{error}"))?.to_bytes();
+    Ok((status, String::from_utf8(page.into())?))
 }
 
 fn payments_shed_in(page: &str) -> Option<u64> {

@@ -78,6 +78,7 @@ impl BackEnd {
     fn is_used_by(self, scenario: &Scenario) -> bool {
         match self {
             Self::Signals => true,
+            Self::Network(scenario::BackEnd::Nftables) if scenario.faults.need_firewall() => true,
             Self::Network(links) => scenario.needs_network() && scenario.network.back_end == links,
             Self::Disks => scenario.faults.need_disks(),
             Self::Groups => scenario.needs_groups(),

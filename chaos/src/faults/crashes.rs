@@ -232,7 +232,11 @@ async fn has_aborted_at(node: &Node, point: CrashPoint) -> anyhow::Result<bool> 
 }
 
 /// Returns whether the process aborted at `point`. The process is gone either way.
-async fn wait_for_abort(node: &Node, point: CrashPoint, within: Duration) -> anyhow::Result<bool> {
+pub(crate) async fn wait_for_abort(
+    node: &Node,
+    point: CrashPoint,
+    within: Duration,
+) -> anyhow::Result<bool> {
     let end = Deadline::after(within);
     while !end.has_passed() {
         match node.wait_down(POLL_INTERVAL).await {

@@ -19,6 +19,7 @@ mod corruption;
 mod crashes;
 mod disks;
 mod give_up;
+mod grey;
 pub mod limits;
 mod lost_disks;
 mod lost_writes;
@@ -171,9 +172,13 @@ impl Injection<'_> {
         targets: &[Target],
         problems: &mut Vec<String>,
     ) -> anyhow::Result<bool> {
-        match self.fault.kind.effect() {
+        let parameters = self.fault.parameters;
+        match parameters.effect_of(self.fault.kind) {
             FaultEffect::Ends => self.terminate(targets, problems).await,
-            FaultEffect::Pauses => self.pause(single_target(targets)?).await,
+            FaultEffect::Pauses => match parameters.delay {
+                Some(pause) => self.starve(single_target(targets)?, pause.get()).await,
+                None => self.pause(single_target(targets)?).await,
+            },
             FaultEffect::CutsPower => self.cut_power(targets).await,
             FaultEffect::StallsDisks => self.stall_disks(targets).await,
             FaultEffect::FailsDisks => self.fail_disks(targets, problems).await,
@@ -219,9 +224,10 @@ impl Injection<'_> {
             FaultEffect::Slows | FaultEffect::LosesPackets if self.cluster.links().is_some() => {
                 self.impair_by_commands(targets).await
             }
-            FaultEffect::Cuts => {
-                self.change_network(targets, LinkState::Cut, LinkEffect::Cut).await
-            }
+            FaultEffect::Cuts => match parameters.point {
+                Some(listeners) => self.block(single_target(targets)?, listeners.name()).await,
+                None => self.change_network(targets, LinkState::Cut, LinkEffect::Cut).await,
+            },
             FaultEffect::Resets => {
                 self.change_network(targets, LinkState::Reset, LinkEffect::Reset).await
             }

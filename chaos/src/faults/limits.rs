@@ -9,6 +9,8 @@ pub const CONDITION_INTERVAL: Duration = Duration::from_millis(50);
 pub const CRASH_LOOP_LIFE_MAX: Duration = Duration::from_millis(100);
 /// Time for which a slow disk works between two stalls: enough for a few syncs.
 pub const SLOW_DISK_WORKS_FOR: Duration = Duration::from_millis(5);
+/// Time for which a starved node runs between two pauses: enough to send its heartbeats.
+pub(crate) const STARVED_NODE_RUNS_FOR: Duration = Duration::from_millis(15);
 /// Time for a node to take one step of a certificate rotation. It reloads within about a second,
 /// but an overlapping fault may pause it.
 pub const ROTATION_STEP_DEADLINE: Duration = Duration::from_secs(20);
@@ -63,6 +65,8 @@ pub const REFUSAL_TIMEOUT: Duration = Duration::from_secs(10);
 pub const JOINED_WITHIN: Duration = Duration::from_secs(20);
 /// Lag at which the tool promotes a learner. It is well below the lag that a leader accepts.
 pub(crate) const PROMOTE_LAG_ENTRIES_MAX: u64 = 100;
+/// Time for a cluster to finish an interrupted membership change: enough for several elections.
+pub(crate) const CHANGE_FINISHED_WITHIN: Duration = Duration::from_secs(10);
 /// Time for a promoted member to learn that it is a voter.
 pub const VOTE_KNOWN_WITHIN: Duration = Duration::from_secs(5);
 

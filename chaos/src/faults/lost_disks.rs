@@ -2,21 +2,24 @@
 //!
 //! Such a node must not take part under its old id. It is first restarted unchanged, and must
 //! refuse. It is then replaced as an operator would: it joins as a learner with a token, and takes
-//! over the old member's vote.
+//! over the old member's vote. With a crash point, the leader crashes in the middle of that change.
 
+use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
 use stampede_chaos_collect as collect;
 use stampede_chaos_history::cluster::INVALID_CONFIGURATION;
 use stampede_chaos_history::{FaultStage, NodeRole, wire};
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::GetStatusResponse;
-use stampede_chaos_util::slowdown::Deadline;
+use stampede_chaos_scenario::CrashPoint;
+use stampede_chaos_util::slowdown::{Deadline, timeout};
 use tokio::time::sleep;
 
-use super::{Injection, POLL_INTERVAL, Target};
+use super::crashes::wait_for_abort;
+use super::{Injection, POLL_INTERVAL, Target, poll_until};
 use crate::limits;
 
 impl Injection<'_> {
@@ -51,7 +54,7 @@ impl Injection<'_> {
             }
             // Wipe the disk again, to remove any files that the refused start has created.
             node.lose_disk()?;
-            self.replace_member(node, old).await?;
+            self.replace_member(node, old, problems).await?;
             self.wait_healed(*target).await?;
         }
         Ok(took_effect)
@@ -106,12 +109,64 @@ impl Injection<'_> {
     }
 
     /// Joins the node as a learner with a token, then replaces the old member with it.
-    async fn replace_member(&self, node: &Node, old: u64) -> anyhow::Result<()> {
+    async fn replace_member(
+        &self,
+        node: &Node,
+        old: u64,
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<()> {
         let commands =
             self.cluster.member_commands().context("the tool did not start these nodes")?;
         let new = self.join_as_learner(node, old).await?;
-        commands.replace(old, new).await?;
+        let replace = commands.replace(old, new);
+
+        if let Some(point) = self.fault.parameters.point {
+            self.crash_leader_during(replace, point).await?;
+            if !poll_until(limits::CHANGE_FINISHED_WITHIN, || self.is_replaced(old, new)).await {
+                problems.push(format!(
+                    "fault {}: the cluster did not finish replacing member {old} with {new} after \
+                     its leader crashed",
+                    self.fault.number
+                ));
+            }
+        } else {
+            replace.await?;
+        }
         self.wait_for_vote(node).await
+    }
+
+    /// Runs an operator's command until the leader aborts at `point`, and restarts the leader. The
+    /// command is killed first, so that its retries cannot finish the work.
+    async fn crash_leader_during(
+        &self,
+        command: impl Future<Output = anyhow::Result<()>>,
+        point: CrashPoint,
+    ) -> anyhow::Result<()> {
+        let failure = |what| NodeUnavailable(format!("fault {}: {what}", self.fault.number));
+        let leader = timeout(limits::TARGET_WAIT_MAX, self.cluster.wait_leader()).await;
+        let (leader, _) = leader.map_err(|_| failure("there is no leader to crash"))?;
+        let leader = self.cluster.node(leader);
+        leader.arm(Some(point)).await?;
+        leader.will_end();
+
+        let mut aborted = pin!(wait_for_abort(leader, point, limits::CRASH_POINT_TIMEOUT));
+        let has_aborted = tokio::select! {
+            has_aborted = &mut aborted => has_aborted?,
+            // The command may fail because of the crash, before the tool sees the exit.
+            _ = command => aborted.await?,
+        };
+        ensure!(has_aborted, failure("the leader did not reach its crash point"));
+
+        leader.start().await?;
+        Ok(leader.wait_ready(leader.restart_deadline()).await?)
+    }
+
+    /// Whether the leader reports a uniform configuration in which `new` votes and `old` does not.
+    async fn is_replaced(&self, old: u64, new: u64) -> bool {
+        let Some((leader, _)) = self.cluster.leader().await else { return false };
+        let Some(list) = self.cluster.node(leader).members().await else { return false };
+        let votes = |id| list.members.iter().any(|member| member.node_id == id && member.voter);
+        !list.joint && votes(new) && !votes(old)
     }
 
     /// Starts a wiped node, which was member `old`, with a token. Returns its new member id.

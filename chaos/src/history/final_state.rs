@@ -79,7 +79,7 @@ impl Outage {
     }
 }
 
-fn read_if_present<T: DeserializeOwned>(path: &Path) -> io::Result<Option<T>> {
+pub(crate) fn read_if_present<T: DeserializeOwned>(path: &Path) -> io::Result<Option<T>> {
     if !path.try_exists()? {
         return Ok(None);
     }

@@ -9,6 +9,7 @@
 
 mod accounts;
 pub mod active_faults;
+pub mod balancer;
 mod books;
 pub mod cluster;
 mod codec;

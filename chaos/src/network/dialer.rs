@@ -9,6 +9,7 @@ use std::task::{Context, Poll};
 use hyper::Uri;
 use hyper::header::HeaderValue;
 use hyper_util::rt::TokioIo;
+use socket2::SockRef;
 use stampede_chaos_util::slowdown::timeout;
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
 use tower_service::Service;
@@ -98,6 +99,9 @@ impl Dialer {
             Some(namespace) => namespace.within(open)??,
             None => open()?,
         };
+        if self.namespace.is_some() {
+            SockRef::from(&socket).set_tcp_user_timeout(Some(limits::UNACKNOWLEDGED_TIMEOUT))?;
+        }
         let deadline = if self.external.is_some() {
             limits::EXTERNAL_CONNECT_DEADLINE
         } else {

@@ -10,7 +10,8 @@
 //! Client and admin requests bypass this network: a node that is partitioned from its peers stays
 //! reachable for its clients, and must not give them wrong responses. If each node has a namespace,
 //! the tool creates its sockets there and connects over that loopback ([`Dialer`]). The host's
-//! network is never changed, and no address or name on it is used.
+//! network is never changed, and no address or name on it is used. Only a [`Firewall`] can keep
+//! clients from a node.
 //!
 //! An unnamed namespace disappears with its last process ([`Namespace`]). The undo journal still
 //! records the namespaces, so that `heal` looks for processes left in them. It recognises them by
@@ -20,6 +21,7 @@
 
 mod deprecated;
 mod dialer;
+mod firewall;
 pub mod limits;
 mod link_state;
 mod namespace;
@@ -44,6 +46,7 @@ use tokio::task::JoinSet;
 
 pub use dialer::Dialer;
 pub use dialer::External;
+pub use firewall::Firewall;
 pub use link_state::{Impairment, LinkEffect, LinkMatrix, LinkState};
 pub use namespace::Namespace;
 pub use tls::{Configs, Connector, Identity, Renewal, Role, client_config, crypto_provider};

@@ -11,3 +11,6 @@ pub const RESOLVE_DEADLINE: Duration = Duration::from_secs(5);
 
 /// Time for a packet that `doctor` sends between two namespaces to arrive or be dropped.
 pub const PROBE_DEADLINE: Duration = Duration::from_secs(30);
+/// The tool abandons a connection in a namespace when its data stays unacknowledged for this long.
+/// Otherwise TCP's back-off would keep it silent for 20 s after a firewall rule that lasted 30 s.
+pub(crate) const UNACKNOWLEDGED_TIMEOUT: Duration = Duration::from_secs(3);

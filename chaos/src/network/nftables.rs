@@ -83,10 +83,15 @@ impl LinkControl for Rules {
         if hit != LinkEffect::Cut {
             return Ok(0);
         }
-        let listed = self.namespaces[&to].command("nft", &["-j", "list", "ruleset"], "")?;
-        let listed: Value = serde_json::from_str(&listed).context("parsing the output of nft")?;
-        Ok(packets(&listed, &table(from)))
+        dropped(&self.namespaces[&to], &table(from))
     }
+}
+
+/// Returns the number of packets that `table` has dropped.
+pub(crate) fn dropped(namespace: &Namespace, table: &str) -> anyhow::Result<u64> {
+    let listed = namespace.command("nft", &["-j", "list", "ruleset"], "")?;
+    let listed: Value = serde_json::from_str(&listed).context("parsing the output of nft")?;
+    Ok(packets(&listed, table))
 }
 
 fn table(from: u16) -> String {
@@ -94,11 +99,14 @@ fn table(from: u16) -> String {
 }
 
 fn cut(from: u16) -> String {
-    let table = table(from);
-    let sender = address(from);
+    drop_rule(&table(from), &format!("ip saddr {}", address(from)))
+}
+
+/// Returns a table that drops and counts the inbound packets which match `condition`.
+pub(crate) fn drop_rule(table: &str, condition: &str) -> String {
     format!(
         "table inet {table} {{\nchain input {{\ntype filter hook input priority 0; policy \
-         accept;\nip saddr {sender} counter drop\n}}\n}}\n"
+         accept;\n{condition} counter drop\n}}\n}}\n"
     )
 }
 

@@ -9,6 +9,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod actors;
+mod balancer;
 mod collectors;
 mod disaster;
 pub mod drill;

@@ -60,3 +60,6 @@ pub(crate) const WRITE_STALL_MIN: Duration = Duration::from_secs(2);
 /// Clients that have sent no write for this long are idle. A lack of responses then does not prove
 /// a stall.
 pub(crate) const WRITE_IDLE_MIN: Duration = Duration::from_secs(10);
+
+/// Pause between two readiness probes of a node. It is small compared with a grace of some seconds.
+pub(crate) const READINESS_PAUSE: Duration = Duration::from_millis(500);

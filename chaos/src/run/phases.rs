@@ -22,6 +22,7 @@ use stampede_chaos_host::limits::STOP_DEADLINE;
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_scenario::limits::PAYMENT_WINDOW_MAX;
 use stampede_chaos_scenario::{Disaster, Scenario, Share};
+use stampede_chaos_traffic::balancer::LoadBalancer;
 use stampede_chaos_traffic::documents::{DocumentTraffic, Endpoints};
 use stampede_chaos_traffic::portals::PortalTraffic;
 use stampede_chaos_traffic::prefill::Prefill;
@@ -41,7 +42,7 @@ use super::outage::OutageWatch;
 use super::reconcile::reconcile;
 use super::settle::{converge, dead_end, revisit_earlier_runs, rotate_serial_key};
 use super::sizing::{provoked, size_load};
-use super::{Options, RunEnd, RunProblems};
+use super::{Options, RunEnd, RunProblems, balancer};
 use crate::limits;
 use crate::progress::Progress;
 
@@ -111,6 +112,7 @@ pub(crate) async fn run_phases(
     facts.write(folder).context("writing run.json")?;
     let mut aftermath = RunProblems::default();
     let outage = OutageWatch::new(scenario.disaster.is_some());
+    let balancer = balancer::settings(scenario, cluster).map(|_| Arc::<LoadBalancer>::default());
     let phases = Phases {
         options,
         folder,
@@ -125,6 +127,7 @@ pub(crate) async fn run_phases(
         refunds: refunds.as_deref(),
         documents: documents.as_ref(),
         portals: portals.as_ref(),
+        balancer: balancer.as_ref(),
     };
     let refused = tokio::select! {
         result = phases.run(epoch_ms, log, &mut collectors, &mut aftermath) => result?,
@@ -300,6 +303,7 @@ fn initial_facts(
             "traffic": scenario.traffic_length().as_millis().to_string() + " ms",
             "faults": planned.faults,
             "when": planned.when,
+            "balancer": balancer::settings(scenario, cluster),
         }),
     }
 }
@@ -338,6 +342,7 @@ struct Phases<'a> {
     refunds: Option<&'a RefundProvider>,
     documents: Option<&'a Arc<DocumentTraffic>>,
     portals: Option<&'a Arc<PortalTraffic>>,
+    balancer: Option<&'a Arc<LoadBalancer>>,
 }
 
 impl Phases<'_> {
@@ -388,6 +393,14 @@ impl Phases<'_> {
             epoch_ms,
         );
         let actors = BackgroundActors::start(self.workload, scenario, self.options.seed, epoch_ms);
+        let mut balancing = balancer::start(
+            self.balancer,
+            self.cluster,
+            self.workload,
+            scenario,
+            self.options.seed,
+            epoch_ms,
+        );
         let faults_from = start + scenario.phases.warm_up.get();
         tokio::time::sleep_until(faults_from).await;
         self.enter("faults", Phase::Faults)?;
@@ -429,6 +442,7 @@ impl Phases<'_> {
         )
         .await;
 
+        balancing.shutdown().await;
         aftermath.note_unavailable_node(self.cluster.heal().await)?;
         self.enter("heal", Phase::Heal)?;
         self.outage.note_heal();
@@ -536,6 +550,9 @@ impl Phases<'_> {
         OptionFuture::from(self.refunds.map(RefundProvider::close)).await;
         self.documents.map_or(Ok(()), |documents| documents.close())?;
         self.portals.map_or(Ok(()), |portals| portals.close())?;
+        if let Some(balancer) = self.balancer {
+            balancer.log.lock().write(self.folder).context("writing balancer.json")?;
+        }
         self.enter("scan", Phase::Scan)?;
         let (log, events) = collectors.stop().await?;
         let mut applied = 0;

@@ -1,4 +1,5 @@
-//! Crash points: named steps in a node's code at which a drill can abort it.
+//! Values of a fault's `point`: the crash points, which are named steps in a node's code at which a
+//! drill can abort it, and the listeners at which a firewall can drop packets.
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -29,6 +30,11 @@ impl CrashPoint {
         "snapshot.install.after_adopt",
     ];
 
+    /// A node reaches this crash point only in the middle of a membership change.
+    pub(crate) const JOINT: &str = "ledger.apply.joint";
+    /// The listeners that a firewall can block: all of them, or only the one for peers.
+    pub(crate) const LISTENERS: [&str; 2] = ["listen", "listen.peer"];
+
     pub const fn named(name: &'static str) -> Self {
         Self(name)
     }
@@ -52,11 +58,12 @@ impl CrashPoint {
 impl<'de> Deserialize<'de> for CrashPoint {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let known = Self::ALL.into_iter().find(|name| *name == text);
+        let names = [&Self::ALL[..], &[Self::JOINT], &Self::LISTENERS].concat();
+        let known = names.iter().copied().find(|name| *name == text);
         let unknown = || {
             D::Error::custom(format!(
                 "{text:?} is not a crash point; expected one of {}",
-                Self::ALL.join(", ")
+                names.join(", ")
             ))
         };
         known.map(Self).ok_or_else(unknown)

@@ -65,11 +65,20 @@ impl Faults {
     /// Whether the node binary needs the `drill-controls` feature.
     #[must_use]
     pub fn need_controls(&self) -> bool {
-        self.kinds().any(|kind| {
-            matches!(
-                kind.effect(),
-                FaultEffect::WrongsClocks | FaultEffect::Crashes | FaultEffect::InterruptsInstalls
-            )
+        self.with_parameters().any(|(kind, parameters)| match kind.effect() {
+            FaultEffect::WrongsClocks | FaultEffect::Crashes | FaultEffect::InterruptsInstalls => {
+                true
+            }
+            FaultEffect::LosesDisks => parameters.point.is_some(),
+            _ => false,
+        })
+    }
+
+    /// Whether a fault blocks listeners, which needs `nft`.
+    #[must_use]
+    pub fn need_firewall(&self) -> bool {
+        self.with_parameters().any(|(kind, parameters)| {
+            kind.effect() == FaultEffect::Cuts && parameters.point.is_some()
         })
     }
 
@@ -80,9 +89,14 @@ impl Faults {
     }
 
     pub fn kinds(&self) -> impl Iterator<Item = FaultKind> {
-        let timed =
-            self.random.iter().map(|one| one.kind).chain(self.at.iter().map(|one| one.kind));
-        timed.chain(self.when.iter().flat_map(|when| when.faults.iter().map(|one| one.kind)))
+        self.with_parameters().map(|(kind, _)| kind)
+    }
+
+    pub fn with_parameters(&self) -> impl Iterator<Item = (FaultKind, Parameters)> {
+        let random = self.random.iter().map(|one| (one.kind, one.parameters()));
+        let fixed = self.at.iter().map(|one| (one.kind, one.parameters()));
+        let conditional = self.when.iter().flat_map(|when| &when.faults);
+        random.chain(fixed).chain(conditional.map(|one| (one.kind, one.parameters())))
     }
 }
 
@@ -98,7 +112,7 @@ pub struct RandomFaults {
     pub delay: Option<Span>,
     /// For clock faults: the size of the error.
     pub offset: Option<Span>,
-    /// For crashes: the crash point.
+    /// See [`Parameters::point`].
     pub point: Option<CrashPoint>,
     /// For resource limits: the limit.
     pub limit: Option<Limit>,
@@ -123,7 +137,7 @@ pub struct FaultAt {
     pub packets: Option<Packets>,
     /// For clock faults: the size of the error.
     pub offset: Option<Span>,
-    /// For crashes: the crash point.
+    /// See [`Parameters::point`].
     pub point: Option<CrashPoint>,
     /// For resource limits: the limit.
     pub limit: Option<Limit>,

@@ -59,6 +59,7 @@ pub use network::{BackEnd, Network, Packets};
 pub use parameters::Parameters;
 pub use refunds::{Mishap, RefundTimes, Refunds};
 pub(crate) use traffic::calls::Calls;
+pub use traffic::calls::{Balancer, Purchases};
 pub use traffic::merge;
 pub use traffic::portals::{Flood, Portals, Webhooks};
 pub use traffic::{Bulk, Clients, Policy, Series, Shares, Traffic};
@@ -69,7 +70,7 @@ pub use when::{FaultWhen, FaultsWhen, Measure, State, Threshold};
 pub const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 56] = [
+pub const BUILT_IN: [(&str, &str); 58] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-full", include_str!("../../scenarios/casn2024-full.toml")),
@@ -83,6 +84,7 @@ pub const BUILT_IN: [(&str, &str); 56] = [
     ("disk-full", include_str!("../../scenarios/disk-full.toml")),
     ("five-nodes", include_str!("../../scenarios/five-nodes.toml")),
     ("flapping-node", include_str!("../../scenarios/flapping-node.toml")),
+    ("grey-failures", include_str!("../../scenarios/grey-failures.toml")),
     ("install-interrupted", include_str!("../../scenarios/install-interrupted.toml")),
     ("isolate-leader", include_str!("../../scenarios/isolate-leader.toml")),
     ("isolate-leader-one-way", include_str!("../../scenarios/isolate-leader-one-way.toml")),
@@ -111,6 +113,7 @@ pub const BUILT_IN: [(&str, &str); 56] = [
     ("power-cut", include_str!("../../scenarios/power-cut.toml")),
     ("refund-restore", include_str!("../../scenarios/refund-restore.toml")),
     ("refund-rush", include_str!("../../scenarios/refund-rush.toml")),
+    ("replace-interrupted", include_str!("../../scenarios/replace-interrupted.toml")),
     ("restart-all", include_str!("../../scenarios/restart-all.toml")),
     ("restore-beside-old", include_str!("../../scenarios/restore-beside-old.toml")),
     ("restore-from-backup", include_str!("../../scenarios/restore-from-backup.toml")),
@@ -332,6 +335,11 @@ impl Scenario {
     #[must_use]
     pub fn needs_groups(&self) -> bool {
         self.cluster.cpu.is_some() || self.faults.need_groups()
+    }
+
+    #[must_use]
+    pub fn balancer(&self) -> Option<Balancer> {
+        self.calls?.balancer
     }
 
     /// How long buyers arrive.

@@ -115,6 +115,8 @@ pub(crate) const DOCUMENT_BUYERS_MAX: u32 = 100_000;
 
 /// Arrival rate of the buyers who stamp from their accounts. Each makes about fifty calls.
 pub(crate) const ACCOUNT_BUYERS_PER_S_MAX: u32 = 200;
+/// Arrival rate of the purchases through the load balancer. Their results are kept in memory.
+pub(crate) const PURCHASES_PER_S_MAX: u32 = 200;
 
 /// Portals of a run. Each has a connection to every node, and a listener for its webhooks.
 pub(crate) const PORTALS_MAX: u32 = 32;

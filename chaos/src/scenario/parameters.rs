@@ -2,21 +2,39 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{CrashPoint, Limit, Packets, Span};
+use super::{CrashPoint, FaultEffect, FaultKind, Limit, Packets, Span};
 
-/// Each parameter applies only to some kinds, which then require it.
+/// Each parameter applies only to some kinds, most of which then require it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Parameters {
     /// For slow links: the delay in each direction, plus up to half as much jitter. For slow disks
-    /// and providers: the exact delay.
+    /// and providers: the exact delay. For pauses: the length of each of many pauses.
     pub delay: Option<Span>,
     /// For lossy and corrupting links.
     pub packets: Option<Packets>,
     /// For clock faults: the size of the error.
     pub offset: Option<Span>,
-    /// For crashes: the crash point.
+    /// For crashes and lost disks: the crash point. For isolations: the listeners to block.
     pub point: Option<CrashPoint>,
     /// For resource limits: the limit.
     pub limit: Option<Limit>,
+}
+
+impl Parameters {
+    /// The effect that `kind` has with these parameters. A `delay` makes `isolate-follower` the
+    /// counterpart of `slow-leader`.
+    #[must_use]
+    pub fn effect_of(&self, kind: FaultKind) -> FaultEffect {
+        let only_delays = kind == FaultKind::IsolateFollower && self.delay.is_some();
+        if only_delays { FaultEffect::Slows } else { kind.effect() }
+    }
+
+    /// The point or the delay, in words that follow the kind's name. Empty if there is neither.
+    #[must_use]
+    pub fn suffix(&self) -> String {
+        let point = self.point.map(|point| format!(" at {}", point.name()));
+        let delay = self.delay.map(|delay| format!(" with delay {delay}"));
+        point.or(delay).unwrap_or_default()
+    }
 }

@@ -71,6 +71,23 @@ fn fault_parameters_and_cluster_size_are_validated() {
 }
 
 #[test]
+fn point_must_suit_its_fault() {
+    for (name, from, to, expected) in [
+        ("grey-failures", "\"listen.peer\"", "\"ledger.apply.joint\"", "must be one of listen,"),
+        ("grey-failures", "\"switch\"", "\"proxies\"", "needs a firewall"),
+        ("replace-interrupted", "\"lose-disk-follower\"", "\"crash-leader\"", "one of log."),
+        ("replace-interrupted", "[guards]", "[guards]\nquorum_margin = 0", "the leader down too"),
+    ] {
+        let (scenario, text) = Scenario::load(name).unwrap();
+        assert_eq!(scenario.faults.need_firewall(), name == "grey-failures");
+        assert_eq!(scenario.faults.need_controls(), name == "replace-interrupted");
+
+        let error = error_of(&text.replace(from, to));
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
 fn lost_disk_cannot_be_combined_with_network_faults() {
     let with = |kind: &str, network: &str| {
         let fault = format!(

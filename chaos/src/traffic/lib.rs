@@ -8,6 +8,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod auditor;
+pub mod balancer;
 pub mod bulk;
 pub mod buyer;
 pub mod capacity_probe;

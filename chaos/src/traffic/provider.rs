@@ -95,6 +95,16 @@ impl Provider {
     /// Takes the money now, and notifies later. The receiver resolves when the first delivery has
     /// its final response, or is lost.
     pub fn charge(&self, workload: &Arc<Workload>, charge: Charge) -> oneshot::Receiver<Outcome> {
+        self.charge_counting(workload, charge, Arc::default())
+    }
+
+    /// Like [`Self::charge`], and counts each attempt to notify in `sent`.
+    pub(crate) fn charge_counting(
+        &self,
+        workload: &Arc<Workload>,
+        charge: Charge,
+        sent: Arc<AtomicU32>,
+    ) -> oneshot::Receiver<Outcome> {
         let (answered, first_answer) = oneshot::channel();
         let charged_ns = workload.client.recorder().now_ns();
         let mut recorded = workload.client.recorder().record(event(
@@ -111,11 +121,8 @@ impl Provider {
         let may_notify = recorded.is_ok();
         workload.note_closed(recorded);
         if may_notify {
-            let delivery = Delivery {
-                charge: Arc::new(charge),
-                sent: Arc::default(),
-                workload: Arc::clone(workload),
-            };
+            let delivery =
+                Delivery { charge: Arc::new(charge), sent, workload: Arc::clone(workload) };
             if let Some(forged) = delivery.charge.forged_notice() {
                 let delivery = delivery.clone();
                 let _is_admitted = self.deliveries.admit(async move {

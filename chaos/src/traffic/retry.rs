@@ -88,6 +88,14 @@ impl Workload {
         .unwrap_or(Ok(None))
     }
 
+    /// Like [`Self::until_known`], but it gives up after the first attempt.
+    pub(crate) async fn try_once(
+        &self,
+        retryable: RetryableCall,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
+        self.retry_until(retryable, self.client.node_ids().collect(), 1, is_known).await
+    }
+
     /// Like [`Self::until_known`], but *not done* is final too.
     ///
     /// # Errors

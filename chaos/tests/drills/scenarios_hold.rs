@@ -12,11 +12,11 @@ use stampede_chaos_history::{
     DelimitedReader, FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Outcome,
     ProviderStep, Purpose, Record, Request, Return, RunFacts, RunFolder, StatusSample,
 };
-use stampede_chaos_scenario::Scenario;
+use stampede_chaos_scenario::{BackEnd, Scenario};
 use tempfile::TempDir;
 
 use crate::support::coverage::{DEFAULT_DRILL, assert_covers};
-use crate::support::requires::{has_disks, has_groups};
+use crate::support::requires::{has_disks, has_groups, has_network};
 use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, node_program, verdict};
 
@@ -95,6 +95,42 @@ fn kill_during_leadership_transfer_loses_nothing() {
         kill-handover = 1
     "#;
     drill("8s", faults);
+}
+
+#[test]
+fn leader_crash_during_membership_change_needs_no_operator() {
+    let faults = r#"
+        [[faults.at]]
+        kind = "lose-disk-follower"
+        at = "100ms"
+        lasts = "100ms"
+        point = "ledger.apply.joint"
+        [required]
+        lose-disk-follower = 1
+    "#;
+    drill("6s", faults);
+}
+
+#[test]
+fn purchases_are_measured_during_each_grey_failure() {
+    if !has_network(BackEnd::Switch) || !has_network(BackEnd::Nftables) {
+        return;
+    }
+    let faults = r#"
+        network.back_end = "switch"
+        calls.balancer.purchases = { rate = "10/s", succeed = "99%", grace = "0s" }
+        required = { isolate-follower = 2, pause-follower = 1 }
+        faults.at = [
+            { kind = "isolate-follower", at = "0s", lasts = "1s", point = "listen" },
+            { kind = "isolate-follower", at = "2s", lasts = "1s", delay = "20ms" },
+            { kind = "pause-follower", at = "4s", lasts = "1s", delay = "50ms" },
+        ]
+    "#;
+    let (_evidence, run) = drill("5s", faults);
+
+    let json = std::fs::read(run.join("verdict.json")).unwrap();
+    let verdict: Verdict = serde_json::from_slice(&json).unwrap();
+    assert_eq!(verdict.measurements().filter(|(key, _)| key.starts_with("purchases.")).count(), 3);
 }
 
 /// The buyers and calls of a built-in scenario, with light traffic in which nothing is rare.

@@ -2,6 +2,7 @@
 //! V22, V23, V28, A1).
 
 pub mod alerts;
+pub(super) mod balancer;
 pub mod bulk;
 pub mod fault_times;
 pub(super) mod harness_lag;

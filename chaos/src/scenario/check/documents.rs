@@ -15,6 +15,19 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
             limits::ACCOUNT_BUYERS_PER_S_MAX,
         )?;
     }
+    if let Some(purchases) = calls.balancer.and_then(|balancer| balancer.purchases) {
+        let key = "calls.balancer.purchases";
+        check_range(
+            &format!("{key}.rate"),
+            purchases.rate.per_second(),
+            1,
+            limits::PURCHASES_PER_S_MAX,
+        )?;
+        ensure!(
+            scenario.disaster.is_none() && scenario.portals.is_none() && scenario.refunds.is_none(),
+            "{key} cannot be combined with a disaster, [portals] or [refunds]"
+        );
+    }
     if calls.stamp_bulk {
         let series =
             scenario.traffic.bulk_series().context("calls.stamp_bulk needs [traffic.bulk]")?;

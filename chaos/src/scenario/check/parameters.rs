@@ -6,7 +6,8 @@ use anyhow::{bail, ensure};
 
 use super::{check_range, check_span_range};
 use crate::{
-    BackEnd, FaultEffect, FaultKind, Limit, Packets, Parameters, Scenario, Share, Size, limits,
+    BackEnd, CrashPoint, FaultEffect, FaultKind, Limit, Packets, Parameters, Scenario, Share, Size,
+    limits,
 };
 
 enum Presence {
@@ -21,9 +22,10 @@ pub(super) fn check(
     kind: FaultKind,
     given: &Parameters,
 ) -> anyhow::Result<()> {
-    check_back_end(key, scenario.network.back_end, kind)?;
     let name = kind.name();
-    let effect = kind.effect();
+    let isolates_one = matches!(kind, FaultKind::IsolateLeader | FaultKind::IsolateFollower);
+    let effect = given.effect_of(kind);
+    check_back_end(key, scenario.network.back_end, name, effect)?;
     ensure!(
         effect != FaultEffect::LosesDisks || !scenario.needs_network(),
         "{key}: {name} cannot be combined with network faults or network.back_end, which link \
@@ -36,15 +38,22 @@ pub(super) fn check(
         FaultEffect::Slows | FaultEffect::SlowsDisks | FaultEffect::SlowsNotices => {
             Presence::Required
         }
+        FaultEffect::Pauses => Presence::Optional,
         _ if affects_packets(effect) => Presence::Optional,
         _ => Presence::Forbidden,
+    };
+    let (point, points): (_, &[&str]) = match effect {
+        FaultEffect::Crashes => (Presence::Required, &CrashPoint::ALL),
+        FaultEffect::Cuts if isolates_one => (Presence::Optional, &CrashPoint::LISTENERS),
+        _ if kind == FaultKind::LoseDiskFollower => (Presence::Optional, &[CrashPoint::JOINT]),
+        _ => (Presence::Forbidden, &[]),
     };
     let packets = if affects_packets(effect) { Presence::Required } else { Presence::Forbidden };
     for (parameter, is_given, presence) in [
         ("delay", given.delay.is_some(), delay),
         ("packets", given.packets.is_some(), packets),
         ("offset", given.offset.is_some(), required_for(FaultEffect::WrongsClocks)),
-        ("point", given.point.is_some(), required_for(FaultEffect::Crashes)),
+        ("point", given.point.is_some(), point),
         (
             "limit",
             given.limit.is_some(),
@@ -64,6 +73,21 @@ pub(super) fn check(
         if let Some(value) = value {
             check_span_range(&format!("{key}.{parameter}"), value, Duration::from_millis(1), max)?;
         }
+    }
+    if let Some(point) = given.point {
+        ensure!(
+            points.contains(&point.name()),
+            "{key}: the point of {name} must be one of {}",
+            points.join(", ")
+        );
+        ensure!(
+            !isolates_one || scenario.network.back_end != BackEnd::Proxies,
+            "{key}: {name} with a point needs a firewall; set network.back_end = \"switch\""
+        );
+        ensure!(
+            effect != FaultEffect::LosesDisks || scenario.guards.quorum_margin.is_none(),
+            "{key}: {name} with a point takes the leader down too; remove guards.quorum_margin"
+        );
     }
     if let Some(limit) = given.limit {
         check_limit(key, kind, limit)?;
@@ -106,9 +130,12 @@ const fn affects_packets(effect: FaultEffect) -> bool {
     matches!(effect, FaultEffect::LosesPackets | FaultEffect::CorruptsPackets)
 }
 
-fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Result<()> {
-    let name = kind.name();
-    let effect = kind.effect();
+fn check_back_end(
+    key: &str,
+    back_end: BackEnd,
+    name: &str,
+    effect: FaultEffect,
+) -> anyhow::Result<()> {
     let is_supported = match back_end {
         // The switch sees packets, not connections.
         BackEnd::Switch => effect != FaultEffect::Resets,

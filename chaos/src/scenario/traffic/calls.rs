@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::Rate;
+use crate::{Rate, Share, Span};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
@@ -17,4 +17,29 @@ pub struct Calls {
     /// heal.
     #[serde(default)]
     pub rotate_serial_key: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub balancer: Option<Balancer>,
+}
+
+/// A plain load balancer that probes each node's `/readyz`, and its objectives.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Balancer {
+    /// Every probe must pass.
+    pub nodes_stay_ready: bool,
+    /// No new term may begin.
+    pub leader_stays: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub purchases: Option<Purchases>,
+}
+
+/// Purchases through the load balancer. Each uses one ready node, and is not retried.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Purchases {
+    pub rate: Rate,
+    /// The share that must succeed during each fault.
+    pub succeed: Share,
+    /// The time from the start of a fault until purchases count.
+    pub grace: Span,
 }

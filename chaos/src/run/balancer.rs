@@ -1,0 +1,50 @@
+//! The task that runs a scenario's load balancer: its readiness probes and its purchases.
+
+use std::sync::Arc;
+
+use futures_util::future::{join, join_all};
+use stampede_chaos_cluster::{Cluster, Node};
+use stampede_chaos_collect::probe_readiness;
+use stampede_chaos_scenario::{Balancer, Scenario};
+use stampede_chaos_traffic::Workload;
+use stampede_chaos_traffic::balancer::LoadBalancer;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::limits;
+
+/// An external cluster gets no load balancer, because its metrics addresses are unknown.
+pub(crate) fn settings(scenario: &Scenario, cluster: &Cluster) -> Option<Balancer> {
+    scenario.balancer().filter(|_| cluster.nodes().iter().all(Node::is_local))
+}
+
+/// Runs the load balancer, if there is one, until the result is dropped.
+pub(crate) fn start(
+    balancer: Option<&Arc<LoadBalancer>>,
+    cluster: &Arc<Cluster>,
+    workload: &Arc<Workload>,
+    scenario: &Scenario,
+    seed: u64,
+    epoch_ms: u64,
+) -> JoinSet<()> {
+    let mut task = JoinSet::new();
+    let Some(balancer) = balancer.cloned() else { return task };
+    let cluster = Arc::clone(cluster);
+    let workload = Arc::clone(workload);
+    let scenario = scenario.clone();
+
+    task.spawn(async move {
+        let probes = join_all(cluster.nodes().iter().map(|node| probe(node, &balancer, &workload)));
+        join(probes, balancer.run_arrivals(&workload, &scenario, seed, epoch_ms)).await;
+    });
+    task
+}
+
+async fn probe(node: &Node, balancer: &LoadBalancer, workload: &Workload) {
+    loop {
+        let at_ns = workload.client.recorder().now_ns();
+        let failure = probe_readiness(node).await.err().map(|error| format!("{error:#}"));
+        balancer.note_probe(at_ns, node.id(), failure);
+        sleep(limits::READINESS_PAUSE).await;
+    }
+}
